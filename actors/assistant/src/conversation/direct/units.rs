@@ -212,7 +212,7 @@ fn names_unit(name: &str) -> bool {
         .iter()
         .map(|(_, _, names)| *names)
         .chain([CELSIUS, FAHRENHEIT]);
-    name == DEGREE || groups.any(|names| names.contains(&name.as_str()))
+    name == DEGREES || groups.any(|names| names.contains(&name.as_str()))
 }
 
 /// Five digits are enough, and hide what is lost in the conversion.
