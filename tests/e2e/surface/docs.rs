@@ -76,6 +76,22 @@ fn links_lead_somewhere() {
     assert!(checked > 60, "only {checked} links were found");
 }
 
+#[test]
+fn paths_in_the_architecture_exist() {
+    let page = std::fs::read_to_string(root().join("ARCHITECTURE.md")).unwrap();
+    let literals = page.split('`').skip(1).step_by(2);
+    let folders = ["actors/", "node/", "protocol/", "tests/"];
+    let is_path = |literal: &&str| folders.iter().any(|folder| literal.starts_with(folder));
+    let paths: Vec<&str> = literals.filter(is_path).collect();
+    assert!(paths.len() > 40, "only {} paths were found", paths.len());
+    for path in paths {
+        assert!(
+            root().join(path).exists(),
+            "ARCHITECTURE.md: {path} does not exist"
+        );
+    }
+}
+
 /// Texts of several words in quotes, outside of comments.
 fn quoted(line: &str) -> String {
     if line.trim_start().starts_with("//") {
