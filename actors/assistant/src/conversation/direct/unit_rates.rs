@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use regex::{Captures, Regex};
 
 use super::{sums, units};
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::planner::rules::moment::number_word;
 use crate::router::wording::phrases;
@@ -20,8 +21,6 @@ const OTHERS: &[&str] = &[
     "than", "twice", "under", "without",
 ];
 const PERIODS: [&str; 4] = ["day", "month", "week", "year"];
-/// Plurals, and what one of them is called.
-const PLURALS: [(&str, &str); 2] = [("children", "child"), ("people", "person")];
 
 /// "0.2 ml per kg", "20 euros an hour", "7 litres per 100 km"
 static RATE: LazyLock<Regex> = LazyLock::new(|| {
@@ -128,11 +127,7 @@ fn in_unit(value: f64, unit: &str, wanted: &str) -> Option<f64> {
 
 /// Whether two words are forms of the same noun.
 fn is_same(one: &str, other: &str) -> bool {
-    let singular = |word: &str| {
-        let word = word.to_lowercase();
-        let known = PLURALS.iter().find(|(plural, _)| *plural == word);
-        analysis::terms(known.map_or(word.as_str(), |(_, singular)| *singular))
-    };
+    let singular = |word: &str| analysis::terms(&nouns::singular(word));
     let terms = singular(one);
     !terms.is_empty() && terms == singular(other)
 }

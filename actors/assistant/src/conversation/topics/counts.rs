@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::columns::is_name_of;
 use super::question::Question;
-use super::whole_tables::records::words;
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::wording::phrases;
 
@@ -14,22 +14,6 @@ const WORDS_MAX: usize = 3;
 const ENDS: &[&str] = &[
     "a", "an", "are", "can", "cost", "costs", "did", "do", "does", "from", "had", "has", "have", "in", "is",
     "live", "lives", "of", "on", "that", "the", "there", "was", "were", "which", "who", "will", "with",
-];
-/// Plurals that do not only add an "s".
-const IRREGULAR: &[(&str, &str)] = &[
-    ("buses", "bus"),
-    ("children", "child"),
-    ("cookies", "cookie"),
-    ("fish", "fish"),
-    ("geese", "goose"),
-    ("men", "man"),
-    ("mice", "mouse"),
-    ("movies", "movie"),
-    ("people", "person"),
-    ("series", "series"),
-    ("sheep", "sheep"),
-    ("staff", "staff"),
-    ("women", "woman"),
 ];
 
 /// The number that a statement has counted; nothing if it has not counted rows.
@@ -74,9 +58,7 @@ fn noun(question: &Question<'_>, table: &str) -> Option<String> {
 fn singular(noun: &str) -> String {
     let begin = noun.rfind(' ').map_or(0, |blank| blank + 1);
     let (before, last) = noun.split_at(begin);
-    let known = IRREGULAR.iter().find(|(plural, _)| *plural == last);
-    let last = known.map_or_else(|| words::plain(last), |(_, singular)| (*singular).to_owned());
-    format!("{before}{last}")
+    format!("{before}{}", nouns::singular(last))
 }
 
 #[cfg(test)]

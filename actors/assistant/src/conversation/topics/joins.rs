@@ -14,6 +14,7 @@ use super::select::{self, Scope, ShownRows, quoted};
 use super::{counts, declined, steps, tables};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::state::Routed;
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::index::document::ToolDocument;
 use crate::router::wording::phrases;
@@ -90,7 +91,7 @@ fn joined(child: &Table, all: &[Table], quote: char) -> Option<Joined> {
             name(&key.name),
             name(parent_key)
         ));
-        let noun = singular(&parent.name);
+        let noun = nouns::singular(&parent.name);
         let mut label = None;
         // Keys of further tables say nothing to people.
         let says_something =
@@ -157,16 +158,6 @@ pub(super) fn referred<'a>(key: &Column, child: &Table, all: &'a [Table]) -> Opt
     Some((parent, parent_key.or_else(|| keys.clone().find(is_id))?))
 }
 
-/// "customer" for the table customers.
-pub(super) fn singular(name: &str) -> String {
-    let name = name.to_lowercase();
-    match (name.strip_suffix("ies"), name.strip_suffix('s')) {
-        (Some(stem), _) => format!("{stem}y"),
-        (None, Some(stem)) if !stem.ends_with('s') => stem.to_owned(),
-        _ => name,
-    }
-}
-
 /// The statement for a question about joined tables.
 fn statement(question: &Question<'_>, joined: &Joined, quote: char) -> Option<String> {
     if let Some(ranking) = ranking(question, joined, quote) {
@@ -224,7 +215,8 @@ fn ranking(question: &Question<'_>, joined: &Joined, quote: char) -> Option<Stri
         [only] => only,
         several => {
             let asks_who = question.text.to_lowercase().starts_with("who ");
-            let is_person = |parent: &&Parent| asks_who && PEOPLE.contains(&singular(&parent.name).as_str());
+            let is_person =
+                |parent: &&Parent| asks_who && PEOPLE.contains(&nouns::singular(&parent.name).as_str());
             let mut parents = several.iter();
             parents
                 .clone()

@@ -20,9 +20,10 @@ use super::columns::{Column, Table, is_flag_range};
 use super::question::Question;
 use super::select::quoted;
 use super::whole_tables::{self, WholeTable};
-use super::{declined, insert, joins, new_rows, steps, tables};
+use super::{declined, insert, new_rows, steps, tables};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::state::Routed;
+use crate::nouns;
 use crate::router::index::document::ToolDocument;
 use crate::router::tool_effect::may_change_something;
 use crate::router::wording::phrases;
@@ -193,7 +194,7 @@ impl Change<'_> {
 
 /// The column that identifies the rows of a table.
 pub(super) fn key(table: &Table) -> Option<&Column> {
-    let own = format!("{}_id", joins::singular(&table.name));
+    let own = format!("{}_id", nouns::singular(&table.name));
     // The singular of movies is "movy" there.
     let plain = format!("{}_id", table.name.to_lowercase().trim_end_matches('s'));
     let is_key = |column: &&Column| {

@@ -6,9 +6,10 @@ use std::sync::LazyLock;
 use regex::Regex;
 use serde_json::Value;
 
-use super::{joins, search_confidence, shown};
+use super::{search_confidence, shown};
 use crate::conversation::ahead::{CallAhead, Lookup};
 use crate::conversation::state::Routed;
+use crate::nouns;
 use crate::router::planner::Arguments;
 use troupe_models::pattern::constant;
 
@@ -64,7 +65,7 @@ impl<'a> Sources<'a> {
     fn have_table(&self, table: &str) -> bool {
         let (source, label) = (
             format!("the table {table}"),
-            format!("{}: ", joins::singular(table)),
+            format!("{}: ", nouns::singular(table)),
         );
         let mut lines = self.answer.lines().map(|line| line.trim_end_matches('.'));
         let has_tables = self.answer.contains("the table ");

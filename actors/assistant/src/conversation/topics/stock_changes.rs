@@ -18,9 +18,10 @@ use super::question::{ContentWord, Question};
 use super::row_changes::{self, Found};
 use super::select::quoted;
 use super::whole_tables::{self, WholeTable, matching};
-use super::{declined, files, joins, likeness, paths, sheets, steps, tables};
+use super::{declined, files, likeness, paths, sheets, steps, tables};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::state::Routed;
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::planner::Arguments;
 use crate::router::tool_effect::may_change_something;
@@ -157,7 +158,7 @@ struct Cell {
 fn cell(thing: &str, table: &str, names: &[String], cells: &[Vec<String>]) -> Option<Cell> {
     let column = stock_column(thing, names, cells)?;
     let table_name = analysis::spaced(table).to_lowercase();
-    let is_record = |part: &str| RECORDS.contains(&joins::singular(part).as_str());
+    let is_record = |part: &str| RECORDS.contains(&nouns::singular(part).as_str());
     if table_name.split(' ').any(is_record) {
         return None;
     }

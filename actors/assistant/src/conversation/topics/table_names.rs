@@ -2,9 +2,10 @@
 
 use super::abilities::{Ability, Toolbox};
 use super::question::Question;
-use super::{joins, tables};
+use super::tables;
 use crate::conversation::ahead::Lookup;
 use crate::letters;
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::wording::{phrases, request};
 use crate::thesaurus;
@@ -91,12 +92,7 @@ fn tables_for(noun: &str) -> &'static str {
 }
 
 fn singular(noun: &str) -> String {
-    match noun.strip_suffix("'s").unwrap_or(noun) {
-        "children" => "child".to_owned(),
-        "classes" => "class".to_owned(),
-        "movies" => "movie".to_owned(),
-        noun => joins::singular(noun),
-    }
+    nouns::singular(noun.strip_suffix("'s").unwrap_or(noun))
 }
 
 /// A text with the names of these tables for other words, each only if one table fits.

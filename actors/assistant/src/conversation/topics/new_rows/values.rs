@@ -13,6 +13,7 @@ use crate::conversation::topics::columns::{self, Table};
 use crate::conversation::topics::insert::PHONES;
 use crate::conversation::topics::whole_tables::WholeTable;
 use crate::conversation::topics::{joins, row_changes};
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::planner::rules::moment;
 use crate::router::wording::phrases::{self, Word};
@@ -130,7 +131,7 @@ impl<'a> Column<'a> {
                 let parent = known.iter().find(|whole| whole.table.name == parent.name)?;
                 let labels = parent.labels(key).into_iter();
                 Some(Referred {
-                    noun: joins::singular(&parent.table.name),
+                    noun: nouns::singular(&parent.table.name),
                     rows: labels.map(|(key, label)| (label.to_lowercase(), key)).collect(),
                 })
             });

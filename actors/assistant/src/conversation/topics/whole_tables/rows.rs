@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 use crate::conversation::topics::columns::{Column, Table};
 use crate::conversation::topics::{joins, row_changes};
 use crate::documents::tables::markdown::{cells, is_rule, push_row, push_rule};
+use crate::nouns;
 use crate::router::index::analysis;
 
 /// Words in the names of columns that have a part of a person's name.
@@ -243,7 +244,7 @@ impl ReferredNames {
         let (parent, key) = joins::referred(column, table, tables)?;
         let parent = all.iter().find(|whole| whole.table.name == parent.name)?;
         Some(Self {
-            noun: joins::singular(&parent.table.name),
+            noun: nouns::singular(&parent.table.name),
             names: parent.labels(key),
         })
     }

@@ -8,10 +8,11 @@ use regex::Regex;
 use super::Asked;
 use super::unfinished::DROPPED;
 use super::words::{listed, named_rows, plain};
+use crate::conversation::topics::likeness;
 use crate::conversation::topics::question::{ContentWord, Question};
 use crate::conversation::topics::row_changes::STATES;
 use crate::conversation::topics::whole_tables::WholeTable;
-use crate::conversation::topics::{joins, likeness};
+use crate::nouns;
 use crate::router::index::analysis;
 use troupe_models::pattern::constant;
 
@@ -92,7 +93,7 @@ fn with_typing_errors(asked: &Asked<'_>) -> Option<Vec<usize>> {
     let whole = asked.whole;
     let rows = whole.with_parents(asked.all);
     let found: Vec<usize> = (0..rows.len()).filter(|row| has_all(&rows[*row])).collect();
-    let is_parent = |other: &&WholeTable| whole.names.contains(&joins::singular(&other.table.name));
+    let is_parent = |other: &&WholeTable| whole.names.contains(&nouns::singular(&other.table.name));
     let mut parents = asked.all.iter().filter(is_parent);
     let is_known = !found.is_empty() || parents.any(|parent| parent.cells.iter().any(has_all));
     is_known.then_some(found)

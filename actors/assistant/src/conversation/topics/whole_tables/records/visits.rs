@@ -12,9 +12,9 @@ use troupe_protocol::text::counted;
 use super::Asked;
 use super::words::{listed, plain, plain_words};
 use crate::conversation::answer::offers::capitalised;
-use crate::conversation::topics::joins;
 use crate::conversation::topics::question::Question;
 use crate::conversation::topics::whole_tables::{WholeTable, minute_of_day, nearest_rows};
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::planner::rules::entities::overlaps;
 use crate::router::planner::rules::moment;
@@ -171,7 +171,7 @@ pub fn told(asked: &Asked<'_>) -> Option<String> {
 /// What a row of the table is called; nothing if the rows are no appointments.
 fn noun(table: &str) -> Option<&'static str> {
     let name = analysis::spaced(table).to_lowercase();
-    let last = joins::singular(name.rsplit(' ').next()?);
+    let last = nouns::singular(name.rsplit(' ').next()?);
     VISITS.iter().copied().find(|noun| *noun == last)
 }
 

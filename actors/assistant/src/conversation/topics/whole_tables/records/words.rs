@@ -7,8 +7,9 @@ use regex::Regex;
 use super::Asked;
 use crate::conversation::topics::question::{ContentWord, Question};
 use crate::conversation::topics::whole_tables::{WholeTable, nearest_rows};
-use crate::conversation::topics::{joins, row_changes, tables};
+use crate::conversation::topics::{row_changes, tables};
 use crate::letters;
+use crate::nouns;
 use crate::router::index::analysis;
 use crate::router::wording::phrases;
 use crate::thesaurus;
@@ -16,8 +17,6 @@ use troupe_models::pattern::constant;
 
 /// Shorter words have no ending of the plural: "gas".
 const PLURAL_LETTERS_MIN: usize = 4;
-/// Before the ending "es" of a plural: "boxes", "finches".
-const HISSING: [&str; 4] = ["ch", "sh", "ss", "x"];
 /// Names of columns and tables with people.
 pub(super) const PEOPLE: &[&str] = &[
     "adopter",
@@ -70,13 +69,7 @@ pub fn plain(word: &str) -> String {
     if word.len() < PLURAL_LETTERS_MIN {
         return word;
     }
-    let hissing = word
-        .strip_suffix("es")
-        .filter(|stem| HISSING.iter().any(|end| stem.ends_with(end)));
-    match hissing {
-        Some(stem) => stem.to_owned(),
-        None => joins::singular(&word),
-    }
+    nouns::singular(&word)
 }
 
 /// The words of a text as [`plain`] ones.
@@ -100,7 +93,7 @@ pub fn is_recorded_in(word: &str, table: &str) -> bool {
 
 fn recorded(word: &str) -> &'static [String] {
     match thesaurus::records(word) {
-        [] => thesaurus::records(&joins::singular(word)),
+        [] => thesaurus::records(&nouns::singular(word)),
         terms => terms,
     }
 }
@@ -114,7 +107,7 @@ pub fn is_noun_for(word: &ContentWord, table: &str) -> bool {
 
 /// Whether the rows of a table are people.
 pub fn lists_people(table: &str) -> bool {
-    PEOPLE.contains(&joins::singular(table).as_str())
+    PEOPLE.contains(&nouns::singular(table).as_str())
 }
 
 /// The column with the people that the rows of a table are about.
