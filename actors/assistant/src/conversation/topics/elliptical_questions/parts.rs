@@ -122,7 +122,7 @@ fn run<'a>(words: &'a [Word], at: usize, prepositions: &str) -> &'a [Word] {
 /// Where these words stand; nothing without any, or for too many.
 fn span(words: &[Word]) -> Option<Range<usize>> {
     let (first, last) = (words.first()?, words.last()?);
-    (words.len() <= PART_WORDS_MAX).then(|| first.span.start..last.span.end)
+    (words.len() <= PART_WORDS_MAX).then_some(first.span.start..last.span.end)
 }
 
 #[cfg(test)]
