@@ -5,16 +5,24 @@ const IRREGULAR: &[(&str, &str)] = &[
     ("buses", "bus"),
     ("children", "child"),
     ("cookies", "cookie"),
+    ("fish", "fish"),
     ("geese", "goose"),
     ("men", "man"),
     ("mice", "mouse"),
     ("movies", "movie"),
     ("people", "person"),
     ("series", "series"),
+    ("sheep", "sheep"),
+    ("staff", "staff"),
     ("women", "woman"),
 ];
 /// Endings after which the plural adds "es": "boxes", "finches".
 const SIBILANTS: [&str; 4] = ["ch", "sh", "ss", "x"];
+
+/// Whether a noun in lower case has the form of a plural.
+pub fn is_plural(noun: &str) -> bool {
+    noun.ends_with('s') || IRREGULAR.iter().any(|(plural, _)| *plural == noun)
+}
 
 /// A noun in the singular and in lower case: "customer" for "Customers".
 pub fn singular(noun: &str) -> String {

@@ -50,7 +50,7 @@ fn noun(question: &Question<'_>, table: &str) -> Option<String> {
         noun.push(&question.text[word.span.clone()]);
     }
     let last = noun.last()?;
-    let is_plural = last.ends_with('s') || IRREGULAR.iter().any(|(plural, _)| plural == last);
+    let is_plural = nouns::is_plural(last);
     (is_plural && noun.len() <= WORDS_MAX).then(|| noun.join(" "))
 }
 
