@@ -42,6 +42,7 @@ mod raw_log;
 pub mod replicated;
 mod sled_disk;
 mod sled_engine;
+mod sled_watchdog;
 mod tree;
 mod unreadable;
 mod verify;

@@ -1,9 +1,11 @@
 //! The database of `sled_engine` and its file: syncs, and how much is written between two of them.
 
 use std::fs::File;
+use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::engine::{BULK_STEP_BYTES, EngineError};
+use super::sled_watchdog::SledWatchdog;
 
 pub(super) struct Disk {
     pub(super) database: sled::Db,
@@ -12,16 +14,18 @@ pub(super) struct Disk {
     is_synchronous: bool,
     /// Written since the last sync.
     unsynced_bytes: AtomicUsize,
+    _watchdog: SledWatchdog,
 }
 
 impl Disk {
-    pub(super) fn new(database: sled::Db, file: File, is_synchronous: bool) -> Self {
-        Self {
+    pub(super) fn new(database: sled::Db, file: File, is_synchronous: bool) -> io::Result<Self> {
+        Ok(Self {
+            _watchdog: SledWatchdog::start(database.clone())?,
             database,
             file,
             is_synchronous,
             unsynced_bytes: AtomicUsize::new(0),
-        }
+        })
     }
 
     /// Returns once everything written so far would survive a power cut.

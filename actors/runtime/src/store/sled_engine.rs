@@ -21,6 +21,7 @@
 //!   for ever (probably spacejam/sled#1412). So few segments are written between two syncs: a write that would exceed
 //!   `BULK_STEP_BYTES` syncs first (`Disk::make_room`), and callers divide larger ones (`engine::steps`, `RawLog::append`,
 //!   the log's state machine). `flush_async` occupies one of these threads, too, and is not used.
+//! - After a failed write, a sync may wait for ever unless `sled_watchdog` wakes it.
 //! - What it writes besides the log needs no sync of ours later on: the settings are never written again, and a snapshot is
 //!   synced before it gets its name. Whether that name survives does not matter: from the snapshot before, or none, sled
 //!   reads more of the log and comes to the same.
@@ -136,8 +137,10 @@ impl SledEngine {
                  writes can damage the database"
             );
         }
+        let disk = Disk::new(database, file, synchronous.is_ok());
+        let disk = disk.map_err(|error| StoreError::file("start writing to", &path, &error))?;
         Ok(Self {
-            disk: Arc::new(Disk::new(database, file, synchronous.is_ok())),
+            disk: Arc::new(disk),
             piece_bytes_max: segment_bytes / 4 / PIECES_PER_QUARTER - KEY_ROOM_BYTES,
             trees: Mutex::default(),
         })
