@@ -22,7 +22,7 @@ RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RE
 # Asked when it is used: the setup just before may have put it there.
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
-.PHONY: help run setup build budgets test test-rust test-routing test-speech test-sight test-planner test-clients test-browser test-upgrade bench-index faults fuzz web web-check bench bench-cluster bench-documents lint fmt deny clean-cache dist test-packages
+.PHONY: help run setup build budgets test test-rust test-timed test-routing test-speech test-sight test-planner test-clients test-browser test-upgrade bench-index faults fuzz web web-check bench bench-cluster bench-documents lint fmt deny clean-cache dist test-packages
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -40,12 +40,15 @@ build: ## the program that packages ship
 dist: $(if $(TROUPE_BIN),,build) ## packages for users, in target/packages; TROUPE_BIN names a program that is already built
 	.ci/package/build "$(or $(TROUPE_BIN),$(DIST_BIN))" "$(TARGET_DIR)/packages"
 
-test: setup test-rust test-browser ## everything: unit, end-to-end with real servers, browser
+test: setup test-rust test-timed test-browser ## everything: unit, end-to-end with real servers, browser
 
 # All is built at once, as later steps need it: what is built for one crate alone has other features and begins anew.
-test-rust: ## unit and end-to-end tests; needs setup once
+test-rust: ## unit and end-to-end tests, except those of test-timed; needs setup once
 	$(CARGO) build --workspace --bins --tests
-	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --untimed
+
+test-timed: ## tests that need idle processors: clusters, measurements, models; needs setup and test-rust once
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --timed
 	@$(MAKE) --no-print-directory test-routing test-speech test-sight
 
 # With the whole workspace, as test-rust builds it: a single crate would have all that it depends on built anew.
