@@ -20,7 +20,8 @@ async fn misspelled_name_finds_the_person() {
             ..Search::default()
         };
         let (search, note) = bed.documents.with_known_names(search, &ada).await;
-        assert_eq!(search.text, "what is the phone number of Marek Zieliński?");
+        // The index finds a name without its accents, so only a misspelled name is replaced.
+        assert_eq!(search.text, question.replace("Zielinksi", "Zieliński"));
         assert_eq!(note.is_some(), has_note, "{question}");
         let said = bed.ask(people.id, &search.text, &ada).await;
         assert!(said.starts_with("Phone: +49 3581 550"), "{question}\n{said}");
