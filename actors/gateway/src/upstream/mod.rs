@@ -356,6 +356,16 @@ impl UpstreamActor {
             return;
         }
         let error = self.pooled_server.masked(error);
+        // Polling makes up to 40 attempts per second, and each report notifies all clients of changed lists.
+        let is_same = |last: &UpstreamError| last.to_string() == error.to_string();
+        if !(self.lifecycle.polls_at(now) && self.last_error.as_ref().is_some_and(is_same)) {
+            self.report_failure(&error);
+        }
+        self.last_error = Some(error);
+        self.carry_out(todo, ctx);
+    }
+
+    fn report_failure(&self, error: &UpstreamError) {
         let reason = error.clone().without_search_path().to_string();
         self.pooled_server.log.note(&format!("not connected: {reason}"));
         // The node's log can be exported.
@@ -365,8 +375,6 @@ impl UpstreamActor {
             server: self.pooled_server.name.clone(),
             reason,
         });
-        self.last_error = Some(error);
-        self.carry_out(todo, ctx);
     }
 
     fn noticed(&mut self, notice: Notice, ctx: &Context<Self>) {

@@ -183,7 +183,8 @@ impl Lifecycle {
         }
     }
 
-    fn polls_at(&self, now: Instant) -> bool {
+    /// Whether attempts follow each other quickly, because calls wait for the return of a server that Troupe does not start.
+    pub fn polls_at(&self, now: Instant) -> bool {
         self.polls && self.calls_wait_until().is_some_and(|until| now < until)
     }
 

@@ -22,6 +22,7 @@ use troupe_protocol::mcp::Era;
 use troupe_protocol::server::Transport;
 
 use super::bed::*;
+use crate::upstream::UpstreamEvent;
 use troupe_runtime::testkit;
 
 type Stream = mpsc::UnboundedSender<Event>;
@@ -245,4 +246,22 @@ async fn an_endpoint_of_another_origin_gets_no_requests() {
     assert!(error.to_string().contains("another origin"), "{error}");
     assert_eq!(other.fake.unauthorized.load(Ordering::SeqCst), 0);
     assert_eq!(other.fake.sessions.load(Ordering::SeqCst), 0);
+}
+
+#[tokio::test]
+async fn repeated_failures_to_reach_a_lost_server_are_reported_once() {
+    let (bed, server) = (Bed::new().await, serve().await);
+    register(&bed, &server);
+    bed.call("old", "a").await.unwrap();
+    let mut events = bed.upstreams.subscribe();
+    let fake = Arc::clone(&server.fake);
+    drop(server);
+    fake.streams.lock().clear();
+    // The node tries to connect about 25 times in this second.
+    let until = tokio::time::Instant::now() + Duration::from_secs(1);
+    let mut reports = 0;
+    while let Ok(event) = tokio::time::timeout_at(until, events.recv()).await {
+        reports += usize::from(matches!(event, Ok(UpstreamEvent::Down { .. })));
+    }
+    assert!(reports <= 4, "{reports} reports");
 }
