@@ -11,7 +11,7 @@ pub mod separator;
 mod set;
 mod start;
 
-use std::{collections::BTreeMap, fmt::Write, process::ExitCode, time::Duration};
+use std::{collections::BTreeMap, fmt::Write, io::Read, process::ExitCode, time::Duration};
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
@@ -525,18 +525,36 @@ fn detail_in_words(detail: ServerDetail) -> String {
 
 /// The text of a file, or of standard input (`-`).
 pub(super) fn read_input(file: &std::path::Path) -> Result<String, CliError> {
-    let text = if file.as_os_str() == "-" {
-        std::io::read_to_string(std::io::stdin())
+    let failed = |reason: String| CliError::Failed(format!("cannot read {}: {reason}", file.display()));
+    let mut bytes = Vec::new();
+    let read = if file.as_os_str() == "-" {
+        std::io::stdin().read_to_end(&mut bytes)
     } else {
-        std::fs::read_to_string(file)
+        std::fs::File::open(file).and_then(|mut file| file.read_to_end(&mut bytes))
     };
-    text.map_err(|error| CliError::Failed(format!("cannot read {}: {error}", file.display())))
+    read.map_err(|error| failed(error.to_string()))?;
+    decoded(&bytes)
+        .ok_or_else(|| failed("the file is not UTF-8 or UTF-16 text; save the file as UTF-8".to_owned()))
+}
+
+/// UTF-8 text, or UTF-16 text with a byte order mark, as Windows PowerShell writes it.
+fn decoded(bytes: &[u8]) -> Option<String> {
+    let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
+    (!has_errors).then(|| text.into_owned())
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+
+    #[test]
+    fn input_may_be_utf_16() {
+        let utf_16 = "\u{feff}{\"é\": 1}".encode_utf16().flat_map(u16::to_le_bytes);
+        assert_eq!(decoded(&utf_16.collect::<Vec<u8>>()).unwrap(), "{\"é\": 1}");
+        assert_eq!(decoded("é".as_bytes()).unwrap(), "é");
+        assert_eq!(decoded(b"caf\xe9"), None);
+    }
 
     #[test]
     fn headers_are_written_with_either_sign() {

@@ -2,6 +2,7 @@
   import FlaskConical from "@lucide/svelte/icons/flask-conical";
   import { push } from "svelte-spa-router";
   import { refersToAccount, valuesAfter } from "$lib/accounts/entry";
+  import { textOf } from "$lib/file-text";
   import { splitCommand, suggestName } from "$lib/import/command";
   import { isComplete, newGrpcForm, sourceOf } from "$lib/import/grpc";
   import { SERVER_NAME, SERVER_NAME_RULE } from "$lib/import/name";
@@ -132,7 +133,7 @@
 
   async function readFile(event: Event & { currentTarget: HTMLInputElement }) {
     const file = event.currentTarget.files?.[0];
-    const text = file && (await file.text());
+    const text = file && (await textOf(file));
     if (text !== undefined && way === "file") content = text;
     else if (text !== undefined) document = text;
     changed();

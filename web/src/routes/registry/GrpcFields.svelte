@@ -1,6 +1,7 @@
 <script lang="ts">
   // The URL of a gRPC service, and the definition of its methods.
   import X from "@lucide/svelte/icons/x";
+  import { textOf } from "$lib/file-text";
   import { type GrpcForm, inBase64, repeatedPath, withProtos } from "$lib/import/grpc";
 
   let { form = $bindable(), urlIssue = null, hasDescriptors = false }: { form: GrpcForm; urlIssue?: string | null; hasDescriptors?: boolean } = $props();
@@ -17,7 +18,7 @@
 
   async function addProtos({ currentTarget: input }: Event & { currentTarget: HTMLInputElement }) {
     const files = Array.from(input.files ?? []);
-    const added = await Promise.all(files.map(async (file) => ({ name: file.name, text: await file.text() })));
+    const added = await Promise.all(files.map(async (file) => ({ name: file.name, text: await textOf(file) })));
     form.protos = withProtos(form.protos, added);
     input.value = "";
   }
