@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::grpc::GrpcDescriptors;
+use super::manifest::META_IMPORTED_VALUES;
 use super::manifest::{Argument, Input, KeyValueInput, ServerJson};
 use super::operation::{OpenApiDocument, Transport};
 use crate::access::{Principal, Role, TemplatePart};
@@ -111,6 +112,9 @@ impl Audience {
         let mut shown = Arc::clone(manifest);
         if self == Self::Others && has_values {
             hide_values(Arc::make_mut(&mut shown));
+        }
+        if self == Self::Others && manifest.meta.contains_key(META_IMPORTED_VALUES) {
+            Arc::make_mut(&mut shown).meta.remove(META_IMPORTED_VALUES);
         }
         shown
     }

@@ -22,6 +22,8 @@ pub const META_ADVERTISED_TOOLS: &str = "troupe.registry/advertised-tools";
 /// The key in the `_meta` of a manifest for changes during an import. Servers from a client's configuration file always
 /// have it.
 pub const META_IMPORTED: &str = "troupe.registry/imported";
+/// Key in `_meta` with the names of the variables and headers that the last import has set. Only administrators see it.
+pub const META_IMPORTED_VALUES: &str = "troupe.registry/imported-values";
 
 /// Describes an MCP server, and how to install, start or reach it.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]

@@ -448,5 +448,18 @@ fn merge_values(
     Ok(())
 }
 
+impl DraftTransport {
+    /// The environment variables of a process, or the headers of a remote server.
+    pub(crate) fn values_mut(&mut self) -> &mut DraftValues {
+        match self {
+            Self::Stdio { env, .. } => env,
+            Self::StreamableHttp { headers, .. }
+            | Self::Sse { headers, .. }
+            | Self::OpenApi { headers, .. }
+            | Self::Grpc { headers, .. } => headers,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,7 @@
 //! - `client`: configuration files of MCP clients
 //! - `server_json`: entries of the official MCP registry; `seed`: their form of May 2025
 //! - `catalog`: JSON lines of a catalogue, with the tools that each server says it has
-//! - `plan`: compares the entries with the registered servers
+//! - `plan`: compares the entries with the registered servers; `reimport`: with servers of an earlier import
 //!
 //! A server is enabled at once only if the user imported it on purpose (a client's file, a single manifest) and no value is
 //! missing: importing a registry must not start hundreds of processes.
@@ -14,6 +14,7 @@ mod catalog;
 mod client;
 mod format;
 mod plan;
+mod reimport;
 mod seed;
 mod server_json;
 mod text;

@@ -4,23 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use secrecy::SecretString;
-use serde_json::json;
 use troupe_protocol::access::{SecretName, SecretTemplate};
-use troupe_protocol::server::manifest::META_IMPORTED;
 use troupe_protocol::server::{
-    ClearText, ImportNote, ImportReport, MissingSecret, OfficialStatus, Operation, RawJson, RejectedImport,
+    ClearText, ImportNote, ImportReport, MissingSecret, OfficialStatus, Operation, RejectedImport,
     ServerJson, ServerName, ServerPatch, Transport,
 };
 use troupe_protocol::time::Timestamp;
 
 use super::super::derive::{self, SuppliedValues};
-use super::super::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE};
+use super::super::draft::{self, DraftTransport, DraftValue, LOCAL_NAMESPACE};
 use super::super::error::RegistryError;
 use super::super::missing::{MissingValue, fill_own_variables, name_values, named};
 use super::super::record::ServerRecord;
 use super::super::seal;
 use super::super::secrets::SecretSealer;
 use super::super::state::{Change, Publishing, Registration, RegistryState};
+use super::reimport::{differences, is_imported, keep_added_values, mark_imported, value_names};
 use super::{ENTRIES_MAX, Item, Read, as_u32};
 
 /// What an import does.
@@ -131,6 +130,7 @@ impl Planner<'_> {
                 "contains no letter (a-z) or digit; rename the server in the file",
             )
         })?;
+        let value_names = value_names(&mut item.transport);
         let mut sealed = self.sealed(&name, &mut item, None)?;
         let is_complete = sealed.transport.is_some() && sealed.unset.is_empty();
         let operation = Operation {
@@ -142,7 +142,7 @@ impl Planner<'_> {
         };
         let mut manifest = item.manifest.clone();
         if manifest.name.starts_with(LOCAL_NAMESPACE) {
-            mark_imported(&mut manifest);
+            mark_imported(&mut manifest, &value_names);
         }
         let registration = Registration {
             name: name.clone(),
@@ -158,6 +158,7 @@ impl Planner<'_> {
     fn update(&mut self, record: &ServerRecord, mut item: Item) -> Result<(), RegistryError> {
         let name = record.name.clone();
         let before = record.operation.transport.as_ref();
+        let value_names = value_names(&mut item.transport);
         let mut sealed = self.sealed(&name, &mut item, Some(record))?;
         let latest = record.latest().map(|version| &version.manifest.description);
         let is_given = item.manifest.description != draft::local_manifest(&name, None, None).description;
@@ -172,10 +173,9 @@ impl Planner<'_> {
             self.keep(&name, record, sealed);
             return Ok(());
         }
-        let is_imported = is_imported(record);
-        if !is_imported && !self.replace.contains(&name) {
+        if !is_imported(record) && !self.replace.contains(&name) {
             let note = format!(
-                "the registered server differs from the file ({}) and stays unchanged. To replace the \
+                "not imported, because a server of this name was added manually and differs in: {}. To replace the \
                  server, import with --replace {name}. To keep both, rename the server in the file",
                 changes.join(", ")
             );
@@ -199,14 +199,9 @@ impl Planner<'_> {
         let mut change = self
             .work
             .update(&name, &patch, sealed.transport.take(), self.now)?;
-        if !is_imported {
-            for published in change
-                .puts
-                .iter_mut()
-                .flat_map(|put| &mut Arc::make_mut(put).versions)
-            {
-                mark_imported(Arc::make_mut(&mut published.manifest));
-            }
+        let records = change.puts.iter_mut();
+        for published in records.flat_map(|put| &mut Arc::make_mut(put).versions) {
+            mark_imported(Arc::make_mut(&mut published.manifest), &value_names);
         }
         item.notes.insert(0, format!("changed: {}", changes.join(", ")));
         self.report.updated_names.push(name.clone());
@@ -276,6 +271,9 @@ impl Planner<'_> {
         if let Some(before) = record.and_then(|record| record.operation.transport.as_ref()) {
             self.keep_secrets(&mut draft, before);
         }
+        if let Some(record) = record {
+            keep_added_values(&mut draft, record);
+        }
         let revision = record.map(|record| record.revision + 1);
         let sealing = seal::seal(name, draft, revision)?;
         let mut transport = sealing.transport;
@@ -301,16 +299,10 @@ impl Planner<'_> {
         })
     }
 
-    /// Leaves values alone that the vault has already, so that only changed ones are encrypted again. A placeholder does not
+    /// Keeps values that the vault has already, so that only changed ones are encrypted again. A placeholder does not
     /// replace a value that the user has set since.
     fn keep_secrets(&self, draft: &mut DraftTransport, before: &Transport) {
-        let values: &mut DraftValues = match draft {
-            DraftTransport::Stdio { env, .. } => env,
-            DraftTransport::StreamableHttp { headers, .. }
-            | DraftTransport::Sse { headers, .. }
-            | DraftTransport::OpenApi { headers, .. }
-            | DraftTransport::Grpc { headers, .. } => headers,
-        };
+        let values = draft.values_mut();
         for (name, template) in before.templates() {
             let Some(value) = values.get_mut(name) else {
                 continue;
@@ -445,17 +437,6 @@ fn derived(name: &ServerName, manifest: &ServerJson) -> Result<Option<Transport>
     Ok(Some(seal::seal(name, draft, None)?.transport))
 }
 
-/// Whether a server came from the file of a client, which then may change it.
-fn is_imported(record: &ServerRecord) -> bool {
-    let mut versions = record.versions.iter();
-    versions.any(|version| version.manifest.meta.contains_key(META_IMPORTED))
-}
-
-fn mark_imported(manifest: &mut ServerJson) {
-    let mark = || RawJson::from_value(&json!({}));
-    manifest.meta.entry(META_IMPORTED.to_owned()).or_insert_with(mark);
-}
-
 fn set_status(change: &mut Change, version: &str, status: OfficialStatus) {
     for record in &mut change.puts {
         let versions = Arc::make_mut(record).versions.iter_mut();
@@ -463,56 +444,6 @@ fn set_status(change: &mut Change, version: &str, status: OfficialStatus) {
             published.official.status = status;
         }
     }
-}
-
-/// The members in which two transports differ.
-fn differences(before: Option<&Transport>, after: &Transport) -> Vec<String> {
-    let mut members = Vec::new();
-    let mut compare = |member: &str, is_same: bool| {
-        if !is_same {
-            members.push(member.to_owned());
-        }
-    };
-    match (before, after) {
-        (
-            Some(Transport::Stdio {
-                command, args, cwd, ..
-            }),
-            Transport::Stdio {
-                command: new_command,
-                args: new_args,
-                cwd: new_cwd,
-                ..
-            },
-        ) => {
-            compare("command", command == new_command);
-            compare("args", args == new_args);
-            compare("cwd", cwd == new_cwd);
-        }
-        (
-            Some(Transport::StreamableHttp { url, .. } | Transport::Sse { url, .. }),
-            Transport::StreamableHttp { url: new_url, .. } | Transport::Sse { url: new_url, .. },
-        ) => {
-            compare("url", url == new_url);
-            compare("type", before.map(Transport::kind) == Some(after.kind()));
-        }
-        _ => return vec!["the transport".to_owned()],
-    }
-    let templates = |transport: &Transport| -> BTreeMap<String, SecretTemplate> {
-        let templates = transport.templates();
-        templates
-            .map(|(name, template)| (name.to_owned(), template.clone()))
-            .collect()
-    };
-    let (old, new) = (before.map(templates).unwrap_or_default(), templates(after));
-    let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-    members.extend(
-        names
-            .into_iter()
-            .filter(|name| old.get(*name) != new.get(*name))
-            .cloned(),
-    );
-    members
 }
 
 /// The first name that is free; when none is, the first with a number.

@@ -20,6 +20,7 @@ use super::*;
 
 mod clients;
 mod entries;
+mod reimport;
 
 /// Secrets by name.
 #[derive(Default)]

@@ -7,6 +7,7 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::{OfficialStatus, ServerName};
 
 use super::values::Values;
+use super::windows;
 use crate::registry::draft::{self, DraftTransport, DraftValue, DraftValues};
 use crate::registry::import::{ImportContext, Item};
 use crate::registry::missing::inline;
@@ -161,10 +162,7 @@ impl ServerEntry<'_> {
             Some((_, Value::Array(args))) => words.extend(texts("args", &args)?),
             Some((name, _)) => return Err(format!("`{name}` must be a list of strings")),
         }
-        if runs_in_windows_shell(&words) {
-            words.drain(..2);
-            notes.push("`cmd /c` is left out, because it works only on Windows".to_owned());
-        }
+        notes.extend(windows::adapt(&mut words, self.server));
         if words.first().is_none_or(|program| program.trim().is_empty()) {
             return Err("the command is empty".to_owned());
         }
@@ -210,16 +208,6 @@ impl ServerEntry<'_> {
         };
         Ok((transport, values))
     }
-}
-
-/// Whether a command runs in `cmd /c`, which programs such as `npx` need on Windows alone.
-fn runs_in_windows_shell(words: &[String]) -> bool {
-    let is_shell = |word: &String| matches!(word.to_ascii_lowercase().as_str(), "cmd" | "cmd.exe");
-    cfg!(not(windows))
-        && words.first().is_some_and(is_shell)
-        && words
-            .get(1)
-            .is_some_and(|option| option.eq_ignore_ascii_case("/c"))
 }
 
 fn is_relative(word: &str) -> bool {

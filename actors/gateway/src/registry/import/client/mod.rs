@@ -14,7 +14,7 @@
 //!
 //! `entry` reads one server, `placeholder` and `values` what stands for values of the client's machine, `example` finds values
 //! that the user has not replaced, `own` recognises entries that connect the client to Troupe, `name` names servers that have
-//! no name.
+//! no unique name, `windows` adapts command lines that were written for Windows.
 
 mod entry;
 mod example;
@@ -22,6 +22,7 @@ mod name;
 mod own;
 mod placeholder;
 mod values;
+mod windows;
 
 use std::collections::BTreeMap;
 
@@ -74,6 +75,7 @@ pub(super) fn read(root: &Value, context: &ImportContext) -> Result<Read, Regist
     }
     let mut read = Read::default();
     let mut known: BTreeMap<ServerName, Vec<&Value>> = BTreeMap::new();
+    let variants = variants(&sections);
     let mut index = 0;
     for section in &sections {
         for &(name, value) in &section.servers {
@@ -90,7 +92,13 @@ pub(super) fn read(root: &Value, context: &ImportContext) -> Result<Read, Regist
                 index += 1;
                 continue;
             };
-            // Projects repeat servers. Others of the same name get a number.
+            // Projects repeat servers. Different servers of the same name get the name of their project, or else a number.
+            let variants = &variants[name];
+            let first = variants.iter().find(|(other, _)| *other == value);
+            let server = match first.and_then(|(_, project)| *project) {
+                Some(project) if variants.len() > 1 && !name.is_empty() => name::in_project(server, project),
+                _ => server,
+            };
             let same_name = known.entry(server.clone()).or_default();
             if same_name.contains(&value) {
                 continue;
@@ -123,6 +131,21 @@ pub(super) fn read(root: &Value, context: &ImportContext) -> Result<Read, Regist
         }
     }
     Ok(read)
+}
+
+/// The different entries of each name, each with the first project that has it. An entry outside of projects has no project.
+fn variants<'a>(sections: &[Section<'a>]) -> BTreeMap<&'a str, Vec<(&'a Value, Option<&'a str>)>> {
+    let mut variants: BTreeMap<&str, Vec<(&Value, Option<&str>)>> = BTreeMap::new();
+    for section in sections {
+        for &(name, value) in &section.servers {
+            let entries = variants.entry(name).or_default();
+            match entries.iter_mut().find(|(other, _)| *other == value) {
+                Some((_, project)) => *project = section.project.and(*project),
+                None => entries.push((value, section.project)),
+            }
+        }
+    }
+    variants
 }
 
 fn unused(server: ServerName, known: &BTreeMap<ServerName, Vec<&Value>>) -> ServerName {

@@ -1,4 +1,4 @@
-//! Names for servers that have none in the file, as when only the server's own object was copied. Pure.
+//! Names for servers that have no unique name in the file, as when only the server's own object was copied. Pure.
 
 use serde_json::Value;
 use troupe_protocol::server::ServerName;
@@ -38,6 +38,13 @@ pub(super) fn of_server(server: &Value) -> Option<ServerName> {
     let is_package = |word: &&&str| !word.starts_with('-');
     let named = args.iter().rev().find(is_server);
     of_package(named.or_else(|| args.iter().find(is_package)).unwrap_or(program))
+}
+
+/// A name with the folder of a project: `db-shop`. Unlike a number, the folder stays the same when other projects are removed.
+pub(super) fn in_project(server: ServerName, project: &str) -> ServerName {
+    let folder = project.rsplit(['/', '\\']).find(|folder| !folder.is_empty());
+    let named = folder.and_then(|folder| ServerName::from_any(&format!("{server}-{folder}")));
+    named.unwrap_or(server)
 }
 
 fn of_url(url: &str) -> Option<ServerName> {

@@ -472,20 +472,21 @@ fn servers_of_the_same_name_stay_apart() {
         "/c": {"mcpServers": {"x": {"command": "two"}, "天气": {"command": "y"}, "bad": {"note": 1}, "n": 5}}}}"#;
     let mut imports = Imports::default();
     let report = imports.import(text).unwrap();
-    assert_eq!(imports.received("x"), ["./one", "/a"]);
-    assert_eq!(imports.received("x-2"), ["two"]);
+    assert_eq!(imports.received("x-a"), ["./one", "/a"]);
+    assert_eq!(imports.received("x-b"), ["two"]);
+    assert_eq!(report.imported, 2);
     let rejected: Vec<&str> = report.rejected.iter().map(|entry| entry.name.as_str()).collect();
     assert_eq!(rejected, ["天气", "bad", "n"]);
 
     let text = r#"{"projects": {
-        "/a": {"mcpServers": {"x": {"command": "one"}}},
-        "/b": {"mcpServers": {"x": {"command": "two"}, "x-2": {"command": "three"}}}}}"#;
+        "/old/a": {"mcpServers": {"x": {"command": "one"}}},
+        "/new/a": {"mcpServers": {"x": {"command": "two"}, "x-a-2": {"command": "three"}}}}}"#;
     let mut imports = Imports::default();
     let report = imports.import(text).unwrap();
     assert_eq!(
         report.imported, 3,
-        "x-2 in the file does not replace the second x"
+        "x-a-2 in the file does not replace the second x"
     );
-    assert_eq!(imports.received("x-2"), ["two"]);
-    assert_eq!(imports.received("x-2-2"), ["three"]);
+    assert_eq!(imports.received("x-a-2"), ["two"]);
+    assert_eq!(imports.received("x-a-2-2"), ["three"]);
 }

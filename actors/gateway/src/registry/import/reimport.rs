@@ -1,0 +1,143 @@
+//! Compares a server with its entry in a client's file that is imported again. Pure.
+//!
+//! An import marks the manifest of a server, and records the names of the variables and headers of the entry. The next import
+//! uses the names to tell values that were removed from the file from values that an administrator has added in Troupe.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::json;
+use troupe_protocol::access::SecretTemplate;
+use troupe_protocol::server::manifest::{META_IMPORTED, META_IMPORTED_VALUES};
+use troupe_protocol::server::{RawJson, ServerJson, Transport};
+use url::Url;
+
+use super::super::draft::{DraftTransport, DraftValue};
+use super::super::record::ServerRecord;
+
+/// Whether a server came from the file of a client, which then may change the server.
+pub(super) fn is_imported(record: &ServerRecord) -> bool {
+    let mut versions = record.versions.iter();
+    versions.any(|version| version.manifest.meta.contains_key(META_IMPORTED))
+}
+
+/// Marks a manifest as imported from an entry that has variables or headers with these names.
+pub(super) fn mark_imported(manifest: &mut ServerJson, value_names: &[String]) {
+    let mark = || RawJson::from_value(&json!({}));
+    manifest.meta.entry(META_IMPORTED.to_owned()).or_insert_with(mark);
+    let names = RawJson::from_value(&json!(value_names));
+    manifest.meta.insert(META_IMPORTED_VALUES.to_owned(), names);
+}
+
+/// The names of the variables or headers of an entry.
+pub(super) fn value_names(entry: &mut Option<DraftTransport>) -> Vec<String> {
+    let values = entry.iter_mut().flat_map(|entry| entry.values_mut().keys());
+    values.cloned().collect()
+}
+
+/// Adds the variables and headers that an administrator has set in Troupe to an entry. They may be credentials, so an entry that
+/// now names another program, image or host does not get them.
+pub(super) fn keep_added_values(entry: &mut DraftTransport, record: &ServerRecord) {
+    let imported = record
+        .latest()
+        .and_then(|latest| latest.manifest.meta.get(META_IMPORTED_VALUES));
+    let (Some(imported), Some(before)) = (imported, &record.operation.transport) else {
+        return;
+    };
+    if !has_same_recipient(entry, before) {
+        return;
+    }
+    let imported: Vec<String> = serde_json::from_value(imported.to_value()).unwrap_or_default();
+    let values = entry.values_mut();
+    for (name, template) in before.templates() {
+        let is_name = |other: &String| other.eq_ignore_ascii_case(name);
+        if !imported.iter().any(is_name) && !values.keys().any(is_name) {
+            values.insert(name.to_owned(), DraftValue::Keep(template.clone()));
+        }
+    }
+}
+
+/// Whether the same program or origin receives the values.
+fn has_same_recipient(entry: &DraftTransport, before: &Transport) -> bool {
+    let origin = |url: &str| Url::parse(url).ok().map(|url| url.origin());
+    match (entry, before) {
+        (
+            DraftTransport::Stdio { command, args, .. },
+            Transport::Stdio {
+                command: old_command,
+                args: old_args,
+                ..
+            },
+        ) => command == old_command && operands(args) == operands(old_args),
+        (
+            DraftTransport::StreamableHttp { url, .. } | DraftTransport::Sse { url, .. },
+            Transport::StreamableHttp { url: old_url, .. } | Transport::Sse { url: old_url, .. },
+        ) => url == old_url || origin(url).is_some_and(|new| Some(new) == origin(old_url)),
+        _ => false,
+    }
+}
+
+/// The arguments that are no options, without the versions of packages.
+fn operands(args: &[String]) -> Vec<&str> {
+    let words = args.iter().filter(|arg| !arg.starts_with('-'));
+    let without_version = words.map(
+        |word| match word.rsplit_once("==").or_else(|| word.rsplit_once('@')) {
+            Some((name, version))
+                if version == "latest" || version.starts_with(|c: char| c.is_ascii_digit()) =>
+            {
+                name
+            }
+            _ => word,
+        },
+    );
+    without_version.collect()
+}
+
+/// The members in which two transports differ.
+pub(super) fn differences(before: Option<&Transport>, after: &Transport) -> Vec<String> {
+    let mut members = Vec::new();
+    let mut compare = |member: &str, is_same: bool| {
+        if !is_same {
+            members.push(member.to_owned());
+        }
+    };
+    match (before, after) {
+        (
+            Some(Transport::Stdio {
+                command, args, cwd, ..
+            }),
+            Transport::Stdio {
+                command: new_command,
+                args: new_args,
+                cwd: new_cwd,
+                ..
+            },
+        ) => {
+            compare("command", command == new_command);
+            compare("args", args == new_args);
+            compare("cwd", cwd == new_cwd);
+        }
+        (
+            Some(Transport::StreamableHttp { url, .. } | Transport::Sse { url, .. }),
+            Transport::StreamableHttp { url: new_url, .. } | Transport::Sse { url: new_url, .. },
+        ) => {
+            compare("url", url == new_url);
+            compare("type", before.map(Transport::kind) == Some(after.kind()));
+        }
+        (Some(before), _) => return vec![format!("type ({} to {})", before.kind(), after.kind())],
+        (None, _) => return vec!["type".to_owned()],
+    }
+    let templates = |transport: &Transport| -> BTreeMap<String, SecretTemplate> {
+        let templates = transport.templates();
+        templates
+            .map(|(name, template)| (name.to_owned(), template.clone()))
+            .collect()
+    };
+    let (old, new) = (before.map(templates).unwrap_or_default(), templates(after));
+    let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+    let changed = names.into_iter().filter(|name| old.get(*name) != new.get(*name));
+    members.extend(changed.map(|name| match new.contains_key(name) {
+        true => name.clone(),
+        false => format!("{name} (removed)"),
+    }));
+    members
+}
