@@ -378,6 +378,9 @@ async fn the_official_registry_api_lists_registered_servers() {
     let listed = node.api.get("/v0.1/servers?search=time&limit=5").await.ok();
     let server = &listed["servers"][0];
     assert_eq!(server["server"]["name"], "local/time", "{listed:#}");
+    let remote = &server["server"]["remotes"][0];
+    assert_eq!(remote["url"], node.url("/mcp/servers/time"), "{listed:#}");
+    assert_eq!(remote["headers"][0]["value"], "Bearer {troupe_key}", "{listed:#}");
     let official = &server["_meta"]["io.modelcontextprotocol.registry/official"];
     assert_eq!(
         (&official["status"], &official["isLatest"]),
