@@ -1,9 +1,11 @@
 //! How far an answer can be trusted: by how many words of the question the quoted text accounts for, and by how close the runner-up is. Pure.
 
+use std::collections::BTreeMap;
+
 use troupe_protocol::document::{DocumentId, FoundPassage, Passage};
 
-use super::asked::{WEEKDAYS, is_in, topic, words};
-use super::content::{FoundTerms, coverage, says_little};
+use super::asked::{Terms, WEEKDAYS, is_in, topic, words};
+use super::content::{FoundTerms, coverage, is_general, says_little};
 use super::persons::are_introduced;
 use super::quotation::Quotation;
 use super::readings::Readings;
@@ -31,6 +33,12 @@ const HEDGE: &str = "I am not sure that this answers your question.";
 const JUDGED_LOGIT_MIN: f32 = 1.0;
 /// The highest confidence if a question does not say whom it is about, or if the quotation may be about others.
 const NAMELESS_MAX: f32 = 0.2;
+/// The highest confidence if the quotation may be about another kind of the thing that a question names.
+const OTHER_KIND_MAX: f32 = 0.4;
+/// Words before a noun and its qualifier.
+const BEFORE_NOUNS: &str = "a an for my of our the";
+/// Qualifiers that texts leave out.
+const WEAK_QUALIFIERS: &str = "actual annual current exact full general latest main monthly normal official regular standard total usual whole yearly";
 /// Words that need no place in an answer: people in general, and articles and the like of German and French questions.
 const QUIET: &str = "guest guests people person persons der die das den dem des ein eine einen einem einer ist sind und für von im zu wie was wann \
                      wo wer welche les des une est sont pour dans quel quelle quand combien";
@@ -80,10 +88,16 @@ pub fn confidence(question: &str, passages: &[FoundPassage], judgements: &Judgem
         let shares = asked.iter().map(|asked| accounted(asked, text, &found_terms));
         shares.fold(0.0, f32::max)
     };
-    let texts = quoted
-        .iter()
-        .map(|(_, quotation)| with_place(question, quotation, passages));
-    let own = share(&texts.collect::<Vec<String>>().join(" "));
+    // Two documents that each have a part of the question do not answer it together.
+    let mut by_document: BTreeMap<DocumentId, String> = BTreeMap::new();
+    for (_, quotation) in &quoted {
+        let text = by_document
+            .entry(quotation.found.passage.document_id)
+            .or_default();
+        text.push_str(&with_place(question, quotation, passages));
+        text.push(' ');
+    }
+    let own = by_document.values().map(|text| share(text)).fold(0.0, f32::max);
     let others = passages.iter().filter(|found| {
         let id = found.passage.document_id;
         quoted
@@ -96,7 +110,10 @@ pub fn confidence(question: &str, passages: &[FoundPassage], judgements: &Judgem
             rival.has_value && !rival.text.is_empty() && !judgements.is_over(question, &rival.text)
         })
         .map(|rival| share(&with_place(question, &rival, passages)));
-    let confidence = confidence_of(own, rivals.fold(0.0, f32::max));
+    let mut confidence = confidence_of(own, rivals.fold(0.0, f32::max));
+    if by_document.values().all(|text| lacks_qualifier(question, text)) {
+        confidence = confidence.min(OTHER_KIND_MAX);
+    }
     let mut logits = quoted
         .iter()
         .filter_map(|(_, quotation)| judgements.best_of(quotation.found));
@@ -109,6 +126,18 @@ pub fn confidence(question: &str, passages: &[FoundPassage], judgements: &Judgem
         true => confidence.max(SURE_MIN),
         false => confidence,
     }
+}
+
+/// Whether a text lacks the word that says which kind of a thing a question means: "parental" in "how many weeks of parental leave do we get?"
+fn lacks_qualifier(question: &str, text: &str) -> bool {
+    let said = Terms::of(text);
+    let term = |word: &str| analysis::terms(word).into_iter().find(|term| !is_general(term));
+    words(&question.to_lowercase()).windows(3).any(|phrase| {
+        is_in(BEFORE_NOUNS, phrase[0])
+            && !is_in(WEAK_QUALIFIERS, phrase[1])
+            && term(phrase[1]).is_some_and(|qualifier| !said.has(&qualifier))
+            && term(phrase[2]).is_some_and(|noun| said.has(&noun))
+    })
 }
 
 /// The confidence in an answer that quotes files, each with its name and the quoted text: as if these were passages of documents.
@@ -251,6 +280,14 @@ mod tests {
         }
         let half = of("is the sauna heated?", rules);
         assert!(half < 0.7, "{half}");
+    }
+
+    #[test]
+    fn text_about_another_kind_of_thing_is_quoted_with_a_hedge() {
+        let rules = "A lost locker key costs 35 euros.";
+        let other = of("what does the garage key cost if it is lost?", rules);
+        assert!(other > 0.0 && other < SURE_MIN, "{other}");
+        assert!(of("what does the locker key cost?", rules) > 0.9);
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! Statements that the model takes for an answer although they lack what was asked: the parties of a contract for those who signed it, the travel
 //! costs of a person for their salary. Pure.
 
+use std::sync::LazyLock;
+
+use regex::Regex;
 use std::collections::HashSet;
 
 use troupe_protocol::document::FoundPassage;
@@ -11,6 +14,10 @@ use super::implied::lacks_validity;
 use super::statements::Statement;
 use super::{other_values, tasks};
 use crate::router::index::analysis;
+use troupe_models::pattern::constant;
+
+/// The series and the number of a code: "INV-2604", "A1234", "RE-2026-017".
+static CODE: LazyLock<Regex> = LazyLock::new(|| constant(r"\b(\p{L}{1,5})[-/]?(\d{3,}(?:[-/]\d+)*)\b"));
 
 /// Last words in the names of companies.
 const COMPANY_FORMS: &str =
@@ -40,7 +47,21 @@ pub fn lacks_asked(question: &str, text: &str, is_row: bool) -> bool {
         || lacks_income(question, text)
         || lacks_validity(question, text)
         || lacks_notice(question, text)
+        || has_other_code(question, text)
         || (is_row && (lacks_thing(question, text) || tasks::only_mention(question, text)))
+}
+
+/// Whether a text is about another invoice, batch or the like: it has "INV-2602", and not the "INV-2604" of the question.
+fn has_other_code(question: &str, text: &str) -> bool {
+    let codes = |text: &str| -> Vec<(String, String)> {
+        let found = CODE.captures_iter(text);
+        found
+            .map(|code| (code[1].to_lowercase(), code[2].to_owned()))
+            .collect()
+    };
+    let (asked, said) = (codes(question), codes(text));
+    let is_same_series = |(series, _): &(String, String)| asked.iter().any(|(other, _)| other == series);
+    said.iter().any(is_same_series) && !said.iter().any(|code| asked.contains(code))
 }
 
 /// Whether the rows that a table gives for a question have nothing of what was asked: the dates of a play do not tell who directed it.
@@ -297,6 +318,22 @@ fn lacks_doer(question: &str, rows: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn text_with_another_code_of_the_same_series_is_no_answer() {
+        for (text, is_other) in [
+            ("Invoice no.: INV-2602, Status: Paid", true),
+            ("Invoice no.: INV-2604, Status: Overdue", false),
+            ("Credit note for inv2604, replaced by INV-2610.", false),
+            ("Item: A1234, Status: Paid", false),
+        ] {
+            assert_eq!(
+                lacks_asked("has INV-2604 been paid?", text, true),
+                is_other,
+                "{text}"
+            );
+        }
+    }
 
     #[test]
     fn parties_of_a_contract_did_not_sign_it() {

@@ -84,6 +84,13 @@ const STATES: &str =
 /// Dates that are meant only if a question names them.
 const LATER_DATES: &str = "due until end expiry renewal deadline return next birth birthday updated changed";
 
+/// Fewer columns may add up to another one by chance, or as a net amount and its tax do.
+const SUMMANDS_MIN: usize = 3;
+/// Rows that are checked for a column of row totals.
+const TOTAL_ROWS_CHECKED: usize = 20;
+
+/// Units that rows may stand for: a log has a row for each day.
+pub const CALENDAR_UNITS: &str = "day days week weeks month months year years";
 /// Words for what customers paid.
 pub const TURNOVER: &str = "turnover revenue takings earn earned earnings";
 
@@ -154,8 +161,26 @@ pub fn worth(table: &Table<'_>) -> Option<usize> {
             .filter(|column| is_called(table, *column, name) && !is_rate(table, *column))
             .collect()
     };
-    let found = WORTHS.split(' ').map(fitting).find(|found| !found.is_empty())?;
-    (found.len() == 1).then(|| found[0])
+    match WORTHS.split(' ').map(fitting).find(|found| !found.is_empty()) {
+        Some(found) => (found.len() == 1).then(|| found[0]),
+        None => row_totals(table),
+    }
+}
+
+/// The last column with numbers, if it has the sum of the other ones in each row: "Year" beside "Q1" to "Q4".
+pub fn row_totals(table: &Table<'_>) -> Option<usize> {
+    let columns: Vec<usize> = numeric(table).collect();
+    let (total, summands) = columns.split_last()?;
+    let adds_up = |row: &Row<'_>| {
+        let number = |column: &usize| table.quantity(row, *column).map(|quantity| quantity.number);
+        let sum = summands
+            .iter()
+            .filter_map(number)
+            .reduce(|sum, one| sum.plus(one));
+        sum.is_some() && sum == number(total)
+    };
+    let mut rows = table.rows.iter().take(TOTAL_ROWS_CHECKED);
+    (summands.len() >= SUMMANDS_MIN && table.rows.len() > 1 && rows.all(adds_up)).then_some(*total)
 }
 
 /// The only column with money; without any, the only one with decimals.
@@ -254,7 +279,7 @@ pub fn is_unit(table: &Table<'_>, word: &str) -> bool {
 
 /// The only column whose numbers are in a unit: "how many litres …" Months and the like are rather counted than added up.
 pub fn in_unit(table: &Table<'_>, unit: &str) -> Option<usize> {
-    let is_calendar = has("day days week weeks month months year years", unit);
+    let is_calendar = has(CALENDAR_UNITS, unit);
     let is_fit =
         |column: &usize| has_unit(table, *column, unit) && !is_id(table, *column) && !is_rate(table, *column);
     let found: Vec<usize> = match unit_of(unit).filter(|_| !is_calendar) {

@@ -12,6 +12,7 @@ use super::orders::terms_to_say;
 use super::question::{Operation, has};
 use super::sides::{sides, unclear};
 use super::table::{Column, Holds, stem};
+use crate::nouns;
 
 /// Words that say what is counted.
 const PHRASE_WORDS_MAX: usize = 4;
@@ -19,6 +20,8 @@ const PHRASE_WORDS_MAX: usize = 4;
 const TIMES: &str = "latest newest earliest oldest youngest";
 /// Words in the names of columns that a question about their count leaves out.
 const COUNT_WORDS: &str = "number of per no nr count total name id code";
+/// Periods in the names of columns such as "Hours per week".
+const PERIODS: &str = "day week month year";
 
 impl Asked<'_> {
     /// The column whose figures are asked for.
@@ -197,7 +200,12 @@ impl Asked<'_> {
         if unit.is_some() && !self.question.is_share {
             return unit;
         }
-        let (at, column) = phrase.find_map(|at| Some((at, self.meaning.named_at(at)?)))?;
+        let named = |at: usize| Some((at, self.meaning.named_at(at)?));
+        let first = phrase.find_map(named)?;
+        // "How many course places" counts places, not courses.
+        let is_plural = |at: usize| nouns::is_plural(self.question.near(at, 0));
+        let head = phrase.next().filter(|at| is_plural(*at) && !is_plural(first.0));
+        let (at, column) = head.and_then(named).unwrap_or(first);
         if self.question.is_share {
             return None;
         }
@@ -225,14 +233,18 @@ impl Asked<'_> {
         (is_counted && is_whole && is_free).then_some(column)
     }
 
-    /// Whether the question has all words in the name of a column, apart from "number of" and the size of packs. "How many orders" counts rows
+    /// Whether the question has all words in the name of a column, apart from "number of", "per week" and the size of packs. "How many orders" counts rows
     /// rather than adding up order values.
     pub fn says_name(&self, column: usize) -> bool {
         let is_said = |term: &String| {
             COUNT_WORDS.split(' ').any(|word| stem(word) == *term)
                 || self.question.words.iter().any(|word| word.stem == *term)
         };
-        terms_to_say(self.table, column).iter().all(is_said)
+        let terms = match terms_to_say(self.table, column) {
+            [name @ .., per, period] if per == "per" && has(PERIODS, period) && !name.is_empty() => name,
+            terms => terms,
+        };
+        terms.iter().all(is_said)
     }
 
     /// The column with the number of pieces, if pieces are counted: "how many chairs were sold", "how many lamps are in stock".

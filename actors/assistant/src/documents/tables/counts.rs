@@ -6,8 +6,9 @@ use std::collections::HashSet;
 
 use troupe_protocol::text::counted;
 
-use super::amounts::{is_called, is_id};
+use super::amounts::{CALENDAR_UNITS, is_called, is_id};
 use super::answer::{Asked, SHOWN_MAX};
+use super::bounds::unit_of;
 use super::condition::Condition;
 use super::extremes::PEOPLE;
 use super::groups::PERSONS;
@@ -86,12 +87,19 @@ impl Asked<'_> {
             return self.added(rows, column, operation);
         }
         let is_of_text = self.meaning.conditions.is_empty() && !self.is_sheet;
-        if average.is_some() || is_of_text || self.counts_portions(&self.phrase()) {
+        if average.is_some() || is_of_text || self.counts_portions(&self.phrase()) || self.counts_units() {
             return None;
         }
         let is_short = rows.len() <= SHOWN_MAX && !self.meaning.conditions.is_empty();
         let lines = if is_short { self.lines(rows) } else { String::new() };
         Some((format!("{}{lines}", self.count(rows)), None))
+    }
+
+    /// Whether a question asks for a quantity, which the number of rows does not tell: "how many kilos of tea do we have?"
+    fn counts_units(&self) -> bool {
+        let phrase = self.phrase();
+        let noun = self.question.near(phrase.start, 0);
+        !phrase.is_empty() && !has(CALENDAR_UNITS, noun) && unit_of(noun).is_some()
     }
 
     /// Whether a question names a single row by what no other row has, so that there is nothing to count: "how many jobs has Ito led?", beside the

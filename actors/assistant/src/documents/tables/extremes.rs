@@ -44,7 +44,9 @@ impl Asked<'_> {
                 let column = self.figures(Operation::Largest);
                 let column = column.or_else(|| self.oldest_by_date(word));
                 let column = column.or_else(|| self.lasting(word));
-                if column.is_none() && has(MEASURED, word) {
+                // "The minimum order" is a rule, unless the table says what is compared.
+                let is_rule = has("minimum maximum", word) && !names_rows;
+                if column.is_none() && (is_rule || has(MEASURED, word)) {
                     return None;
                 }
                 let column = column.or_else(|| self.worth());

@@ -5,7 +5,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::amounts::{adds_up, is_called, is_id, is_rate};
+use super::amounts::{adds_up, is_called, is_id, is_rate, row_totals};
 use super::answer::Asked;
 use super::bounds::{is_currency, unit_of};
 use super::condition::Condition;
@@ -208,6 +208,8 @@ impl Asked<'_> {
     pub fn preferred_extreme(&self, chosen: Option<usize>) -> Option<usize> {
         let columns = &self.table.columns;
         match chosen.map(|column| columns[column].holds) {
+            // The model reads names only, and cannot know that a column has the sum of the other ones.
+            _ if chosen.is_some() && chosen == row_totals(self.table) => chosen,
             Some(Holds::Dates) => self.preferred(chosen, |column| columns[column].holds == Holds::Dates),
             _ => self.preferred_figures(chosen, Operation::Largest),
         }

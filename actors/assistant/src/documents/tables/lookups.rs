@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::amounts::{adds_up, is_flow, meant, measure, worth};
+use super::amounts::{adds_up, is_called, is_flow, meant, measure, worth, years};
 use super::answer::{Asked, SHOWN_MAX};
 use super::bookkeeping::turnover;
 use super::condition::{Condition, says};
@@ -18,6 +18,8 @@ const NOUN_WORDS_MAX: usize = 3;
 /// First words of questions that want something else than a figure.
 const OTHER_BEGINNINGS: &str = "which who whose whom when where why list show is are was were do does did has have had can may in on at \
                                 for from";
+/// Names of columns whose numbers may answer "when".
+const TIME_UNITS: &str = "day hour month time week year";
 
 impl Asked<'_> {
     /// A row that a question describes, with what it asks for.
@@ -58,9 +60,18 @@ impl Asked<'_> {
         if is_of_time && asked.iter().any(is_date) {
             asked.retain(is_date);
         }
+        // "When was the batch roasted?" asks for no "Roasted kg".
+        let is_quantity = |column: &usize| {
+            let is_time = is_called(self.table, *column, TIME_UNITS)
+                || years(self.table, &meaning.named) == Some(*column);
+            self.table.columns[*column].holds == Holds::Numbers && !is_time
+        };
         // The day may be asked for although the month is said.
-        if is_of_time && asked.is_empty() {
-            asked = self.dates_asked();
+        if is_of_time && asked.iter().all(is_quantity) {
+            let dates = self.dates_asked();
+            if !dates.is_empty() {
+                asked = dates;
+            }
         }
         let is_open = |column: &usize| is_asked(column) && !(is_of_time && is_date(column));
         if asked.is_empty() && has("how when what", first) {

@@ -6,6 +6,7 @@ use super::occasions;
 use super::question::{Question, has};
 use super::sides;
 use super::table::{Column, Holds, Table, stems};
+use crate::nouns;
 
 /// The columns that a question names. A word that fits several is for the one of which most is named.
 pub fn named(question: &Question, table: &Table<'_>) -> Vec<Named> {
@@ -38,10 +39,15 @@ pub fn named(question: &Question, table: &Table<'_>) -> Vec<Named> {
         let is_asked = question.asks_how_much() && named.words.contains(&2);
         is_asked && table.columns[named.column].holds != Holds::Numbers
     };
+    // "How many hours …" asks for "Hours per week" rather than for "Hourly rate".
+    let is_no_count = |named: &Named| {
+        let counted = named.words.iter().find(|at| question.near(**at, -1) == "many");
+        counted.is_some_and(|at| !has_noun(&table.columns[named.column], question.near(*at, 0)))
+    };
     found.sort_by_key(|named| {
         (
             std::cmp::Reverse(named.words.len()),
-            is_no_amount(named),
+            is_no_amount(named) || is_no_count(named),
             missing(named),
         )
     });
@@ -64,6 +70,12 @@ pub fn named(question: &Question, table: &Table<'_>) -> Vec<Named> {
     }
     sides::choose(question, table, &mut found);
     found
+}
+
+/// Whether the name of a column has a noun in the singular or the plural, rather than another word with the same stem.
+fn has_noun(column: &Column, noun: &str) -> bool {
+    let mut words = column.name.split(|letter: char| !letter.is_alphanumeric());
+    words.any(|word| nouns::singular(word) == nouns::singular(noun))
 }
 
 /// Whether a word with a hyphen names a column: "stand-in" beside "Stand-in".
@@ -95,11 +107,7 @@ fn is_value(question: &Question, table: &Table<'_>, named: &Named) -> bool {
         return false;
     };
     let word = &question.words[*at];
-    let singular = |word: &str| word.trim_end_matches('s').to_owned();
-    let name = table.columns[named.column].name.to_lowercase();
-    let is_other_form = !name
-        .split(|letter: char| !letter.is_alphanumeric())
-        .any(|part| singular(part) == singular(&word.text));
+    let is_other_form = !has_noun(&table.columns[named.column], &word.text);
     let is_cell = |cell: &str| cell.eq_ignore_ascii_case(&word.text);
     // "home" beside a column "Home/Away"
     let is_choice = table.columns[named.column].name.contains('/')

@@ -6,6 +6,7 @@ mod absences;
 mod accounts;
 mod availability;
 mod camps;
+mod columns;
 mod comparisons;
 mod competing;
 mod countries;
