@@ -3,11 +3,12 @@
 //!
 //! # Layout
 //! - [`offers`]: tools that are offered when none is called
-//! - `clock`: times; `graph`: notes about people and things; `values`: all other JSON
+//! - `clock`: times; `file_info`: sizes and times of files; `graph`: notes about people and things; `values`: all other JSON
 //! - `python`: results of Python servers that are no JSON
 //! - here: results, failures, questions for approval
 
 mod clock;
+pub(super) mod file_info;
 mod graph;
 pub mod offers;
 mod python;

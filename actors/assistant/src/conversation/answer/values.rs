@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 use troupe_protocol::text::{counted, escape_markdown, shortened};
 
 use super::offers::capitalised;
-use super::{clock, graph};
+use super::{clock, file_info, graph};
 use crate::router::index::analysis;
 
 /// Most rows of a table that people read, and that a language model does.
@@ -38,7 +38,9 @@ pub fn in_words(value: &Value, question: &str) -> Option<String> {
         Value::Array(rows) => single_value(rows)
             .or_else(|| graph::entities_in_words(rows))
             .or_else(|| wide_table(rows)),
-        Value::String(text) => listing(text).or_else(|| found_paths(text)),
+        Value::String(text) => listing(text)
+            .or_else(|| found_paths(text))
+            .or_else(|| file_info::in_words(text, question)),
         _ => None,
     }
 }

@@ -20,6 +20,7 @@ mod household;
 mod led;
 mod notebook;
 mod pottery;
+mod several_servers;
 mod statements;
 
 /// Questions with more than this confidence must not be answered wrongly.

@@ -26,6 +26,7 @@ pub(super) enum Ability {
     SearchText,
     SearchFiles,
     ListSizes,
+    ListTree,
     ListFolder,
     CreateFolder,
     DescribeFile,
@@ -168,6 +169,7 @@ const SHAPES: &[Shape] = &[
         "content contents text",
         &[PATH, PATTERN],
     ),
+    shape(Ability::ListTree, &["directory dir folder", "tree"], "", &[PATH]),
     shape(Ability::ListSizes, &["list", "sizes"], "", &[PATH]),
     shape(
         Ability::ListFolder,

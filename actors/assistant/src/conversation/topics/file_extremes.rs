@@ -1,9 +1,6 @@
 //! The biggest, smallest, newest and oldest files, in all folders: "which file is the biggest?", "which file did I change last?", "the 3 oldest
 //! photos".
 
-use std::sync::LazyLock;
-
-use regex::Regex;
 use serde_json::json;
 use troupe_protocol::text::escape_markdown;
 
@@ -12,28 +9,16 @@ use super::paths;
 use super::question::Question;
 use super::{files, steps};
 use crate::conversation::ahead::Lookup;
+use crate::conversation::answer::file_info::{changed_at, size_bytes, size_in_words};
 use crate::conversation::state::Routed;
 use crate::router::planner::Arguments;
 use crate::router::planner::rules::moment::number_word;
 use crate::router::wording::phrases;
-use troupe_models::pattern::constant;
 
 /// Files that are compared. Each takes a call.
 const FILES_MAX: usize = 100;
 /// Files of an answer, unless the question says how many.
 const LISTED_MAX: usize = 5;
-const MONTHS: [&str; 12] = [
-    "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
-];
-
-/// The size of a file, as file servers say it.
-static SIZE: LazyLock<Regex> = LazyLock::new(|| constant(r"(?im)^\W*size\W+(\d+)(?: ?b(?:ytes)?)?\s*$"));
-/// When a file was changed, as file servers say it.
-static MODIFIED: LazyLock<Regex> = LazyLock::new(|| {
-    constant(
-        r"(?im)^\W*modified\W+(?:[a-z]{3} ([a-z]{3}) (\d{2}) (\d{4})|(\d{4})-(\d{2})-(\d{2}))[ T](\d{2}:\d{2}(?::\d{2})?)",
-    )
-});
 
 /// What files are compared by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -267,32 +252,14 @@ pub(super) async fn answer(
 fn value_of(details: &str, measure: Measure) -> Option<String> {
     match measure {
         Measure::Time => changed_at(details),
-        Measure::Size => {
-            let bytes: u64 = SIZE.captures(details)?.get(1)?.as_str().parse().ok()?;
-            Some(format!("{bytes:020}"))
-        }
+        Measure::Size => size_bytes(details).map(|bytes| format!("{bytes:020}")),
     }
-}
-
-/// When a file was changed, as `2026-12-22 16:55`.
-fn changed_at(details: &str) -> Option<String> {
-    let found = MODIFIED.captures(details)?;
-    let part = |group: usize| found.get(group).map(|part| part.as_str());
-    let time = part(7)?;
-    let date = match part(1) {
-        Some(month) => {
-            let month = MONTHS.iter().position(|name| name.eq_ignore_ascii_case(month))? + 1;
-            format!("{}-{month:02}-{}", part(3)?, part(2)?)
-        }
-        None => format!("{}-{}-{}", part(4)?, part(5)?, part(6)?),
-    };
-    Some(format!("{date} {time}"))
 }
 
 fn in_words(files: &[(String, String)], wanted: &Wanted) -> String {
     let value = |value: &str| match wanted.measure {
         Measure::Time => value.to_owned(),
-        Measure::Size => size(value.parse().unwrap_or_default()),
+        Measure::Size => size_in_words(value.parse().unwrap_or_default()),
     };
     let name = |path: &str| escape_markdown(paths::file_name(path));
     if let [(measured, path)] = files {
@@ -308,15 +275,6 @@ fn in_words(files: &[(String, String)], wanted: &Wanted) -> String {
         .iter()
         .map(|(measured, path)| format!("- {}: {} (`{path}`)", name(path), value(measured)));
     lines.collect::<Vec<_>>().join("\n")
-}
-
-/// "1.2 MB"
-fn size(bytes: u64) -> String {
-    const UNITS: [(&str, u64); 3] = [("GB", 1_000_000_000), ("MB", 1_000_000), ("kB", 1_000)];
-    match UNITS.iter().find(|(_, unit)| bytes >= *unit) {
-        Some((name, unit)) => format!("{:.1} {name}", bytes as f64 / *unit as f64),
-        None => format!("{bytes} bytes"),
-    }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use super::abilities::{self, Ability, PATH, PATTERN, Toolbox};
 use super::question::{ContentWord, Question, has_all};
 use super::shown::{is_absolute, is_file};
 use super::steps::{self, Step};
-use super::{Finding, file_names, file_texts, guides};
+use super::{Finding, file_names, file_texts, file_types, guides};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::state::Routed;
 use crate::router::index::document::ToolDocument;
@@ -86,6 +86,9 @@ pub(super) async fn answer(
             Finding::Unavailable => {}
         }
     }
+    if let Some(found) = file_types::answer(question, toolbox, lookup).await {
+        return Some(found);
+    }
     if let Some(named) = NEW_FOLDER.captures(question.text) {
         let create = toolbox.first(Ability::CreateFolder)?;
         let path = match only_root(&create.server, toolbox, lookup).await {
@@ -100,7 +103,10 @@ pub(super) async fn answer(
         return None;
     };
     let ability = toolbox.ability(&route.server, &route.tool)?;
-    let is_folder = matches!(ability, Ability::ListFolder | Ability::ListSizes);
+    let is_folder = matches!(
+        ability,
+        Ability::ListFolder | Ability::ListSizes | Ability::ListTree
+    );
     let [name] = names.as_slice() else { return None };
     if !is_folder || !PATH.contains(&name.as_str()) {
         return None;
@@ -347,7 +353,11 @@ fn is_hidden(path: &str) -> bool {
         .any(|part| part.starts_with('.') || part == "node_modules")
 }
 
-async fn only_root(server: &str, toolbox: &Toolbox, lookup: &mut Lookup<'_>) -> Option<(Vec<Step>, String)> {
+pub(super) async fn only_root(
+    server: &str,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Option<(Vec<Step>, String)> {
     let (listed, mut roots) = roots(server, toolbox, lookup).await?;
     let root = roots.pop()?;
     roots.is_empty().then_some((listed, root))

@@ -11,7 +11,7 @@
 //! - [`notes`] with [`known_notes`], [`told_notes`], [`stated_facts`] and [`reminders`], [`repository`] with [`repository_names`], [`commits`], [`committing`] and [`history`],
 //!   [`tasks`] with [`task_list`] and [`done_statements`], [`pages`]: the subjects
 //! - [`working_directories`]: repositories and folders that hold for a conversation
-//! - [`files`] with [`file_details`], [`file_extremes`], [`file_names`], [`file_texts`], [`sheets`], [`spending`], [`list_sums`] and [`paths`]
+//! - [`files`] with [`file_details`], [`file_extremes`], [`file_names`], [`file_texts`], [`file_types`], [`sheets`], [`spending`], [`list_sums`] and [`paths`]
 //! - [`guides`]: texts in which people look things up: instructions, opening hours, what is allowed
 //! - [`lines`]: the lines that answer a question by its words; [`judged`]: by what they mean; [`dated_lines`]: by their date; [`quotes`]: how they are shown;
 //!   [`typing_errors`]: words of questions in the spelling of the texts
@@ -60,6 +60,7 @@ mod file_details;
 mod file_extremes;
 mod file_names;
 mod file_texts;
+mod file_types;
 mod file_values;
 mod files;
 mod guides;

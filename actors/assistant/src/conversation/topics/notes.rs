@@ -38,7 +38,7 @@ static TITLED: LazyLock<Regex> = LazyLock::new(|| {
 });
 static READ_ALL: LazyLock<Regex> = LazyLock::new(|| {
     constant(
-        r"(?i)^(?:what (?:did i (?:ask|tell) you to remember|do you (?:know|remember) about (?:me|us)|do you remember|did i (?:just )?tell you|have you noted)|search my memory for (?:me|myself|us)|(?:list|read|show)(?: me)?(?: all)?(?: of)? (?:my|the|your) (?:memories|memory|notes)|what(?:'s|’s| is) in (?:my|the|your) (?:memory|notes)|(?:what|which) notes (?:are there|do (?:i|we|you) have))$",
+        r"(?i)^(?:what (?:did i (?:ask|tell) you to remember|do you (?:know|remember) about (?:me|us)|do you remember|did i (?:just )?tell you|have you noted)|search my memory for (?:me|myself|us)|(?:list|read|show)(?: me)?(?: all| everything)?(?: in| of)? (?:my|the|your) (?:memories|memory|notes)|what(?:'s|’s| is) in (?:my|the|your) (?:memory|notes)|(?:what|which) notes (?:are there|do (?:i|we|you) have))$",
     )
 });
 static FIND: LazyLock<Regex> = LazyLock::new(|| {
@@ -58,9 +58,12 @@ static FORGET: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
-/// "forget Anna's address"
-static FORGET_OWNED: LazyLock<Regex> =
-    LazyLock::new(|| constant(r"(?i)^forget ((?:\p{L}{3,}['’]s|\p{L}{4,}s) \p{L}.*)$"));
+/// "forget Anna's address", "forget Anna Berg"
+static FORGET_OWNED: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r"(?i)^forget ((?:\p{L}{3,}['’]s|\p{L}{4,}s) \p{L}.*|(?-i:\p{Lu}\p{Ll}{2,}(?: \p{Lu}\p{L}+){0,2}))$",
+    )
+});
 
 /// What a message that names notes leads to; nothing if it names none. `is_open` tells whether no other tool fits.
 pub(super) async fn answer(

@@ -174,6 +174,14 @@ pub(super) async fn of_subjects(
     if let Some(found) = guides::answer(question, &toolbox, lookup).await {
         return Some(found);
     }
+    // "How many customers do we have?" is for the table of this name, not for a note that mentions a customer.
+    if spending::asks_for_figure(question)
+        && tables::is_any_named(for_tables, &toolbox, lookup).await
+        && let Finding::Found(found) = table_wording::find(for_tables, &toolbox, lookup).await
+        && matches!(*found, Routed::Calls(_))
+    {
+        return Some(*found);
+    }
     let mut searched = Vec::new();
     match told_notes::find(question, shown, &toolbox, lookup).await {
         Finding::Found(found) => return Some(*found),

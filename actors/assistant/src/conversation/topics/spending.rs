@@ -46,6 +46,11 @@ pub(super) fn is_asked(question: &Question<'_>) -> bool {
     request::is_question(text) && (MONEY.is_match(text) || PURCHASE.is_match(text))
 }
 
+/// Whether a question is for a count, a total, an average or an extreme.
+pub(super) fn asks_for_figure(question: &Question<'_>) -> bool {
+    request::is_question(question.text) && FIGURES.is_match(question.text)
+}
+
 /// The figures from the file that fits best; nothing if no file has them.
 pub(super) async fn answer(
     question: &Question<'_>,
@@ -61,7 +66,7 @@ pub(super) async fn of_other_sheets(
     toolbox: &Toolbox,
     lookup: &mut Lookup<'_>,
 ) -> Option<Routed> {
-    if !request::is_question(question.text) || !FIGURES.is_match(question.text) {
+    if !asks_for_figure(question) {
         return None;
     }
     figures(question, tables::Computed::fits, toolbox, lookup).await

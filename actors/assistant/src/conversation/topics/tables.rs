@@ -245,6 +245,26 @@ pub(super) async fn names(server: &str, toolbox: &Toolbox, lookup: &mut Lookup<'
     members(&lookup.value(&list, &Arguments::new()).await?, &NAMES)
 }
 
+/// Whether a question has the name of a table of any database.
+pub(super) async fn is_any_named(
+    question: &Question<'_>,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> bool {
+    let is_named = |name: &String| question.words.iter().any(|word| is_same_noun(&word.text, name));
+    for select in toolbox.all(Ability::SelectRows) {
+        if names(&select.server, toolbox, lookup)
+            .await
+            .iter()
+            .flatten()
+            .any(is_named)
+        {
+            return true;
+        }
+    }
+    false
+}
+
 /// The tables that a text names, in the singular or the plural.
 pub(super) async fn named_in(
     text: &str,

@@ -15,6 +15,7 @@ use super::{Finding, file_texts, likeness, notes, steps, time_left};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::answer;
 use crate::letters;
+use crate::router::index::analysis;
 use crate::router::index::document::ToolDocument;
 use crate::router::planner::Arguments;
 
@@ -56,16 +57,20 @@ async fn told(
             continue;
         };
         outcome = Finding::Nothing;
-        let before = shown.question_before(question);
-        let statements: Vec<Statement<'_>> = known.iter().flat_map(observations).collect();
-        let judgement = judged::judge(question, before, statements, lookup.reranker).await;
-        let told: Vec<Value> = match judgement.filter(|judgement| judgement.answers()) {
-            Some(judgement) => judgement.best.iter().map(note).collect(),
-            None => {
-                let meant = known.iter().filter(|note| notes::is_meant(note, question));
-                meant.cloned().collect()
-            }
-        };
+        let relations = known.iter().filter(|note| is_asked_relation(note, question));
+        let mut told: Vec<Value> = relations.cloned().collect();
+        if told.is_empty() {
+            let before = shown.question_before(question);
+            let statements: Vec<Statement<'_>> = known.iter().flat_map(observations).collect();
+            let judgement = judged::judge(question, before, statements, lookup.reranker).await;
+            told = match judgement.filter(|judgement| judgement.answers()) {
+                Some(judgement) => judgement.best.iter().map(note).collect(),
+                None => {
+                    let meant = known.iter().filter(|note| notes::is_meant(note, question));
+                    meant.cloned().collect()
+                }
+            };
+        }
         if !told.is_empty() {
             let told = in_words(told, question);
             let told = match time_left::missing_time(question, &told, &Zoned::now()) {
@@ -115,6 +120,14 @@ fn graphs(toolbox: &Toolbox, lookup: &Lookup<'_>) -> Option<Vec<Arc<ToolDocument
     graphs.collect()
 }
 
+/// Whether a note is a relation that has all words of a question, which names its type: "who works at Acme?"
+fn is_asked_relation(note: &Value, question: &Question<'_>) -> bool {
+    let text = |name: &str| note.get(name).and_then(Value::as_str).unwrap_or_default();
+    let kind = analysis::spaced(text("relationType"));
+    question.words.iter().any(|word| word.is_in(&kind))
+        && question.is_in(&format!("{} {kind} {}", text("from"), text("to")))
+}
+
 /// What a note says, each observation by itself.
 fn observations(note: &Value) -> Vec<Statement<'_>> {
     let name = note.get("name").and_then(Value::as_str).unwrap_or_default();
@@ -147,6 +160,23 @@ fn in_words(told: Vec<Value>, question: &Question<'_>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn relation_answers_a_question_that_names_its_type() {
+        let relation = json!({"from": "Ada Berg", "to": "Tern Boats", "relationType": "works_at"});
+        for (question, is_asked) in [
+            ("who works at Tern Boats?", true),
+            ("where does Ada work?", true),
+            ("who is Ada?", false),
+            ("who works at Alba?", false),
+        ] {
+            assert_eq!(
+                is_asked_relation(&relation, &Question::read(question)),
+                is_asked,
+                "{question}"
+            );
+        }
+    }
 
     #[test]
     fn an_observation_is_judged_and_shown_by_itself() {

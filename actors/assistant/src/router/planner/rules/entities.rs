@@ -64,6 +64,7 @@ static PATH: LazyLock<Regex> = LazyLock::new(|| {
         r#"(?:^|[\s(\[=:])((?:~|\.{1,2})?/[^\s"'`<>,;?)]*|[A-Za-z]:\\[^\s"'`<>]+|[\w-]+(?:/[\w.-]+)+|[\w-]+\.[A-Za-z][A-Za-z0-9]{0,4})(?:$|[\s?!,;)\]]|[.:](?:\s|$))"#,
     )
 });
+static BEFORE_BRANCH: LazyLock<Regex> = LazyLock::new(|| constant(r"(?i)\bbranch(?: (?:called|named))?:? $"));
 static NUMBER: LazyLock<Regex> =
     LazyLock::new(|| constant(r"(?i)(?:^|[^\w.])(-?\d{1,3}(?:,\d{3})+(?:\.\d+)?|-?\d+(?:\.\d+)?)(?:%|\b)"));
 static NUMBER_WORD: LazyLock<Regex> = LazyLock::new(|| {
@@ -193,7 +194,9 @@ fn paths(text: &str, taken: &[Range<usize>]) -> Vec<Piece> {
         let span = from + path.start()..from + path.end();
         let written = path.as_str();
         let is_free = taken.iter().all(|other| !overlaps(other, &span));
-        let is_path = written.len() > 1 && place::zone_of(written).is_none();
+        let is_path = written.len() > 1
+            && place::zone_of(written).is_none()
+            && !is_branch(&text[..span.start], written);
         if written == "/" || (is_path && is_free) {
             found.push(Piece {
                 span: span.clone(),
@@ -203,6 +206,11 @@ fn paths(text: &str, taken: &[Range<usize>]) -> Vec<Piece> {
         from = span.end.max(from + 1);
     }
     found
+}
+
+/// Whether a word with a slash names a branch, by the text before it: "a branch named *fix/timeout*".
+fn is_branch(before: &str, word: &str) -> bool {
+    word.contains('/') && !word.starts_with(['/', '~', '.']) && BEFORE_BRANCH.is_match(before)
 }
 
 fn numbers(text: &str, taken: &[Range<usize>]) -> Vec<Number> {

@@ -139,7 +139,7 @@ impl Filler<'_> {
             return None;
         }
         // What is written like no other word is a whole name: "login-fix from develop".
-        if named.is_some() && first.contains(['-', '_']) {
+        if named.is_some() && first.contains(['-', '_', '/']) {
             return Some(text::piece(words.question, span));
         }
         let found = self.until_next_argument(span.start..words.question.len(), parameter, all)?;

@@ -61,18 +61,25 @@ impl Filler<'_> {
             free.find(|place| words.contains(&word_before(place).as_str()))
         };
         let of_time = self.place_of_time();
+        // After a conversion, "and for Madrid?" asks for the same moment in another place.
+        let context = self.request.context;
+        let is_other_target = context.follows_up
+            && context.earlier.contains_key(parameter.name)
+            && self.entities.clock_times.is_empty()
+            && free.len() == 1
+            && after(&["from"]).is_none();
         let place = if has_word(&["target", "to", "dest", "destination", "output"]) {
             // With one place left and a source still open, something must say that it is the target.
             after(&["to", "into"]).or_else(|| {
                 let mut others = free.iter().copied().filter(|place| Some(*place) != of_time);
-                others
-                    .next_back()
-                    .filter(|_| free.len() > 1 || !self.used.is_empty() || of_time.is_some())
+                others.next_back().filter(|_| {
+                    free.len() > 1 || !self.used.is_empty() || of_time.is_some() || is_other_target
+                })
             })
         } else if has_word(&["source", "from", "origin", "input"]) {
             let is_target = |place: &&NamedPlace| ["to", "into"].contains(&word_before(place).as_str());
             // The only place may just as well be the target: "8 am here, what time is it in Tokyo?"
-            let is_ambiguous = free.len() == 1 && self.entities.clock_times.len() == 1;
+            let is_ambiguous = is_other_target || (free.len() == 1 && self.entities.clock_times.len() == 1);
             let first = || {
                 free.iter()
                     .copied()
