@@ -419,6 +419,24 @@ async fn tools_that_need_client_capabilities_are_listed_only_for_such_clients() 
 }
 
 #[tokio::test]
+async fn tools_that_a_call_adds_are_listed_for_clients_with_their_own_process() {
+    let node = Node::start().await;
+    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/growing.py");
+    node.add_server("growing", &["python3".to_owned(), script.to_owned()])
+        .await;
+    let session = Session::open_as(&node.api, "/mcp", json!({ "elicitation": {} })).await;
+    let tools = async || session.ask(2, "tools/list", json!({})).await["result"]["tools"].to_string();
+    assert!(!tools().await.contains("growing__extra"));
+    session
+        .ask(3, "tools/call", json!({ "name": "growing__grow" }))
+        .await;
+    eventually("the added tool", Duration::from_secs(30), async || {
+        tools().await.contains("growing__extra").then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn calls_end_only_when_their_client_cancels_or_a_modern_one_disconnects() {
     let Some(everything) = parts::everything() else {
         return;

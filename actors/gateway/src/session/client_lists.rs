@@ -4,7 +4,7 @@
 //! A server of a session-based revision receives the client's capabilities once per connection, and most lists come from a connection
 //! that declares none. A separate connection costs little over HTTP, but a process for a command. So a command is started once more
 //! for a moment, with all capabilities, when the first such client lists tools. Only if the server then has other tools, these clients
-//! get a separate process.
+//! get a separate process for their lists. Once a call has started such a process, its lists are used.
 
 use std::collections::HashMap;
 use std::collections::hash_map::DefaultHasher;
@@ -93,7 +93,14 @@ impl Gateway {
             let view = self.parts.registry.view();
             view.get(server.as_str())?.operation.clone()
         };
+        let on_behalf_of = OnBehalfOf {
+            profile: client.profile,
+            owner: Owner::Principal(&client.principal),
+            session: None,
+        };
         let depends = match (&operation.transport, operation.sharing) {
+            // The process that answers the calls of these clients may have added tools since its start.
+            _ if self.parts.upstreams.has_dedicated(upstream, &on_behalf_of) => true,
             (Some(Transport::Stdio { .. }), Sharing::Shared) => {
                 let depends = self.depends_on_client(&server, kind, items, deadline).await?;
                 matches!(timeout(COMPARISON_WAIT_MAX, depends).await, Ok(Ok(true)))
@@ -104,11 +111,6 @@ impl Gateway {
         if !depends {
             return None;
         }
-        let on_behalf_of = OnBehalfOf {
-            profile: client.profile,
-            owner: Owner::Principal(&client.principal),
-            session: None,
-        };
         let own = async {
             let upstreams = &self.parts.upstreams;
             let own = upstreams.for_clients(upstream.clone(), &on_behalf_of, deadline);

@@ -285,6 +285,12 @@ impl UpstreamsHandle {
         })
     }
 
+    /// Whether these clients have a connection of their own on this node.
+    pub fn has_dedicated(&self, upstream: &UpstreamHandle, on_behalf_of: &OnBehalfOf<'_>) -> bool {
+        let key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
+        !key.is_shared() && self.connection_pool.find(upstream.name(), &key).is_some()
+    }
+
     /// The connection key of these clients at a server of this era.
     pub(super) fn key_for(
         &self,
