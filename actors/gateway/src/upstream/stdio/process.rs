@@ -77,8 +77,13 @@ pub(crate) fn spawn(
     cwd: Option<&str>,
     env: &BTreeMap<String, SecretString>,
 ) -> Result<(ProcessTree, Pipes), SpawnError> {
-    let program = find(command, cwd, env)?;
     let refused = |reason: String| SpawnError::refused(command, reason);
+    if let Some(cwd) = cwd.filter(|cwd| !Path::new(cwd).is_dir()) {
+        return Err(refused(format!(
+            "its working directory {cwd} does not exist on this node"
+        )));
+    }
+    let program = find(command, cwd, env)?;
     let mut wrapped = CommandWrap::with_new(program, |process| {
         process.args(args).env_clear();
         process.envs(inherited(installs_packages(command, args), std::env::vars_os()));

@@ -345,6 +345,21 @@ async fn errors_name_their_cause() {
     );
 
     bed.register(
+        "elsewhere",
+        troupe_protocol::server::Transport::Stdio {
+            command: "sh".to_owned(),
+            args: Vec::new(),
+            cwd: Some("/no/such/folder".to_owned()),
+            env: Default::default(),
+        },
+    );
+    let error = bed.call("elsewhere", "x").await.unwrap_err().to_string();
+    assert!(
+        error.contains("working directory /no/such/folder does not exist"),
+        "{error}"
+    );
+
+    bed.register(
         "absolute",
         troupe_protocol::server::Transport::Stdio {
             command: "/no/such/program".to_owned(),
