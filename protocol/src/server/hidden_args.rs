@@ -4,7 +4,7 @@
 use super::operation::address_for_people;
 
 /// Replacement for a credential.
-const HIDDEN: &str = "[hidden]";
+pub(super) const HIDDEN: &str = "[hidden]";
 /// Words in the names of arguments whose values are credentials.
 const CREDENTIAL_WORDS: &[&str] = &[
     "auth",

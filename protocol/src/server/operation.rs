@@ -260,6 +260,22 @@ impl Transport {
         }
     }
 
+    /// Whether an argument of the command line looks like a credential, and is no reference to a secret.
+    pub fn has_clear_credentials(&self) -> bool {
+        let (Self::Stdio { args, .. }, Self::Stdio { args: shown, .. }) =
+            (self, self.without_named_credentials())
+        else {
+            return false;
+        };
+        // Addresses are shown in their normal form, which alone hides nothing.
+        let is_hidden =
+            |(arg, shown): &(&String, String)| shown.len() < arg.len() || shown.contains(hidden_args::HIDDEN);
+        args.iter()
+            .zip(shown)
+            .filter(is_hidden)
+            .any(|(arg, _)| !arg.contains("${"))
+    }
+
     /// The transport with addresses without user, query and fragment, and without arguments whose names mark them as
     /// credentials.
     fn without_named_credentials(&self) -> Self {

@@ -19,7 +19,9 @@ use super::super::record::ServerRecord;
 use super::super::seal;
 use super::super::secrets::SecretSealer;
 use super::super::state::{Change, Publishing, Registration, RegistryState};
-use super::reimport::{differences, is_imported, keep_added_values, mark_imported, value_names};
+use super::reimport::{
+    differences, is_imported, is_listed_by_troupe, keep_added_values, mark_imported, value_names,
+};
 use super::{ENTRIES_MAX, Item, Read, as_u32};
 
 /// What an import does.
@@ -117,6 +119,11 @@ impl Planner<'_> {
     fn take(&mut self, item: Item) -> Result<(), RegistryError> {
         let record = self.work.by_manifest_name(&item.manifest.name).cloned();
         match record {
+            // The server would call itself, or be replaced by the server of another cluster.
+            Some(record) if is_listed_by_troupe(&item.manifest) => {
+                self.keep(&record.name, &record, Sealed::default());
+                Ok(())
+            }
             Some(record) if item.manifest.name.starts_with(LOCAL_NAMESPACE) => self.update(&record, item),
             Some(record) => self.publish(&record, item),
             None => self.register(item),
@@ -169,6 +176,12 @@ impl Planner<'_> {
             None => Vec::new(),
         };
         changes.extend(description.is_some().then(|| "description".to_owned()));
+        if !item.enabled && item.shares_values && record.operation.enabled {
+            let note = format!(
+                "the file disables the server, but the import does not; run `troupe server disable {name}`"
+            );
+            self.note(item.index, &name, note);
+        }
         if changes.is_empty() {
             self.keep(&name, record, sealed);
             return Ok(());
@@ -277,6 +290,12 @@ impl Planner<'_> {
         let revision = record.map(|record| record.revision + 1);
         let sealing = seal::seal(name, draft, revision)?;
         let mut transport = sealing.transport;
+        if transport.has_clear_credentials() {
+            item.notes.push(format!(
+                "the command line seems to contain a credential, which is stored unencrypted; to encrypt it, run `troupe secret set NAME` and \
+                 `troupe server set {name} -- COMMAND ARGUMENTS` with `${{secret:NAME}}` in place of the value"
+            ));
+        }
         fill_own_variables(&mut transport);
         let needed = transport.secrets();
         let is_unset = |secret: &SecretName| {

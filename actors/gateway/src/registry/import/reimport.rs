@@ -11,13 +11,21 @@ use troupe_protocol::server::manifest::{META_IMPORTED, META_IMPORTED_VALUES};
 use troupe_protocol::server::{RawJson, ServerJson, Transport};
 use url::Url;
 
-use super::super::draft::{DraftTransport, DraftValue};
+use super::super::draft::{DraftTransport, DraftValue, LOCAL_NAMESPACE};
 use super::super::record::ServerRecord;
 
 /// Whether a server came from the file of a client, which then may change the server.
 pub(super) fn is_imported(record: &ServerRecord) -> bool {
     let mut versions = record.versions.iter();
     versions.any(|version| version.manifest.meta.contains_key(META_IMPORTED))
+}
+
+/// Whether a manifest is from the registry API of a Troupe node, which lists a server with the address at that node.
+pub(super) fn is_listed_by_troupe(manifest: &ServerJson) -> bool {
+    let path = format!("/mcp/servers/{}", manifest.short_name());
+    manifest.name.starts_with(LOCAL_NAMESPACE)
+        && manifest.packages.is_empty()
+        && matches!(manifest.remotes.as_slice(), [only] if only.url.ends_with(&path))
 }
 
 /// Marks a manifest as imported from an entry that has variables or headers with these names.

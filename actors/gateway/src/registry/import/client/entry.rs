@@ -452,7 +452,7 @@ impl Members {
         let mut notes = vec![format!("Troupe ignores these settings: {}", names.join(", "))];
         if names.iter().any(|name| name.to_lowercase().contains("timeout")) {
             notes.push(format!(
-                "to set a timeout, run `troupe server set {server} --call-timeout-ms MS`"
+                "to set a timeout, run `troupe server set {server}` with --call-timeout-ms or --start-timeout-ms"
             ));
         }
         if has(&["envFile"]) {

@@ -433,7 +433,7 @@ fn members_without_effect_are_named() {
         notes_of(&report),
         [
             "x: Troupe ignores these settings: timeout, disabledTools, envFile",
-            "x: to set a timeout, run `troupe server set x --call-timeout-ms MS`",
+            "x: to set a timeout, run `troupe server set x` with --call-timeout-ms or --start-timeout-ms",
             "x: to set the variables from envFile, run `troupe server set x --env NAME=VALUE`",
             "x: all tools are offered; to offer only some, create a virtual server",
         ]

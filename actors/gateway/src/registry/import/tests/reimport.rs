@@ -97,3 +97,45 @@ fn server_of_a_removed_project_is_not_replaced_by_that_of_another() {
     assert_eq!(imports.received("db-shop"), ["one"]);
     assert_eq!(imports.received("db-blog"), ["two"]);
 }
+
+#[test]
+fn own_registry_changes_no_server() {
+    let mut imports = with_added_value(&json!({"command": "run"}));
+    let remote = json!({"type": "streamable-http", "url": "https://troupe.example/mcp/servers/x"});
+    let listed = json!({"name": "local/x", "description": "x", "version": "1.0.0", "remotes": [remote]});
+    let report = imports
+        .import(&json!({"servers": [{"server": listed}]}).to_string())
+        .unwrap();
+    assert_eq!((report.imported, report.skipped), (0, 1));
+    assert_eq!(imports.received("x"), ["run", "ADDED=yes"]);
+}
+
+#[test]
+fn entry_that_was_disabled_in_the_file_is_reported() {
+    let mut imports = with_added_value(&json!({"command": "run"}));
+    let report = imports
+        .import(&file(&json!({"command": "run", "disabled": true})))
+        .unwrap();
+    assert!(
+        notes_of(&report)[0].ends_with("`troupe server disable x`"),
+        "{report:?}"
+    );
+}
+
+#[test]
+fn credentials_in_arguments_are_reported() {
+    for (args, is_reported) in [
+        (json!(["postgresql://ada:hunter2@db.example/shop"]), true),
+        (json!(["--api-key", "sk-4f9a"]), true),
+        (json!(["--api-key", "${API_KEY}"]), false),
+        (json!(["https://db.example", "--port", "80"]), false),
+    ] {
+        let entry = json!({"command": "run", "args": args});
+        let notes = notes_of(&Imports::default().import(&file(&entry)).unwrap());
+        assert_eq!(
+            notes.concat().contains("stored unencrypted"),
+            is_reported,
+            "{args}: {notes:?}"
+        );
+    }
+}
