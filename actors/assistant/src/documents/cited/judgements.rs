@@ -137,6 +137,7 @@ impl Judgements {
                     statements.get(candidate.passage)?,
                     candidate.statement,
                 )
+                || (statement.is_row && mistaken::has_other_code(question, &passage.text))
                 || mistaken::lacks_asked(question, &statement.text, statement.is_row);
             Some(Judgement {
                 document: passage.document_id,

@@ -52,7 +52,7 @@ pub fn lacks_asked(question: &str, text: &str, is_row: bool) -> bool {
 }
 
 /// Whether a text is about another invoice, batch or the like: it has "INV-2602", and not the "INV-2604" of the question.
-fn has_other_code(question: &str, text: &str) -> bool {
+pub fn has_other_code(question: &str, text: &str) -> bool {
     let codes = |text: &str| -> Vec<(String, String)> {
         let found = CODE.captures_iter(text);
         found

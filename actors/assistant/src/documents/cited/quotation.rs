@@ -108,6 +108,7 @@ impl<'a> Quotation<'a> {
         let has_value = header.is_some()
             || topic.is_some()
             || (!mistaken::lacks_asked(question, &text, is_row)
+                && !(is_row && mistaken::has_other_code(question, &passage.text))
                 && !mistaken::only_looks_alike(question, &about, around)
                 && !details::is_of_another(question, &text, &place)
                 && !persons::is_of_another(question, &text, &place, found)

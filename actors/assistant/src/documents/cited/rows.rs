@@ -56,6 +56,7 @@ pub fn is_asked_row(question: &str, text: &str, about: &str) -> bool {
         && has_name_or_place(question, text)
         && has_asked_total(question, text)
         && has_asked_count(question, text)
+        && has_asked_absence(question, text)
 }
 
 /// As [`is_asked_row`], for a row that a model judged: its columns may have other verbs than the question. "Joined: 2019" answers "when did
@@ -66,6 +67,7 @@ pub fn may_be_asked_row(question: &str, text: &str, about: &str) -> bool {
         && has_name_or_place(question, text)
         && has_asked_total(question, text)
         && has_asked_count(question, text)
+        && has_asked_absence(question, text)
 }
 
 /// Whether a row has a name or a place besides those of the question, if a question asks who or where: the budget for a party does not say
@@ -168,6 +170,17 @@ fn has_asked_total(question: &str, text: &str) -> bool {
     (!asks || has(TOTALS)) && (!asks_for_winner || has(RANKS)) && compared.all(|word| said.contains(word))
 }
 
+/// Whether a row has a zero or a "no", if a question asks for rows that lack something: "who has no holiday left?"
+fn has_asked_absence(question: &str, text: &str) -> bool {
+    let (question, text) = (question.to_lowercase(), text.to_lowercase());
+    let asked = words(&question);
+    let asks_for_rows = matches!(asked.first(), Some(&("who" | "which")));
+    let lacks = asked
+        .windows(2)
+        .any(|pair| matches!(pair, ["has" | "have" | "had", "no"]));
+    !(asks_for_rows && lacks) || words(&text).iter().any(|word| is_in("0 no none not", word))
+}
+
 /// Whether a text has the number that "how many …" asks for: "Seats: 14", but not "Invoice: 2101".
 fn has_asked_count(question: &str, text: &str) -> bool {
     let (question, text) = (question.to_lowercase(), text.to_lowercase());
@@ -236,6 +249,7 @@ mod tests {
             "how many invoices are from Berlin?",
             "which city has the highest amount?",
             "what is the average amount?",
+            "which invoice has no amount?",
         ] {
             assert!(!is_asked_row(question, invoice, invoice), "{question}");
         }

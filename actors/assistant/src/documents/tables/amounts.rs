@@ -37,7 +37,10 @@ const MEANINGS: [(&str, &str); 16] = [
         "amount total spent paid cost expense sum price fee premium actual",
     ),
     ("tall taller tallest", "height"),
-    ("long longer longest short shorter shortest", "length duration"),
+    (
+        "long longer longest short shorter shortest",
+        "length duration distance miles km",
+    ),
     ("heavy heavier heaviest light lighter lightest", "weight"),
     (
         "populous inhabitants residents people live",

@@ -15,6 +15,7 @@ use super::groups::PERSONS;
 use super::keys::{NUMBERS, names_things};
 use super::question::{Operation, has};
 use super::sizes::GROUPS;
+use super::states::is_participle;
 use super::table::{Holds, Row, stem};
 use super::values::{DecimalSign, Number};
 use super::vocabulary::name_in_english;
@@ -83,7 +84,7 @@ impl Asked<'_> {
         if self.lacks_holidays() {
             return None;
         }
-        if let Some(column) = self.preferred_count() {
+        if let Some(column) = self.counted_by_verb().or_else(|| self.preferred_count()) {
             return self.added(rows, column, operation);
         }
         let is_of_text = self.meaning.conditions.is_empty() && !self.is_sheet;
@@ -93,6 +94,19 @@ impl Asked<'_> {
         let is_short = rows.len() <= SHOWN_MAX && !self.meaning.conditions.is_empty();
         let lines = if is_short { self.lines(rows) } else { String::new() };
         Some((format!("{}{lines}", self.count(rows)), None))
+    }
+
+    /// The column with numbers of people that the verb of a question names, if the rows are no people: "how many people have booked the tour?",
+    /// beside "Booked".
+    pub fn counted_by_verb(&self) -> Option<usize> {
+        let is_of_people = has(PEOPLE, self.question.near(self.phrase().start, 0)) && self.person().is_none();
+        let mut columns = self.meaning.named.iter().map(|named| named.column);
+        let is_counted = |column: &usize| {
+            is_participle(&self.name(*column).to_lowercase())
+                && self.is_count(*column)
+                && !self.meaning.is_condition(*column)
+        };
+        columns.find(is_counted).filter(|_| is_of_people)
     }
 
     /// Whether a question asks for a quantity, which the number of rows does not tell: "how many kilos of tea do we have?"

@@ -80,7 +80,8 @@ impl Asked<'_> {
                 .words
                 .iter()
                 .any(|word| has("cost costs come came", &word.text));
-        let (phrase, pieces, counted) = (self.phrase(), self.counted_pieces(), self.counted());
+        let (phrase, counted) = (self.phrase(), self.counted());
+        let pieces = self.counted_pieces().or_else(|| self.counted_by_verb());
         for named in meaning.named.iter().filter(is_open) {
             let first = named.words.iter().copied().min().unwrap_or_default();
             // "all bookings", "all the bookings"

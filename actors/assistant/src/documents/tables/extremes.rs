@@ -4,8 +4,10 @@ use troupe_protocol::text::counted;
 
 use super::amounts::{called, is_age, is_best_low, is_called, is_id, is_rate, measure, years};
 use super::answer::{Asked, SHOWN_MAX};
+use super::matching::ADJECTIVES;
 use super::question::{Operation, has};
 use super::states::is_participle;
+use super::sum::Sum;
 use super::table::Row;
 use super::values::{Number, date_of};
 
@@ -35,6 +37,13 @@ impl Asked<'_> {
     /// The rows for a word such as "largest", which stands at this place in the question.
     fn extreme(&self, rows: &[&Row<'_>], at: usize, operation: Operation) -> Option<(String, Option<usize>)> {
         let word = self.question.near(at, 0);
+        if let Some(between) = &self.question.between
+            && has("farthest furthest most", word)
+            && !has(ADJECTIVES, self.question.near(at, 1))
+            && self.meaning.named_at(at + 1).is_none()
+        {
+            return self.largest_difference(rows, [between.column, between.other]);
+        }
         let column = match has("first last", word) {
             true => self.time_column(at)?,
             false => {
@@ -137,6 +146,26 @@ impl Asked<'_> {
             self.conditions()
         ));
         Some((text, Some(first.at)))
+    }
+
+    /// The row in which two columns differ most: "which category went furthest over budget?"
+    fn largest_difference(&self, rows: &[&Row<'_>], columns: [usize; 2]) -> Option<(String, Option<usize>)> {
+        let differences = rows.iter().filter_map(|row| {
+            let [one, other] = columns.map(|column| self.table.quantity(row, column));
+            let (one, other) = (one?.number, other?.number);
+            Some((one.max(other).minus(one.min(other)), *row))
+        });
+        let (_, row) = differences.max_by_key(|(difference, _)| *difference)?;
+        let [one, other] = columns.map(|column| Sum::of(self.table, &[row], column));
+        let [name, other_name] = columns.map(|column| self.name(column));
+        let text = format!(
+            "The largest difference between {name} and {other_name} is {} ({}). Compared: {}{}.",
+            one?.apart(&other?),
+            self.row_without(row, &[]),
+            counted(rows.len(), "row"),
+            self.conditions()
+        );
+        Some((text, Some(row.at)))
     }
 
     /// The column with the size of "the smallest flat" or "the biggest hall", where no column says what it is worth.

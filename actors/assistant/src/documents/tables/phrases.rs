@@ -65,7 +65,13 @@ const CHANGES: &str = "why more less higher lower high low expensive cheaper che
 pub fn spelled_out(text: &str) -> String {
     let replaced = |text: String, (phrase, words): &(&str, &str)| text.replace(phrase, words);
     let text = with_signs(&with_all_weekdays(&without_asides(text)));
-    let text = with_currencies(&text);
+    let mut text = with_currencies(&text);
+    // "Did we make a loss?" asks about the whole table.
+    if text.to_lowercase().contains("which ") {
+        text = text
+            .replace(" make a loss", " have a profit under 0")
+            .replace(" made a loss", " had a profit under 0");
+    }
     SPELLINGS.iter().fold(text, replaced)
 }
 

@@ -18,6 +18,8 @@ use super::states::is_participle;
 /// Words that choose a thing or a person by a quality of its own.
 const QUALITIES: &str = "cheapest dearest priciest oldest youngest newest tallest shortest longest heaviest lightest fastest quickest slowest \
                          strongest weakest deepest widest narrowest nearest furthest farthest";
+/// Words before the figure by which rows are compared.
+const EXTREMES: &str = "fewest highest least lowest most";
 
 /// How well a table suits a question. The first difference between two tables decides.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -102,10 +104,10 @@ impl Asked<'_> {
             && !names.iter().any(|column| self.is_repeated(*column))
     }
 
-    /// Whether the noun behind "most" names a column with numbers: "who translated the most words?", beside "Words".
+    /// Whether the noun behind "most" or "highest" names a column with numbers: "who translated the most words?", beside "Words".
     fn has_figure(&self) -> bool {
         let (question, table) = (self.question, self.table);
-        let is_most = |at: &usize| has("fewest least most", question.near(*at, -1));
+        let is_most = |at: &usize| has(EXTREMES, question.near(*at, -1));
         let nouns = (1..question.words.len()).filter(is_most);
         let named: Vec<usize> = nouns.filter_map(|at| self.meaning.named_at(at)).collect();
         numeric(table).any(|column| named.contains(&column) && !is_id(table, column))

@@ -148,7 +148,9 @@ impl Reader<'_> {
         denials.retain(|denial| {
             let is_verb = |at: usize| {
                 let word = &self.question.words[at];
-                word.is_filler || has(DOING, &word.text)
+                let is_topic =
+                    self.is_about(word) && !self.named.iter().any(|named| named.words.contains(&at));
+                word.is_filler || has(DOING, &word.text) || is_topic
             };
             let behind = (denial + 1..self.question.words.len()).find(|at| !is_verb(*at));
             let is_denied = |named: &&Named| {
@@ -158,7 +160,8 @@ impl Reader<'_> {
             let named = self.named.iter().find(is_denied);
             let condition = named.and_then(|Named { column, .. }| {
                 let without = self.without(*column);
-                without.or_else(|| self.blank(*denial, *column))
+                let without = without.or_else(|| self.blank(*denial, *column));
+                without.or_else(|| self.zero(*denial, *column))
             });
             let condition = condition.or_else(|| self.unanswered(*denial));
             let is_unclear = condition.is_none();
@@ -166,6 +169,19 @@ impl Reader<'_> {
             is_unclear
         });
         found
+    }
+
+    /// The condition of "who has no days left?": a number that is not above zero.
+    fn zero(&self, denial: usize, column: usize) -> Option<Condition> {
+        let is_asked = has("no without", self.question.near(denial, 0));
+        let is_quantity =
+            self.table.columns[column].holds == Holds::Numbers && !amounts::is_id(self.table, column);
+        (is_asked && is_quantity).then(|| Condition::Compared {
+            column,
+            order: Order::AtMost,
+            number: Number::ZERO,
+            written: "0".to_owned(),
+        })
     }
 
     /// The condition of "who hasn't answered yet?": an empty cell in a column with replies.

@@ -67,6 +67,42 @@ fn minimum_order_is_not_the_smallest_invoice() {
 }
 
 #[test]
+fn no_days_left_are_zero_days() {
+    let days = "| Name | Days taken | Days left |\n| --- | --- | --- |\n| Ada Berg | 24 | 6 |\n| Ben Cole | 28 | 0 |\n| Ida Holm | 20 | 8 |\n";
+    for question in ["who has no days left?", "who has no holiday left?"] {
+        let text = answer(question, "holiday.csv", days).unwrap().text;
+        assert!(
+            text.contains("Ben Cole") && !text.contains("Ada"),
+            "{question}\n{text}"
+        );
+    }
+}
+
+#[test]
+fn row_furthest_over_budget_has_the_largest_difference() {
+    let plan = "| Category | Budget | Actual |\n| --- | --- | --- |\n| Wages | 900 | 920 |\n| Paint | 100 | 180 |\n| Rent | 500 | 300 |\n";
+    let wanted = "The largest difference between Actual and Budget is 80 (Category: Paint";
+    assert_answers(
+        plan,
+        "plan.csv",
+        &[("which category went furthest over budget?", wanted)],
+    );
+}
+
+#[test]
+fn everyday_words_name_columns_of_figures() {
+    let tours = "| Tour | Miles | Booked | Profit |\n| --- | --- | --- | --- |\n| Harbour | 3 | 12 | 80 |\n| Cliffs | 11 | 4 | -25 |\n| Dunes | 7 | 9 | 40 |\n";
+    for (question, wanted) in [
+        ("what is the longest tour?", "The largest Miles is 11"),
+        ("how many people have booked Dunes?", "Booked: 9"),
+        ("which tour made a loss?", "Cliffs"),
+    ] {
+        let text = answer(question, "tours.csv", tours).unwrap().text;
+        assert!(text.contains(wanted), "{question}\n{text}");
+    }
+}
+
+#[test]
 fn rows_are_no_kilos() {
     assert_eq!(
         answer("how many kilos of flour do we have?", "budget.csv", BUDGET),
