@@ -35,7 +35,8 @@ pub fn in_words(value: &Value, question: &str) -> Option<String> {
             .or_else(|| graph::in_words(object))
             .or_else(|| nothing(object))
             .or_else(|| wrapped_rows(object)),
-        Value::Array(rows) => single_value(rows)
+        Value::Array(rows) => tree(rows)
+            .or_else(|| single_value(rows))
             .or_else(|| graph::entities_in_words(rows))
             .or_else(|| wide_table(rows)),
         Value::String(text) => listing(text)
@@ -78,6 +79,29 @@ fn nothing(object: &Map<String, Value>) -> Option<String> {
     let is_empty = |value: &Value| is_empty_list(value) || value.is_null() || value.as_u64() == Some(0);
     let finds_nothing = object.values().any(is_empty_list) && object.values().all(is_empty);
     finds_nothing.then(|| "Nothing found.".to_owned())
+}
+
+/// Folders with their `children` as a nested list. A table would leave out the children.
+fn tree(entries: &[Value]) -> Option<String> {
+    let has_children = |entry: &Value| entry["children"].is_array() && entry["type"] == "directory";
+    if !entries.iter().any(has_children) {
+        return None;
+    }
+    let mut lines = Vec::new();
+    let mut open: Vec<(usize, &Value)> = entries.iter().rev().map(|entry| (0, entry)).collect();
+    while let Some((depth, entry)) = open.pop() {
+        let (indent, name) = ("  ".repeat(depth), escape_markdown(entry["name"].as_str()?));
+        lines.push(format!(
+            "{indent}- {name}{}",
+            if has_children(entry) { "/" } else { "" }
+        ));
+        let children = entry["children"].as_array().into_iter().flatten();
+        open.extend(children.rev().map(|child| (depth + 1, child)));
+    }
+    let more = lines.len().saturating_sub(LIST_LINES_MAX);
+    lines.truncate(LIST_LINES_MAX);
+    lines.extend((more > 0).then(|| format!("\n{more} more.")));
+    Some(lines.join("\n"))
 }
 
 /// A table with a single cell, as a sentence: `[{"orders": 12}]`.
@@ -278,6 +302,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn folders_are_a_nested_list() {
+        let notes =
+            json!({"name": "notes", "type": "directory", "children": [{"name": "a.md", "type": "file"}]});
+        let listed = in_words(&json!([notes, {"name": "b.txt", "type": "file"}]), "");
+        assert_eq!(listed.unwrap(), "- notes/\n  - a.md\n- b.txt");
+    }
 
     #[test]
     fn a_few_values_are_a_sentence_and_many_objects_a_table() {

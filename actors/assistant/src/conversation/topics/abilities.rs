@@ -45,6 +45,7 @@ pub(super) enum Ability {
     CommitChanges,
     ShowCommit,
     ListBranches,
+    SwitchBranch,
     FinishTask,
     UpdateTask,
     DeleteTask,
@@ -86,6 +87,7 @@ pub(super) const TARGET: &[&str] = &["target"];
 pub(super) const REVISION: &[&str] = &["revision", "commit", "sha", "ref"];
 pub(super) const SINCE: &[&str] = &["start_timestamp", "since", "after"];
 pub(super) const UNTIL: &[&str] = &["end_timestamp", "until", "before"];
+pub(super) const BRANCH: &[&str] = &["branch_name", "branchName", "branch"];
 pub(super) const BRANCH_TYPE: &[&str] = &["branch_type"];
 pub(super) const COUNT: &[&str] = &["max_count", "limit", "count"];
 pub(super) const URL: &[&str] = &["url", "uri"];
@@ -248,6 +250,12 @@ const SHAPES: &[Shape] = &[
         &["branch branches"],
         "create delete checkout switch rename",
         &[REPOSITORY],
+    ),
+    shape(
+        Ability::SwitchBranch,
+        &["checkout switch"],
+        "",
+        &[REPOSITORY, BRANCH],
     ),
     shape(
         Ability::FinishTask,

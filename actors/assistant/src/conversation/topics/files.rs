@@ -53,6 +53,10 @@ static SEARCH: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
+/// "read *the budget file*"
+static READ: LazyLock<Regex> =
+    LazyLock::new(|| constant(r"(?i)^(?:open|read|show)(?: me)? ((?:my|our|the) [\p{L} ]+ file)$"));
+
 /// "make a folder 'holiday 2027'"
 static NEW_FOLDER: LazyLock<Regex> = LazyLock::new(|| {
     constant(
@@ -88,6 +92,11 @@ pub(super) async fn answer(
     }
     if let Some(found) = file_types::answer(question, toolbox, lookup).await {
         return Some(found);
+    }
+    if let Some(found) = READ.captures(question.text)
+        && let Finding::Found(routed) = find(&Question::read(&found[1]), toolbox, lookup).await
+    {
+        return Some(*routed);
     }
     if let Some(named) = NEW_FOLDER.captures(question.text) {
         let create = toolbox.first(Ability::CreateFolder)?;

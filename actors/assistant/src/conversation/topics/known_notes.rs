@@ -44,17 +44,25 @@ pub(super) async fn saved(
     Some(steps::changes(steps, notes::SUBJECT, &lookup.around))
 }
 
-/// The note with this name.
+/// The note with this name, or the only one with this first name: "Bob Singh" for "Bob".
 async fn known(name: &str, server: &str, toolbox: &Toolbox, lookup: &mut Lookup<'_>) -> Option<Value> {
     let search = toolbox.at(server, Ability::SearchNotes)?;
     let (_, found) = notes::notes(&search, name, lookup).await?;
     let name = name.to_lowercase();
-    let is_it = |note: &Value| {
-        note["name"]
+    let known_name = |note: &Value| note["name"].as_str().unwrap_or_default().to_lowercase();
+    if let Some(same) = found.iter().find(|note| known_name(note) == name) {
+        return Some(same.clone());
+    }
+    let is_person = |note: &Value| {
+        note["entityType"]
             .as_str()
-            .is_some_and(|known| known.to_lowercase() == name)
+            .is_some_and(|kind| kind.eq_ignore_ascii_case("person"))
     };
-    found.into_iter().find(is_it)
+    let has_first_name = |note: &Value| known_name(note).split(' ').next() == Some(&name);
+    let mut people = found
+        .into_iter()
+        .filter(|note| is_person(note) && has_first_name(note));
+    people.next().filter(|_| people.next().is_none())
 }
 
 /// The call that removes a sentence from a note, or the note if it says nothing else.

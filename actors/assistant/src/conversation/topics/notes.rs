@@ -38,7 +38,7 @@ static TITLED: LazyLock<Regex> = LazyLock::new(|| {
 });
 static READ_ALL: LazyLock<Regex> = LazyLock::new(|| {
     constant(
-        r"(?i)^(?:what (?:did i (?:ask|tell) you to remember|do you (?:know|remember) about (?:me|us)|do you remember|did i (?:just )?tell you|have you noted)|search my memory for (?:me|myself|us)|(?:list|read|show)(?: me)?(?: all| everything)?(?: in| of)? (?:my|the|your) (?:memories|memory|notes)|what(?:'s|’s| is) in (?:my|the|your) (?:memory|notes)|(?:what|which) notes (?:are there|do (?:i|we|you) have))$",
+        r"(?i)^(?:what (?:did i (?:ask|tell) you to remember|do you (?:know|remember) about (?:me|us)|do you remember|did i (?:just )?tell you|have you noted)|search my memory for (?:me|myself|us)|(?:list|show|tell)(?: me)? (?:all|everything|what)(?: that)? you (?:know|remember)|(?:list|read|show)(?: me)?(?: all| everything)?(?: in| of)? (?:my|the|your) (?:memories|memory|notes)|what(?:'s|’s| is) in (?:my|the|your) (?:memory|notes)|(?:what|which) notes (?:are there|do (?:i|we|you) have))$",
     )
 });
 static FIND: LazyLock<Regex> = LazyLock::new(|| {

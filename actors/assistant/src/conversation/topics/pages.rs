@@ -20,7 +20,7 @@ const SUBJECT: &str = "a web page";
 /// Questions for what a page says, not for its address.
 static READ: LazyLock<Regex> = LazyLock::new(|| {
     constant(
-        r"(?i)^(?:what (?:does|do) .+ say\b|what(?:'s|’s| is) (?:at|in|on) |(?:fetch|open|read|summari[sz]e) )",
+        r"(?i)^(?:what (?:does|do) .+ say\b|what(?:'s|’s| is) (?:at|in|on) |(?:fetch|get|open|read|summari[sz]e) )",
     )
 });
 

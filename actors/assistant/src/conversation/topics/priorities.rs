@@ -46,6 +46,9 @@ pub(super) async fn of_subjects(
         if let Some(found) = repository::answer(question, shown, &toolbox, lookup).await {
             return Some(found);
         }
+        if let Some(found) = tables::columns(question, &toolbox, lookup).await {
+            return Some(found);
+        }
         let may_change = !request::is_question(question.text) && !only_asks(question);
         if may_change && let Some(found) = row_changes::answer(for_tables, routed, &toolbox, lookup).await {
             return Some(found);

@@ -83,6 +83,8 @@ static BOUND_PRONOUN: LazyLock<Regex> = LazyLock::new(|| {
         r"(?i)\b(?:her|his|its|their) own\b|\b(?:can|could|did|do|have|may|must|shall|should|will|would) (?:(?:all|any|most|our|the) )*(?:children|people|ppl|\p{L}{3,}s)\b.* their\b",
     )
 });
+/// "Stage main.py *please*"
+static CLOSING: LazyLock<Regex> = LazyLock::new(|| constant(r"(?i),? (?:please|pls|plz)$"));
 const ALSO: &str = "also ";
 const CONJUNCTIONS: &[&str] = &["and ", "but ", "so "];
 const PERMISSIONS: &[&str] = &["can i ", "can we ", "could i ", "could we ", "may i ", "may we "];
@@ -129,6 +131,9 @@ impl<'a> Question<'a> {
 
     pub fn read(message: &'a str) -> Self {
         let text = request::core(message).trim_end_matches(['?', '!', '.', ' ']);
+        let text = CLOSING
+            .find(text)
+            .map_or(text, |closing| &text[..closing.start()]);
         // "And what does it cost?" goes on from what was said before.
         let whole = text;
         let text = CONJUNCTIONS

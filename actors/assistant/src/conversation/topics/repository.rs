@@ -7,7 +7,9 @@ use jiff::Zoned;
 use regex::{Captures, Regex};
 use serde_json::{Value, json};
 
-use super::abilities::{self, Ability, BRANCH_TYPE, COUNT, FILES, MESSAGE, REVISION, TARGET, Toolbox};
+use super::abilities::{
+    self, Ability, BRANCH, BRANCH_TYPE, COUNT, FILES, MESSAGE, REVISION, TARGET, Toolbox,
+};
 use super::history::{self, Wanted};
 use super::question::Question;
 use super::shown::{Shown, is_file};
@@ -102,6 +104,18 @@ static BETWEEN: LazyLock<Regex> = LazyLock::new(|| {
         r"(?i)^(?:(?:what(?: has|['’]s)? changed|(?:what(?: are| is|['’]s)|show(?: me)?) the (?:changes|diff|differences?)) between|(?:compare|diff)(?: the)? branch(?:es)?) ([\w./-]+) (?:and|to|with) ([\w./-]+)$",
     )
 });
+/// "switch to develop"
+static SWITCH: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r"(?i)^(?:git )?(?:check ?out|(?:change|go|switch)(?: back)? to)(?: the)?(?: branch)? ([\w./-]+)(?: branch)?$",
+    )
+});
+/// "diff against develop"
+static AGAINST: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r"(?i)^(?:git |show(?: me)?(?: the)? )?diff (?:against|to|vs|with)(?: the)?(?: branch)? ([\w./-]+)(?: branch)?$",
+    )
+});
 static BRANCHES: LazyLock<Regex> = LazyLock::new(|| {
     constant(
         r"(?i)^(?:(?:what|which) branches (?:are there|do (?:i|we) have|exist)|is there a branch (?:called|named) \S+|(?:list|show)(?: me)?(?: all)?(?: (?:my|our|the))? branches)(?: (?:in|of) .+)?$",
@@ -183,31 +197,52 @@ pub(super) async fn answer(
     if BRANCHES.is_match(text) {
         return filled(Ability::ListBranches, &[(BRANCH_TYPE, json!("local"))]);
     }
-    let branches = BETWEEN.captures(text)?;
+    if let Some(found) = SWITCH.captures(text) {
+        let branches = branches(text, toolbox, lookup).await?;
+        let branch = branches.iter().find(|branch| **branch == found[1])?;
+        return filled(Ability::SwitchBranch, &[(BRANCH, json!(branch))]);
+    }
+    if let Some(found) = AGAINST.captures(text).filter(|found| !is_file(&found[1])) {
+        return filled(Ability::Compare, &[(TARGET, json!(&found[1]))]);
+    }
+    let compared = BETWEEN.captures(text)?;
     // "Between Monday and Friday" and "between a.txt and b.txt" name no branches.
     let is_text_file = |name: &str| {
         let ending = name.rsplit_once('.').map(|(_, ending)| ending);
         ending.is_some_and(|ending| ending.starts_with(char::is_alphabetic))
     };
     let has_dates = !moment::moments(text, &Zoned::now()).is_empty();
-    if has_dates || is_text_file(&branches[1]) || is_text_file(&branches[2]) {
+    if has_dates || is_text_file(&compared[1]) || is_text_file(&compared[2]) {
         return None;
     }
     // "Between coffee and tea" names no branches either.
-    if let Some(Routed::Calls(calls)) = filled(Ability::ListBranches, &[(BRANCH_TYPE, json!("all"))])
-        && let Some(route) = calls.first().map(|call| &call.route)
-        && let Some(list) = toolbox.at(&route.server, Ability::ListBranches)
-        && let Some(arguments) = route.arguments.as_object()
-        && let Some(listed) = lookup.text(&list, arguments).await
-        && listed.contains("* ")
-        && !(listed.contains(&branches[1]) || listed.contains(&branches[2]))
+    if let Some(known) = branches(text, toolbox, lookup).await
+        && !known
+            .iter()
+            .any(|branch| branch.contains(&compared[1]) || branch.contains(&compared[2]))
     {
         return None;
     }
     filled(
         Ability::Compare,
-        &[(TARGET, json!(other_branch(&branches[1], &branches[2])))],
+        &[(TARGET, json!(other_branch(&compared[1], &compared[2])))],
     )
+}
+
+/// The names of all branches; nothing if the repository is not known, or its server lists branches in another form than git.
+async fn branches(message: &str, toolbox: &Toolbox, lookup: &mut Lookup<'_>) -> Option<Vec<String>> {
+    let list = toolbox.first(Ability::ListBranches)?;
+    let all = known(&list, &[(BRANCH_TYPE, json!("all"))]);
+    let Routed::Calls(calls) = steps::filled(&list, all, message, SUBJECT, &lookup.around)? else {
+        return None;
+    };
+    let listed = lookup
+        .text(&list, calls.first()?.route.arguments.as_object()?)
+        .await?;
+    let names = listed
+        .lines()
+        .map(|line| line.trim_start_matches(['*', ' ']).trim().to_owned());
+    listed.contains("* ").then(|| names.collect())
 }
 
 /// The question without the name of a website or a project: "the choir website" is the repository that the server has.

@@ -40,6 +40,12 @@ static THEMSELVES: LazyLock<Regex> = LazyLock::new(|| {
         r"(?i)^(?:which|(?:what|which)(?: ones| are (?:they|these|those)| of them)|(?:list|show)(?: me)?(?: all of)? (?:them|these|those)(?: all)?)$",
     )
 });
+/// "what columns does orders have"
+static COLUMNS: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r"(?i)^(?:what|which) (?:columns|fields) (?:(?:do|does|has)(?: the)?(?: table)? (\w+)(?: table)?(?: have)?|are(?: there)? in(?: the)?(?: table)? (\w+)(?: table)?)$",
+    )
+});
 /// "how many of them are by Jane Austen"
 static AMONG_THEM: LazyLock<Regex> = LazyLock::new(|| {
     constant(
@@ -243,6 +249,24 @@ pub(super) async fn change(
 pub(super) async fn names(server: &str, toolbox: &Toolbox, lookup: &mut Lookup<'_>) -> Option<Vec<String>> {
     let list = toolbox.at(server, Ability::ListTables)?;
     members(&lookup.value(&list, &Arguments::new()).await?, &NAMES)
+}
+
+/// The call that describes a table, if a question asks for its columns.
+pub(super) async fn columns(
+    question: &Question<'_>,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Option<Routed> {
+    let found = COLUMNS.captures(question.text)?;
+    let asked = found.get(1).or_else(|| found.get(2))?.as_str().to_lowercase();
+    for describe in toolbox.all(Ability::DescribeTable) {
+        let names = names(&describe.server, toolbox, lookup).await;
+        if let Some(name) = names.iter().flatten().find(|name| is_same_noun(&asked, name)) {
+            let arguments = abilities::arguments(&describe, &[(TABLE, json!(name))])?;
+            return Some(steps::calls(vec![(describe, arguments)], SUBJECT, &lookup.around));
+        }
+    }
+    None
 }
 
 /// Whether a question has the name of a table of any database.

@@ -2,7 +2,8 @@
 
 use super::*;
 
-const GRAPH: &str = r#"{"entities": [{"name": "Alba", "entityType": "company", "observations": ["Customer since 2021", "In Kiel"]}], "relations": []}"#;
+const GRAPH: &str = r#"{"entities": [{"name": "Alba", "entityType": "company", "observations": ["Customer since 2021", "In Kiel"]},
+    {"name": "Ida Holm", "entityType": "person", "observations": ["Plays the cello"]}], "relations": []}"#;
 const COLUMNS: &str = r#"[{"name": "id", "type": "INTEGER"}, {"name": "name", "type": "TEXT"}, {"name": "price", "type": "REAL"}]"#;
 
 /// Servers with a note about a customer, a file with costs, and tables of customers and products.
@@ -22,6 +23,7 @@ impl ToolCaller for Shop {
             "list_allowed_directories" => "Allowed directories:\n/srv/shop",
             "search_files" => "/srv/shop/budget.csv",
             "read_text_file" => "item,amount\nrent,1200\nfood,400\n",
+            "git_branch" => "  develop\n* main",
             "list_tables" => "[{'name': 'customers'}, {'name': 'products'}]",
             "describe_table" => COLUMNS,
             "read_query" => r#"[{"id": 1, "name": "Lamp", "price": 99}]"#,
@@ -34,7 +36,32 @@ impl ToolCaller for Shop {
 #[tokio::test]
 async fn requests_reach_the_tool_that_they_mean() {
     let conversion = "what is 4 pm Dubai time in Toronto?";
-    let cases: [(&[&str], &str, &str); 9] = [
+    let repository = "git status of /srv/site";
+    let cases: [(&[&str], &str, &str); 17] = [
+        (
+            &["what columns does customers have?"],
+            "describe_table",
+            "customers",
+        ),
+        (&["read the budget file"], "read_text_file", "budget.csv"),
+        (&["show me everything you remember"], "read_graph", "{}"),
+        (&["remember that Ida likes jazz"], "add_observations", "Ida Holm"),
+        (
+            &["get localhost:8080/status.json"],
+            "fetch",
+            "http://localhost:8080/status.json",
+        ),
+        (
+            &[repository, "switch to develop"],
+            "git_checkout",
+            r#""branch_name":"develop""#,
+        ),
+        (
+            &[repository, "diff against develop"],
+            "git_diff",
+            r#""target":"develop""#,
+        ),
+        (&[repository, "stage main.py pls"], "git_add", r#"["main.py"]"#),
         (&["how many customers do we have?"], "read_query", "count(*)"),
         (&["what's the most expensive product?"], "read_query", "products"),
         (&["forget Alba"], "delete_entities", r#"["Alba"]"#),
@@ -58,7 +85,7 @@ async fn requests_reach_the_tool_that_they_mean() {
         ),
     ];
     let mut servers = TenServers::new();
-    let common = ["filesystem", "git", "memory", "sqlite", "time"];
+    let common = ["fetch", "filesystem", "git", "memory", "sqlite", "time"];
     servers.0.retain(|name, _| common.contains(&name.as_str()));
     let conversations: Vec<&[&str]> = cases.iter().map(|(messages, ..)| *messages).collect();
     let turns = last_turns_with(servers, Arc::new(Shop), &conversations).await;

@@ -57,6 +57,9 @@ static WEBSITE: LazyLock<Regex> = LazyLock::new(|| {
         r#"(?i)(?:^|[\s(])((?:www(?:\.[a-z0-9-]+)+|(?:[a-z0-9-]+\.)+(?:co\.uk|com|edu|eu|gov|org))(?:/[^\s<>"'`]*)?)"#,
     )
 });
+/// A page of a development server without its scheme: "localhost:8080/status".
+static HOST_AND_PORT: LazyLock<Regex> =
+    LazyLock::new(|| constant(r#"(?:^|[\s(])((?:localhost|\d{1,3}(?:\.\d{1,3}){3}):\d{2,5}/[^\s<>"'`]*)"#));
 static EMAIL: LazyLock<Regex> =
     LazyLock::new(|| constant(r"[A-Za-z0-9._%+-]+@[A-Za-z0-9-]+(?:\.[A-Za-z0-9-]+)*\.[A-Za-z]{2,}"));
 static PATH: LazyLock<Regex> = LazyLock::new(|| {
@@ -171,6 +174,10 @@ fn urls(text: &str) -> Vec<Piece> {
             .filter(is_whole)
             .map(|website| piece(website.start(), website.as_str(), "https://")),
     );
+    let hosts = HOST_AND_PORT
+        .captures_iter(text)
+        .filter_map(|captures| captures.get(1));
+    found.extend(hosts.map(|host| piece(host.start(), host.as_str(), "http://")));
     found.sort_by_key(|url| url.span.start);
     found
 }

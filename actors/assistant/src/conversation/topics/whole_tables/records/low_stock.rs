@@ -72,6 +72,9 @@ static ASKED: LazyLock<Regex> = LazyLock::new(|| {
         r"(?i)^(?:any|anything|are|do|does|have|is|should|what|what['’]?s|which)\b.*\b(?:(?:get|gets|getting|run|running|runs) (?:down|low|out|short)|out of|(?:almost|nearly) (?:all )?(?:empty|finished|gone|out|used up)|low (?:in|on)|(?:are|is) (?:too )?low|short (?:in|of|on)|below (?:the |its |their )?minimum|(?:reorder|restock)(?:ed|ing)?|replenish|(?:buy|get|need|order) (?:some )?more|order(?:ing)? again)\b",
     )
 });
+/// "Which lamps are out of stock?" is not about those that are running low.
+static SOLD_OUT: LazyLock<Regex> =
+    LazyLock::new(|| constant(r"(?i)\b(?:anything|are|is|['’]s)(?: we)? out of stock\b"));
 
 pub fn is_asked(question: &Question<'_>) -> bool {
     ASKED.is_match(question.text)
@@ -89,6 +92,15 @@ pub fn told(asked: &Asked<'_>) -> Option<String> {
     let is_little = |word: &ContentWord| LITTLE.contains(&word.text.as_str());
     let (rows, named) = named_rows(asked, is_little)?;
     let name = &whole.names[stock];
+    if SOLD_OUT.is_match(question.text) {
+        let is_empty = |row: &usize| number(whole, *row, stock).is_some_and(|level| level <= Number::ZERO);
+        let empty: Vec<usize> = rows.iter().copied().filter(is_empty).collect();
+        return Some(match empty.len() {
+            0 if named.is_empty() => "Nothing is out of stock.".to_owned(),
+            0 => format!("In stock:\n\n{}", listed(whole, &rows)),
+            _ => format!("Out of stock:\n\n{}", listed(whole, &empty)),
+        });
+    }
     let Some(minimum) = minimum else {
         let levels = rows
             .iter()

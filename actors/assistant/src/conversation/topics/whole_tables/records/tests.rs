@@ -332,6 +332,8 @@ fn stock_below_its_minimum_runs_out() {
     let tables = WholeTable::with_names(WholeTable::read("goods", stock).into_iter().collect());
     let line = first_line("what are we running out of", &tables);
     assert_eq!(line.as_deref(), Some("The lowest values of stock:"));
+    let line = first_line("which goods are out of stock", &tables);
+    assert_eq!(line.as_deref(), Some("Nothing is out of stock."));
 }
 
 #[test]
