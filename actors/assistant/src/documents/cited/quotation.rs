@@ -104,11 +104,12 @@ impl<'a> Quotation<'a> {
             (None, None) => coverage(question, &format!("{about}{people}"), found_terms),
         };
         let around = if is_row { "" } else { passage.text.as_str() };
+        let lacks_code = is_row && mistaken::has_other_code(question, &passage.text);
         // A passage without any word of the question was found by its meaning.
         let has_value = header.is_some()
             || topic.is_some()
             || (!mistaken::lacks_asked(question, &text, is_row)
-                && !(is_row && mistaken::has_other_code(question, &passage.text))
+                && !lacks_code
                 && !mistaken::only_looks_alike(question, &about, around)
                 && !details::is_of_another(question, &text, &place)
                 && !persons::is_of_another(question, &text, &place, found)
