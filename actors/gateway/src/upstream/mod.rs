@@ -4,12 +4,10 @@
 //! - `handle`: how the rest of the node reaches servers, all of them ([`UpstreamsHandle`]) or one ([`UpstreamHandle`])
 //! - `starter`: the actor that starts and stops the others, on demand and as the registry changes
 //! - this file: the actor of one server, which makes its connection and makes it again; `state` decides when
-//! - `pooled_server`: one connection as its callers see it; `calls`: the calls in flight; `lists`: cached lists;
-//!   `log`
+//! - `pooled_server`: one connection as its callers see it; `calls`: the calls in flight; `lists`: cached lists; `log`
 //! - `call_timeout`: how long calls may take
 //! - `connection_key`: who shares a connection
-//! - `connect`, `era`: connecting, protocol detection and handshake; `older_era`: servers of both protocol
-//!   generations
+//! - `connect`, `era`: connecting, protocol detection and handshake; `older_era`: servers of both protocol generations
 //! - `connection` over `stdio` or `http`: sends requests; `frame` encodes them, `incoming` interprets messages,
 //!   `answer_id` finds the call of an unreadable response
 //! - `inline_secrets`: secrets in URLs and command lines
@@ -18,8 +16,7 @@
 //! - `crash`: the error that explains a server's end; `web_server`: detects programs that are web servers instead of
 //!   MCP servers over stdio; [`programs`]: how to install programs that start servers
 //! - [`orphans`]: ends processes that outlive their node
-//! - `placed`: servers that run on one node of the cluster, such as child processes; `account`: servers with personal
-//!   accounts
+//! - `placed`: servers that run on one node of the cluster, such as child processes; `account`: servers with personal accounts
 //! - `circuit`: the circuit breaker; `retry`: which lost calls are repeated; `not_connected`: calls that find no
 //!   connection; `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
 //! - `watch`: subscriptions to resources, shared by all clients
