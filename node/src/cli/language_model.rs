@@ -52,9 +52,8 @@ pub async fn run(
             output.note("testing the language model with a tool call …");
             let answer = client.put(&["language-model"], &wanted).await?;
             let connected = loaded(client, answer, output).await?;
-            output.show(connected, |status: LanguageModelStatus| {
-                format!("connected: {}", in_words(&status))
-            })?;
+            output.note("the test has passed; the model is connected:");
+            output.show(connected, |status: LanguageModelStatus| in_words(&status))?;
         }
         LanguageModelCommand::Show => {
             let status = client.get(&["language-model"], &[]).await?;
