@@ -30,6 +30,8 @@
   const title = $derived(summary?.title || "New conversation");
   /** The virtual server that the next new conversation uses. */
   let toolsForNew = $state<string | null>(null);
+  /** Settles when the node has stored the last choice of tools. A question must not overtake that choice. */
+  let toolsStored: Promise<unknown> = Promise.resolve();
   const attachments = new Attachments();
   const listening = new Listening(heard, () => player.stop());
   /** The spoken question whose answer is read out. */
@@ -79,6 +81,7 @@
         fresh = target;
         await push(`/chat/${target.id}`);
       }
+      await toolsStored;
       await target.say(message);
       return true;
     } catch (error) {
@@ -104,13 +107,13 @@
     return isSent;
   }
 
-  async function chooseTools(virtualServer: string | null) {
+  function chooseTools(virtualServer: string | null) {
     toolsForNew = virtualServer;
-    try {
-      if (conversation) await conversations.change(conversation.id, { virtual_server: virtualServer });
-    } catch (error) {
-      toasts.failed("Conversation not changed", error);
-    }
+    const id = conversation?.id;
+    if (id === undefined) return;
+    toolsStored = toolsStored
+      .then(() => conversations.change(id, { virtual_server: virtualServer }))
+      .catch((error: unknown) => toasts.failed("Conversation not changed", error));
   }
 
   async function heard(words: string) {
