@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { DESKTOP, PHONE, THEMES, assertAccessible, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
+import { DESKTOP, PHONE, THEMES, assertAccessible, assertFitsWidth, assertNoComplaints, launch, loaded, loggedIn, open, screenshot } from "./support/browser.js";
 import { TroupeNode, servers } from "./support/node.js";
 
 let node;
@@ -77,11 +77,10 @@ for (const theme of THEMES) {
           await page.goto(`${node.base}/#${route}`);
           await page.getByRole("main").waitFor();
           await page.getByRole("heading", { level: 1 }).first().waitFor({ state: "attached" });
-          await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
+          await loaded(page);
           await screenshot(page, `${theme}-${device}-${name}`);
           await assertAccessible(page, `${name} (${theme}, ${device})`);
-          const wider = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-          assert.ok(wider <= 0, `${name}: the page is ${wider} px wider than the ${device}`);
+          await assertFitsWidth(page, `${name} (${device})`);
           assertNoComplaints(page, name);
         });
       }

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PHONE, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
+import { PHONE, assertAccessibleInBothThemes, assertFitsWidth, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
 import { TroupeNode, eventually } from "./support/node.js";
 import { IssueTracker } from "./support/tracker.js";
 
@@ -34,11 +34,6 @@ async function allow(page, person) {
   await page.getByRole("button", { name: "Allow" }).click();
 }
 
-async function assertFits(page, where) {
-  const wider = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-  assert.ok(wider <= 0, `${where}: the page is ${wider} px too wide`);
-}
-
 test("an account is connected by a login at the service", async () => {
   const page = await loggedIn(browser, node);
   await page.getByRole("button", { name: /account and appearance/ }).click();
@@ -53,7 +48,7 @@ test("an account is connected by a login at the service", async () => {
   await assertAccessibleInBothThemes(page, "a connected account");
   await screenshot(page, "accounts-connected");
   await page.setViewportSize(PHONE);
-  await assertFits(page, "accounts");
+  await assertFitsWidth(page, "accounts");
   await screenshot(page, "accounts-phone");
   // Pages outside the web UI have no icon.
   page.complaints = page.complaints.filter((complaint) => !complaint.includes("404"));
@@ -106,7 +101,7 @@ test("a token is entered, tested and deleted", async () => {
   await dialog.getByRole("button", { name: "Connect", exact: true }).click();
   await page.getByText("notes account connected.").waitFor();
   await dialog.waitFor({ state: "detached" });
-  await assertFits(page, "accounts with a token");
+  await assertFitsWidth(page, "accounts with a token");
   assert.ok(!(await page.content()).includes(token), "the page shows the token");
 
   await page.getByRole("button", { name: "Disconnect: notes" }).click();

@@ -3,11 +3,13 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import { PHONE, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, longestTaskMs, screenshot } from "./support/browser.js";
-import { TroupeNode, eventually, servers } from "./support/node.js";
+import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
 const LONG_TURNS = 200;
 const FRAME_MS_MAX = 50;
+const SLOW_NETWORK_MS = 1_000;
 
 let node;
 let browser;
@@ -46,14 +48,11 @@ async function post(path, body) {
 
 /** Whether all of an element is between the top of the messages and the message field. */
 async function assertInView(page, element, what) {
-  let box, messages;
-  // The answer may still be rendered again, or scrolled into view.
-  for (let tries = 0; tries < 600; tries += 1) {
-    [box, messages] = await Promise.all([element.boundingBox(), page.getByRole("group", { name: "Messages" }).boundingBox()]);
-    if (box && messages && box.y >= messages.y && box.y + box.height <= messages.y + messages.height) return;
-    await page.waitForTimeout(100);
-  }
-  assert.fail(`${what} is out of view: ${JSON.stringify({ box, messages })}`);
+  await assertEventually(async () => {
+    const [box, messages] = await Promise.all([element.boundingBox(), page.getByRole("group", { name: "Messages" }).boundingBox()]);
+    const isInView = box && messages && box.y >= messages.y && box.y + box.height <= messages.y + messages.height;
+    assert.ok(isInView, `${what} is out of view: ${JSON.stringify({ box, messages })}`);
+  });
 }
 
 test("the first page shows questions that work", async () => {
@@ -70,7 +69,7 @@ test("each of six short answers is in view", async () => {
   for (const question of ["what time is it in Tokyo?", "and in Paris?", "and in London?", "and in Sydney?", "and in Berlin?", "and in Cairo?"]) {
     const article = await ask(page, question);
     await assertInView(page, article.getByText(/It is \d\d:\d\d in/), question);
-    assert.equal(await page.getByRole("button", { name: "Go to latest message" }).count(), 0, question);
+    await page.getByRole("button", { name: "Go to latest message" }).waitFor({ state: "detached" });
   }
   // A person who has scrolled up stays there until the next question.
   await page.getByRole("group", { name: "Messages" }).hover();
@@ -86,7 +85,7 @@ test("a long list is a table of 20 rows that shows the others on request, and it
   const article = await ask(page, "list all invoices");
   await assertInView(page, article.getByText("list all invoices"), "the question");
   const table = article.getByRole("table", { name: "Result" });
-  assert.equal(await table.getByRole("row").count(), 21);
+  await assertEventually(async () => assert.equal(await table.getByRole("row").count(), 21));
   await screenshot(page, "answer-table");
   await assertAccessibleInBothThemes(page, "table");
   await article.getByRole("button", { name: "Show all rows" }).click();
@@ -108,10 +107,10 @@ test("formulas and code are drawn, and amounts of money are no formulas", async 
 
 test("a running call shows its progress, and its outcome when it was stopped", async () => {
   const page = await loggedIn(browser, node);
-  await page.getByRole("textbox", { name: "Message" }).fill("build the annual report");
+  await page.getByRole("textbox", { name: "Message" }).fill("scan the paper archive");
   await page.keyboard.press("Enter");
   const line = articles(page).last().locator("summary").first();
-  await line.getByText(/office · annual_report · \d\ss · \d+\s% · Page \d/).waitFor();
+  await line.getByText(/office · scan_archive · \d+\ss · \d+\s% · Page \d/).waitFor();
   await screenshot(page, "answer-progress");
   await page.getByRole("button", { name: "Stop" }).click();
   await line.getByText("cancelled").waitFor();
@@ -130,19 +129,22 @@ test("an edited question and a regenerated answer replace the old ones", async (
   await field.fill("and in Berlin?");
   await page.keyboard.press("Enter");
   await articles(page).last().getByText(/It is \d\d:\d\d in Berlin/).waitFor();
-  assert.equal(await page.getByText("and in Paris?").count(), 0);
+  await page.getByText("and in Paris?").first().waitFor({ state: "detached" });
   assert.equal(await articles(page).count(), 2);
 
-  await articles(page).last().getByRole("button", { name: "Regenerate answer" }).click();
-  const id = page.url().split("/").at(-1);
-  const turns = async () => (await node.get(`/api/v1/conversations/${id}`)).history;
-  const before = (await turns()).at(-1).id;
-  await page.waitForFunction(() => document.querySelectorAll("article").length === 2 && document.querySelector("[aria-label='Regenerate answer']"));
+  const regenerate = articles(page).last().getByRole("button", { name: "Regenerate answer" });
+  await regenerate.waitFor();
+  const turns = async () => (await node.get(`/api/v1/conversations/${page.url().split("/").at(-1)}`)).history;
+  const edited = (await turns()).at(-1).id;
+  await regenerate.click();
+  await assertEventually(async () => {
+    const kept = await turns();
+    assert.deepEqual(kept.map(({ question }) => question), ["what time is it in Tokyo?", "and in Berlin?"]);
+    assert.equal(kept.at(-1).replaces, edited);
+  });
   await page.reload();
-  await articles(page).nth(1).waitFor();
-  const kept = await turns();
-  assert.deepEqual(kept.map(({ question }) => question), ["what time is it in Tokyo?", "and in Berlin?"]);
-  assert.ok(kept.at(-1).replaces <= before);
+  await regenerate.waitFor();
+  assert.equal(await articles(page).count(), 2);
   assertNoComplaints(page, "replaced turns");
 });
 
@@ -186,9 +188,17 @@ test("a conversation uses all tools, or those of a virtual server", async () => 
   const refused = await ask(page, "what time is it in Tokyo?");
   assert.equal(await refused.getByText(/It is \d\d:\d\d/).count(), 0);
   await page.reload();
+  await refused.waitFor();
   const shown = await tools.inputValue();
-  const { virtual_server: kept } = await node.get(`/api/v1/conversations/${page.url().split("/").at(-1)}`);
+  const address = `/api/v1/conversations/${page.url().split("/").at(-1)}`;
+  const { virtual_server: kept } = await node.get(address);
   assert.deepEqual({ shown, kept }, { shown: "front", kept: "front" });
+
+  // A question that follows the choice at once does not overtake it on a slow network.
+  await page.route(`**${address}`, async (route) => {
+    if (route.request().method() === "PATCH") await pause(SLOW_NETWORK_MS);
+    await route.continue();
+  });
   await tools.selectOption("All tools");
   const answered = await ask(page, "what time is it in Tokyo?");
   await answered.getByText(/It is \d\d:\d\d in Tokyo/).waitFor();
@@ -242,14 +252,14 @@ test("200 turns open about as fast as 10, earlier ones follow, and no frame is l
     await page.getByRole("button", { name: "Regenerate answer" }).waitFor();
     return openedMs;
   };
-  const median = (times) => times.toSorted((a, b) => a - b)[Math.floor(times.length / 2)];
-  await openedAfter(short); // what it loads once
+  await openedAfter(short); // The first time includes loading the scripts.
   const times = { short: [], long: [] };
   for (let round = 0; round < 5; round++) {
     times.short.push(await openedAfter(short));
     times.long.push(await openedAfter(long));
   }
-  const [shortMs, longMs] = [median(times.short), median(times.long)];
+  // Other programs can only make a round slower.
+  const [shortMs, longMs] = [Math.min(...times.short), Math.min(...times.long)];
   assert.ok(longMs < 3 * shortMs + 50, `10 turns: ${shortMs} ms, ${LONG_TURNS} turns: ${longMs} ms`);
   assert.ok((await articles(page).count()) <= 40);
 
@@ -261,7 +271,7 @@ test("200 turns open about as fast as 10, earlier ones follow, and no frame is l
   });
   assert.equal(await articles(page).count(), LONG_TURNS);
 
-  // What the page does takes long each time; what else the machine does, only once.
+  // A slow page has a long frame in each round; a busy machine causes one only in some.
   const longestMs = [];
   for (let drawn = LONG_TURNS; drawn < LONG_TURNS + 3; drawn++) {
     await page.getByRole("textbox", { name: "Message" }).fill("build the annual report");

@@ -3,11 +3,13 @@ import assert from "node:assert/strict";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PHONE, THEMES, assertAccessible, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
+import { PHONE, THEMES, assertAccessible, assertAccessibleInBothThemes, assertFitsWidth, assertNoComplaints, launch, loaded, loggedIn, open, screenshot } from "./support/browser.js";
 import { CACHE, TroupeNode, eventually } from "./support/node.js";
 
 /** A browser would round it. */
 const LONG_ID = "9007199254740993";
+const APPROVAL_PENDING = "T4201";
+const CALL_TRIES_MAX = 5;
 const LONG_NOTE = "The customer has asked for it. ".repeat(40).trim();
 
 let node;
@@ -42,8 +44,13 @@ async function send(method, path, body, key = node.key) {
   return { status: answer.status, body: await answer.json() };
 }
 
-/** Calls a tool of the CRM as ada. */
-const callTool = (tool, args) => send("POST", `/api/v1/servers/crm/tools/${tool}/call`, { arguments: args }, adaKey);
+/** Calls a tool of the CRM as ada. A call waits 30 seconds for its approval; a client then repeats the call. */
+async function callTool(tool, args) {
+  for (let tries = 1; ; tries++) {
+    const answer = await send("POST", `/api/v1/servers/crm/tools/${tool}/call`, { arguments: args }, adaKey);
+    if (answer.body.code !== APPROVAL_PENDING || tries === CALL_TRIES_MAX) return answer;
+  }
+}
 
 const row = (page, text) => page.getByRole("row").filter({ hasText: text });
 const approvalsLink = (page) => page.getByRole("navigation", { name: "Main" }).getByRole("link", { name: /^Approvals/ });
@@ -61,7 +68,7 @@ async function signedIn(name, options) {
 async function visit(page, path) {
   await page.goto(`${node.base}/#${path}`);
   await page.getByRole("heading", { level: 1 }).first().waitFor();
-  await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
+  await loaded(page);
 }
 
 /** Enters several names into one field. */
@@ -272,8 +279,7 @@ for (const theme of THEMES) {
       await visit(page, path);
       await screenshot(page, `${theme}-phone${path.replaceAll("/", "-")}`);
       await assertAccessible(page, `${path} (${theme}, phone)`);
-      const wider = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-      assert.ok(wider <= 0, `${path}: the page is ${wider} px wider than the phone`);
+      await assertFitsWidth(page, `${path} (phone)`);
     }
     assertNoComplaints(page, "the pages on a phone");
   });

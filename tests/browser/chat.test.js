@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
-import { TroupeNode, servers } from "./support/node.js";
+import { TroupeNode, assertEventually, servers } from "./support/node.js";
 
 let node;
 let browser;
@@ -67,7 +67,7 @@ test("the question about Tokyo is answered by the time server, with route and tr
 
   const calls = article.locator("details").first();
   const line = calls.locator("summary").first();
-  assert.match(await line.innerText(), /^time · 1 call · \d+\sms$/);
+  assert.match(await line.innerText(), /^time · 1 call · [\d.]+\s(µs|ms|s)$/);
   await line.click();
   await calls.getByText("get_current_time on time").waitFor();
   await calls.getByText("answered").waitFor();
@@ -100,7 +100,7 @@ test("a question that was not sent stays in the message field", async () => {
   await page.keyboard.press("Enter");
   await page.waitForURL(/\/chat\/\w+/);
   await page.getByText(/^Message not sent/).waitFor();
-  assert.equal(await field.inputValue(), "what time is it in Tokyo?");
+  await assertEventually(async () => assert.equal(await field.inputValue(), "what time is it in Tokyo?"));
 });
 
 test("a double click on an example asks once", async () => {
@@ -122,7 +122,7 @@ test("a call that requires approval is made only after the approval", async () =
   await card.getByRole("button", { name: "Approve" }).click();
   const answered = page.getByRole("article", { name: "Question and answer" }).nth(1);
   await answered.getByText(/\d\d:30 in Tokyo/).filter({ visible: true }).first().waitFor();
-  assert.equal(await page.getByRole("region", { name: "Approval" }).count(), 0, "a decided approval is not shown again");
+  await page.getByRole("region", { name: "Approval" }).waitFor({ state: "detached" });
   assertNoComplaints(page, "approval");
 });
 
@@ -149,8 +149,10 @@ test("a conversation is kept, renamed and found again after a reload", async () 
   await page.getByLabel("Conversation title").fill("About servers");
   await page.keyboard.press("Enter");
   await page.getByRole("link", { name: /About servers/ }).waitFor();
-  const kept = await node.get("/api/v1/conversations");
-  assert.ok(kept.items.some(({ title }) => title === "About servers"));
+  await assertEventually(async () => {
+    const kept = await node.get("/api/v1/conversations");
+    assert.ok(kept.items.some(({ title }) => title === "About servers"));
+  });
   assertNoComplaints(page, "conversation list");
 });
 
@@ -160,8 +162,8 @@ test("the page reports a lost node, and recovers with it", async () => {
   await node.kill();
   await page.getByText("The connection to Troupe is lost").waitFor();
   await node.spawn();
-  await page.getByText("The connection to Troupe is lost").waitFor({ state: "hidden", timeout: 60_000 });
-  assert.equal(await page.getByRole("article", { name: "Question and answer" }).count(), 1);
+  await page.getByText("The connection to Troupe is lost").waitFor({ state: "hidden" });
+  await assertEventually(async () => assert.equal(await page.getByRole("article", { name: "Question and answer" }).count(), 1));
 });
 
 test("without speech models, administrators can install them and others see no microphone", async () => {

@@ -63,7 +63,7 @@ test("the table of actors is live, sorted and searched", async () => {
   await table.getByRole("row").filter({ hasText: "registry" }).first().waitFor();
   await page.getByRole("searchbox").fill("upstream");
   await table.getByRole("row").filter({ hasText: "registry" }).first().waitFor({ state: "detached" });
-  assert.ok((await table.getByRole("row").count()) > 1, "the upstreams are found");
+  await table.getByRole("row").filter({ hasText: "upstream" }).first().waitFor();
   assertNoComplaints(page, "the table of actors");
 });
 
@@ -106,7 +106,7 @@ test("a trace is read as a waterfall", async () => {
   const waterfall = page.getByRole("region", { name: "Waterfall" });
   await waterfall.waitFor();
   const steps = waterfall.getByRole("button", { pressed: false });
-  assert.ok((await steps.count()) >= 3, `only ${await steps.count()} steps`);
+  await steps.nth(2).waitFor();
   await steps.nth(1).click();
   await page.getByRole("region", { name: "Step" }).waitFor();
   await screenshot(page, "console-trace-step");
@@ -154,7 +154,7 @@ test("traffic shows the calls of each server and tool with their outcomes", asyn
   await page.waitForURL(/\/access\/calls\?server=time&tool=get_current_time&outcome=tool_error&period=1h/);
   const records = page.getByRole("table", { name: "Call records, newest first" });
   await records.getByRole("button", { name: "get_current_time" }).waitFor();
-  assert.equal(await records.getByRole("row").count(), 2, "the head and the failed call");
+  assert.equal(await records.getByRole("row").count(), 2, "the header and the failed call");
   assertNoComplaints(page, "traffic");
 });
 

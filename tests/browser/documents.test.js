@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
-import { PICTURES, TroupeNode, whyAbsent } from "./support/node.js";
+import { PICTURES, TroupeNode, assertEventually, whyAbsent } from "./support/node.js";
 
 const HANDBOOK = `# Lighthouse handbook
 
@@ -57,7 +57,7 @@ test("a question with a file is answered from it, and the answer shows where", a
   const article = page.getByRole("article", { name: "Question and answer" });
   await article.getByRole("link", { name: "handbook.md" }).waitFor();
   await article.locator(".prose").getByText(/Pharos/).first().waitFor();
-  assert.equal(await tray.count(), 0, "what went with a question does not go with the next");
+  await tray.waitFor({ state: "detached" }); // The next question does not get the same files.
   await screenshot(page, "documents-answer");
   await article.getByRole("group", { name: "Sources" }).getByRole("button").first().click();
   const passage = page.getByRole("dialog", { name: "handbook.md" });
@@ -174,6 +174,7 @@ test("files beyond the limit are reported", async () => {
   const files = Array.from({ length: 17 }, (_, index) => file(`page-${index}.md`, `Page ${index}.`));
   await page.locator("input[type=file]").setInputFiles(files);
   await page.getByText(/^1 file not added/).waitFor();
-  assert.equal(await page.getByRole("list", { name: "Attached files" }).getByRole("listitem").count(), 16);
+  const attached = page.getByRole("list", { name: "Attached files" }).getByRole("listitem");
+  await assertEventually(async () => assert.equal(await attached.count(), 16));
   assertNoComplaints(page, "many files");
 });

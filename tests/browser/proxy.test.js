@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { assertNoComplaints, launch, loggedIn } from "./support/browser.js";
 import { Nginx, RESOLVER } from "./support/nginx.js";
-import { TroupeNode, freePort } from "./support/node.js";
+import { TroupeNode, assertEventually, freePort } from "./support/node.js";
 
 let browser;
 
@@ -28,10 +28,10 @@ for (const [what, host, path, removesPath] of [
     const [cookie] = await page.context().cookies(`${publicUrl}/`);
     assert.deepEqual([cookie.path, cookie.secure, cookie.httpOnly], [`${path}/`, true, true]);
 
-    const socket = page.waitForEvent("websocket");
+    let liveUrl;
+    page.on("websocket", (socket) => socket.once("framereceived", () => (liveUrl = socket.url())));
     await page.reload();
-    assert.equal((await socket).url(), `${publicUrl.replace("https", "wss")}/api/v1/live`);
-    await (await socket).waitForEvent("framereceived");
+    await assertEventually(() => assert.equal(liveUrl, `${publicUrl.replace("https", "wss")}/api/v1/live`));
 
     await page.goto(`${publicUrl}/#/access/keys`);
     await page.getByRole("button", { name: "Create key" }).click();

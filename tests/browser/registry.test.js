@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { PHONE, assertAccessible, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
 import { GrpcShop, SHOP_PROTO } from "./support/grpc.js";
-import { TroupeNode, eventually, servers, whyAbsent } from "./support/node.js";
+import { TroupeNode, assertEventually, eventually, servers, whyAbsent } from "./support/node.js";
 
 let node;
 let browser;
@@ -41,7 +41,7 @@ test("a connection is tested before the server is added, and its status is pushe
   await dialog.getByLabel("Command", { exact: true }).fill(quoted(servers.everything));
   await dialog.getByLabel("Name", { exact: true }).fill("everything");
   await dialog.getByRole("button", { name: "Test connection" }).click();
-  await dialog.getByText("Connection successful").waitFor({ timeout: 60_000 });
+  await dialog.getByText("Connection successful").waitFor();
   assert.match(await dialog.innerText(), /\d+ tools/);
   await screenshot(page, "registry-add-tested");
   await assertAccessible(page, "the dialog to add a server");
@@ -49,7 +49,7 @@ test("a connection is tested before the server is added, and its status is pushe
 
   await dialog.getByRole("button", { name: "Add", exact: true }).click();
   await page.waitForURL(/\/registry\/servers\/everything/);
-  await row(watcher, "everything").getByText("online", { exact: true }).waitFor({ timeout: 60_000 });
+  await row(watcher, "everything").getByText("online", { exact: true }).waitFor();
   await screenshot(watcher, "registry-list");
   assertNoComplaints(watcher, "the list");
   assertNoComplaints(page, "adding a server");
@@ -69,8 +69,10 @@ test("a cancelled file dialog keeps the form open, and the result of a test is s
   await dialog.getByRole("button", { name: "Test connection" }).click();
   const result = dialog.getByText("Connection failed");
   await result.waitFor();
-  const [shown, footer] = [await result.boundingBox(), await dialog.locator("footer").boundingBox()];
-  assert.ok(shown.y + shown.height <= footer.y, `the result is at ${shown.y} px, the buttons are at ${footer.y} px`);
+  await assertEventually(async () => {
+    const [shown, footer] = [await result.boundingBox(), await dialog.locator("footer").boundingBox()];
+    assert.ok(shown.y + shown.height <= footer.y, `the result is at ${shown.y} px, the buttons are at ${footer.y} px`);
+  });
 });
 
 test("a new secret does not replace a secret with the same name", async () => {
@@ -114,9 +116,9 @@ test("a client's configuration file is imported, and its secrets are never shown
   await dialog.getByRole("button", { name: "Check file" }).click();
   await dialog.getByText("To add: clock").waitFor();
   await dialog.getByRole("button", { name: "Import", exact: true }).click();
-  await dialog.getByRole("button", { name: "Close" }).or(row(page, "clock").first()).first().waitFor();
+  await eventually("the server imported", 60_000, async () => (await node.get("/api/v1/servers")).items.some(({ name }) => name === "clock"));
   await page.goto(`${node.base}/#/registry/servers/clock`);
-  await page.getByText("online", { exact: true }).first().waitFor({ timeout: 60_000 });
+  await page.getByText("online", { exact: true }).first().waitFor();
   await page.reload();
   await page.getByText("API_TOKEN").first().waitFor();
   assert.ok(!(await page.content()).includes(planted), "the page shows the secret");
@@ -193,12 +195,12 @@ test("a gRPC service is added with its .proto file and a secret, and then uses s
   await dialog.getByLabel("metadata name").fill("authorization");
   await dialog.getByLabel("metadata value of authorization").fill("Bearer ${secret:shop-token}");
   await dialog.getByRole("button", { name: "Test connection" }).click();
-  await dialog.getByText("Connection successful").waitFor({ timeout: 60_000 });
+  await dialog.getByText("Connection successful").waitFor();
   await screenshot(page, "registry-add-grpc");
   await assertAccessible(page, "the dialog to add a gRPC service");
   await dialog.getByRole("button", { name: "Add", exact: true }).click();
   await page.waitForURL(/\/registry\/servers\/shop/);
-  await page.getByText("online", { exact: true }).first().waitFor({ timeout: 60_000 });
+  await page.getByText("online", { exact: true }).first().waitFor();
 
   const called = await fetch(`${node.base}/api/v1/servers/shop/tools/Diagnostics_GetMetadata/call`, {
     method: "POST",

@@ -89,6 +89,7 @@ test("an answer about the screen shows the age of the capture, and the switch en
   for (const query of ["", "?max_age_ms=0"]) await assert.rejects(node.get(`/api/v1/screen${query}`), /403 .*T5021/);
   await dialog.getByRole("button", { name: "Close" }).last().click();
   await page.getByRole("link", { name: "New conversation" }).first().click();
+  await answered.waitFor({ state: "detached" });
   const blind = await ask();
   assert.doesNotMatch(await blind.innerText(), /Sold out|Screen: Shop/);
 

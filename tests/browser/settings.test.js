@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
-import { TroupeNode, servers } from "./support/node.js";
+import { TroupeNode, assertEventually, servers } from "./support/node.js";
 
 const KEY = "sk-browser-test";
 
@@ -75,7 +75,7 @@ test("a language model is connected from the first page, and answers", async () 
   await panel.getByText("scripted", { exact: true }).waitFor();
   await panel.getByText(/Context: 8,192 tokens/).waitFor();
   await panel.getByText(/OLLAMA_CONTEXT_LENGTH/).waitFor();
-  assert.equal(await panel.getByLabel("API key").inputValue(), "");
+  await assertEventually(async () => assert.equal(await panel.getByLabel("API key").inputValue(), ""));
   await assertAccessibleInBothThemes(page, "settings with a language model");
   await screenshot(page, "settings-language-model");
 

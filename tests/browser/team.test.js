@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { DESKTOP, PHONE, THEMES, assertAccessible, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
-import { TroupeNode, eventually, servers } from "./support/node.js";
+import { DESKTOP, PHONE, THEMES, assertAccessible, assertAccessibleInBothThemes, assertFitsWidth, assertNoComplaints, launch, loaded, loggedIn, open, screenshot } from "./support/browser.js";
+import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
 const PAGES = { users: "", groups: "/groups", keys: "/keys", rules: "/rules", limits: "/limits", calls: "/calls", audit: "/audit" };
 
@@ -27,7 +27,7 @@ const row = (page, text) => page.getByRole("row").filter({ hasText: text });
 async function visit(page, path) {
   await page.goto(`${node.base}/#/access${path}`);
   await page.getByRole("heading", { name: "Access", exact: true }).waitFor();
-  await page.waitForFunction(() => document.querySelector("[aria-busy=true]") === null);
+  await loaded(page);
 }
 
 /** Enters several names into one field. */
@@ -86,7 +86,7 @@ test("a person is added and invited, and signs in without the pages of administr
   await places.waitFor();
   assert.deepEqual(await places.getByRole("link").allInnerTexts(), ["Chat", "Registry"]);
   await ada.goto(`${node.base}/#/access`);
-  await ada.getByRole("heading", { level: 1 }).waitFor();
+  await ada.getByText("There is no page at").waitFor();
   assert.equal(await ada.getByRole("heading", { name: "Access", exact: true }).count(), 0);
 
   await act(page, "ada", "Deactivate");
@@ -140,7 +140,7 @@ test("a program gets a key that is restricted and expires", async () => {
   await adding.getByRole("button", { name: "Add", exact: true }).click();
 
   const dialog = page.getByRole("dialog", { name: "Create key" });
-  assert.equal(await dialog.getByLabel("Owner").inputValue(), "report-bot");
+  await assertEventually(async () => assert.equal(await dialog.getByLabel("Owner").inputValue(), "report-bot"));
   await dialog.getByLabel("Name", { exact: true }).fill("report");
   await dialog.getByLabel("Expiry date").fill("2099-12-31");
   await enter(dialog, "Allowed servers", "everything");
@@ -308,8 +308,7 @@ for (const theme of THEMES) {
         await visit(page, path);
         await screenshot(page, `${theme}-${device}-team-${name}`);
         await assertAccessible(page, `${name} (${theme}, ${device})`);
-        const wider = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-        assert.ok(wider <= 0, `${name}: the page is ${wider} px wider than the ${device}`);
+        await assertFitsWidth(page, `${name} (${device})`);
       }
       assertNoComplaints(page, `the pages on a ${device}`);
     });

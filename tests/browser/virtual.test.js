@@ -1,7 +1,7 @@
 // Virtual servers: made from what real servers offer, tried, changed, seen by who may only use them, and removed.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { PHONE, assertAccessible, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { PHONE, assertAccessible, assertFitsWidth, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
 import { TroupeNode, servers } from "./support/node.js";
 
 let node;
@@ -18,14 +18,7 @@ after(async () => {
   await node?.stop();
 });
 
-/** A page that waits as long as servers behind the node may take on a busy machine. */
-async function patient(...who) {
-  const page = await loggedIn(...who);
-  page.setDefaultTimeout(60_000);
-  return page;
-}
-
-/** Finds a thing of a server by words and adds it. */
+/** Searches for a tool, resource or prompt of a server, and adds it. */
 async function add(page, kind, words, name, server = "everything") {
   await page.getByLabel("Type", { exact: true }).selectOption({ label: kind });
   await page.getByRole("searchbox").fill(words);
@@ -34,7 +27,7 @@ async function add(page, kind, words, name, server = "everything") {
 }
 
 test("a virtual server is made of chosen tools, resources and prompts, and tried", async () => {
-  const page = await patient(browser, node);
+  const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/registry/virtual`);
   await page.getByText("No virtual servers yet").waitFor();
   await page.getByRole("link", { name: "Add virtual server" }).click();
@@ -101,7 +94,7 @@ test("a virtual server is made of chosen tools, resources and prompts, and tried
 });
 
 test("a virtual server is changed, with the keyboard alone, on a phone", async () => {
-  const page = await patient(browser, node, { viewport: PHONE, theme: "dark" });
+  const page = await loggedIn(browser, node, { viewport: PHONE, theme: "dark" });
   await page.goto(`${node.base}/#/registry/virtual/desk/edit`);
   const line = page.getByRole("button", { name: /^add_to_forty/ });
   await line.focus();
@@ -114,8 +107,7 @@ test("a virtual server is changed, with the keyboard alone, on a phone", async (
   await page.keyboard.press("Enter");
   await screenshot(page, "virtual-edit-dark-phone");
   await assertAccessible(page, "a virtual server that is edited on a phone");
-  const wider = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-  assert.ok(wider <= 0, `the page is ${wider} px wider than the phone`);
+  await assertFitsWidth(page, "a virtual server on a phone");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByRole("heading", { name: "Help desk" }).waitFor();
   await screenshot(page, "virtual-overview-dark-phone");
@@ -127,7 +119,7 @@ test("a virtual server is changed, with the keyboard alone, on a phone", async (
 
 test("users can see and try virtual servers, and cannot change them", async () => {
   const { key } = await node.cli("key", "add", "reader", "--role", "user");
-  const page = await patient(browser, node, {}, key);
+  const page = await loggedIn(browser, node, {}, key);
   await page.goto(`${node.base}/#/registry/virtual`);
   await page.getByRole("link", { name: "Help desk" }).waitFor();
   assert.equal(await page.getByRole("link", { name: "Add virtual server" }).count(), 0);
@@ -147,7 +139,7 @@ test("users can see and try virtual servers, and cannot change them", async () =
 });
 
 test("parts that no longer match their servers cause warnings, and a virtual server is removed after its name is typed", async () => {
-  const page = await patient(browser, node);
+  const page = await loggedIn(browser, node);
   await node.cli("server", "remove", "time");
   await page.goto(`${node.base}/#/registry/virtual/desk`);
   await page.getByText("Problems with included servers").waitFor();
@@ -168,7 +160,7 @@ test("parts that no longer match their servers cause warnings, and a virtual ser
 });
 
 test("a key that lists only the tool search is created, and the list of keys shows this", async () => {
-  const page = await patient(browser, node);
+  const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/access/keys`);
   await page.getByRole("button", { name: "Create key" }).click();
   const dialog = page.getByRole("dialog");

@@ -58,7 +58,7 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
 
   async function assertAnswered(page) {
     const article = page.getByRole("article", { name: "Question and answer" });
-    await article.getByText(/what time is it in tokyo/i).waitFor({ timeout: 60_000 });
+    await article.getByText(/what time is it in tokyo/i).waitFor();
     await article.getByText(/^time · 1 call/).first().waitFor();
     return article;
   }
@@ -68,7 +68,7 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     const button = page.getByRole("button", { name: "Speak" });
     await button.hover();
     await page.mouse.down();
-    await page.getByText(/tokyo/i).and(page.locator("bdi")).waitFor({ timeout: 60_000 });
+    await page.getByText(/tokyo/i).and(page.locator("bdi")).waitFor();
     await screenshot(page, "voice-listening");
     await assertAccessibleInBothThemes(page, "listening");
     await page.mouse.up();

@@ -1,5 +1,5 @@
-// An MCP server with results of every shape that the chat draws: long lists, Markdown with formulas and code, and a report that takes
-// a while. `office.mjs PACKAGES`, where PACKAGES is the folder that holds node_modules.
+// An MCP server with results of every shape that the chat draws: long lists, Markdown with formulas and code, a long report, and a call
+// that runs until it is cancelled. `office.mjs PACKAGES`, where PACKAGES is the folder that holds node_modules.
 import { createRequire } from 'node:module';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
@@ -28,6 +28,12 @@ def amount(principal, rate, years):
 
 A fee of $5 or $10 does not matter.`;
 
+async function reportPage({ _meta, sendNotification }, page, total) {
+  const params = { progressToken: _meta?.progressToken, progress: page, total, message: `Page ${page}` };
+  if (params.progressToken !== undefined) await sendNotification({ method: 'notifications/progress', params });
+  await pause(400);
+}
+
 const server = new McpServer({ name: 'office', version: '1.0.0' });
 
 server.registerTool(
@@ -39,13 +45,17 @@ server.registerTool('explain_interest', { title: 'Explain interest', description
 server.registerTool(
   'annual_report',
   { title: 'Annual report', description: 'Build the annual report', annotations: readOnly, inputSchema: {} },
-  async (_, { _meta, sendNotification }) => {
-    for (let page = 1; page <= 4; page++) {
-      const params = { progressToken: _meta?.progressToken, progress: page, total: 5, message: `Page ${page}` };
-      if (_meta?.progressToken !== undefined) await sendNotification({ method: 'notifications/progress', params });
-      await pause(400);
-    }
+  async (_, call) => {
+    for (let page = 1; page <= 4; page++) await reportPage(call, page, 5);
     return text(Array.from({ length: 400 }, (_, line) => `Line ${line} of the report has **some** words.`).join('\n\n'));
+  },
+);
+server.registerTool(
+  'scan_archive',
+  { title: 'Scan the archive', description: 'Scan the paper archive', annotations: readOnly, inputSchema: {} },
+  async (_, call) => {
+    for (let page = 1; !call.signal.aborted; page++) await reportPage(call, page, page + 4);
+    return text('Cancelled.');
   },
 );
 server.registerTool(

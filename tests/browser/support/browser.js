@@ -1,13 +1,17 @@
-// Real Chromium, driven without a browser of the driver's own; what a page complains about fails its test.
+// Drives the system's Chromium. Errors and warnings in the console of a page fail its test.
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
+import { afterEach, beforeEach } from "node:test";
 import { chromium } from "playwright-core";
+import { assertEventually } from "./node.js";
 
 const axeSource = createRequire(import.meta.url)("axe-core").source;
 const SCREENSHOTS = resolve(import.meta.dirname, "../../screenshots");
+const AXE_TRIES_MAX = 3;
+const LAYOUT_WITHIN_MS = 5_000;
 const FLAGS = [
   "--no-sandbox",
   "--disable-gpu",
@@ -21,6 +25,11 @@ const FLAGS = [
 export const THEMES = ["light", "dark"];
 export const DESKTOP = { width: 1360, height: 860 };
 export const PHONE = { width: 390, height: 844 };
+
+/** The browser contexts of each running test; a subtest follows its parent. An open page would slow down all later tests. */
+const contextsOfTests = [];
+beforeEach(() => void contextsOfTests.push([]));
+afterEach(() => Promise.all(contextsOfTests.pop().map((context) => context.close())));
 
 function chromiumPath() {
   const names = [process.env.TROUPE_CHROMIUM, "chromium", "chromium-browser", "google-chrome"].filter(Boolean);
@@ -38,9 +47,10 @@ export function launch(...flags) {
   return chromium.launch({ executablePath: chromiumPath(), args: [...FLAGS, ...flags] });
 }
 
-/** A page of a person of its own: no cookies, this system theme. `page.complaints` collects what goes wrong. */
+/** Opens a page without cookies, until the test ends. `page.complaints` collects its errors and warnings. */
 export async function open(browser, { theme = "light", viewport = DESKTOP } = {}) {
   const context = await browser.newContext({ viewport, colorScheme: theme, reducedMotion: "reduce" });
+  contextsOfTests.at(-1).push(context);
   const page = await context.newPage();
   page.setDefaultTimeout(60_000);
   page.complaints = [];
@@ -65,14 +75,41 @@ export async function loggedIn(browser, node, options, key) {
   return page;
 }
 
-/** Asserts that axe finds nothing on the page as it is now. */
+/** Asserts that axe finds no violation. The check is repeated if the page changes while axe reads it. */
 export async function assertAccessible(page, where) {
-  await page.evaluate(axeSource);
-  const { violations } = await page.evaluate(() => globalThis.axe.run(document, { resultTypes: ["violations"] }));
-  const said = violations.map(
-    ({ id, help, nodes }) => `${id}: ${help}\n${nodes.map((node) => `    ${node.target.join(" ")}: ${node.failureSummary}`).join("\n")}`,
-  );
-  assert.equal(violations.length, 0, `${where}: axe finds\n${said.join("\n")}`);
+  if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(axeSource);
+  for (let tries = 1; ; tries++) {
+    const { violations, hasChanged } = await page.evaluate(runAxe);
+    if (violations.length === 0) return;
+    if (hasChanged && tries < AXE_TRIES_MAX) continue;
+    const described = violations.map(
+      ({ id, help, nodes }) => `${id}: ${help}\n${nodes.map((node) => `    ${node.target.join(" ")}: ${node.failureSummary}`).join("\n")}`,
+    );
+    assert.fail(`${where}: axe finds\n${described.join("\n")}`);
+  }
+}
+
+/** Runs in the page. */
+async function runAxe() {
+  let hasChanged = false;
+  const observer = new MutationObserver(() => (hasChanged = true));
+  observer.observe(document.body, { childList: true, subtree: true, attributes: true });
+  const { violations } = await globalThis.axe.run(document, { resultTypes: ["violations"] });
+  observer.disconnect();
+  return { violations, hasChanged };
+}
+
+/** Waits until no list and no part of the page is loading. */
+export function loaded(page) {
+  return page.waitForFunction(() => document.querySelector("[aria-busy=true], p[role=status] > .animate-spin") === null);
+}
+
+/** Asserts that the page needs no horizontal scrolling. */
+export function assertFitsWidth(page, where) {
+  return assertEventually(async () => {
+    const excessPx = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
+    assert.ok(excessPx <= 0, `${where}: the page is ${excessPx} px too wide`);
+  }, LAYOUT_WITHIN_MS);
 }
 
 /** The same in each theme, without reloading the page. */
@@ -87,7 +124,7 @@ export function assertNoComplaints(page, where) {
   assert.deepEqual(page.complaints, [], `${where}: the page complained`);
 }
 
-/** Writes a screenshot for eyes; nothing is compared. */
+/** Saves a screenshot for review; nothing is compared. */
 export async function screenshot(page, name) {
   mkdirSync(SCREENSHOTS, { recursive: true });
   await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });

@@ -1,5 +1,7 @@
 // A real `troupe` process with real MCP servers, started for one test file.
+import { AssertionError } from "node:assert";
 import { execFile, spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { existsSync, mkdtempSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -13,6 +15,9 @@ export const CACHE = join(TESTS, ".cache");
 const BINARY = process.env.TROUPE_BIN ?? join(TESTS, "../target/release/troupe");
 const READY_WITHIN_MS = 60_000;
 const ONLINE_WITHIN_MS = 120_000;
+const SETTLED_WITHIN_MS = 60_000;
+/** Below the ports that the system assigns, and above those of the Rust tests. */
+const PORTS = { first: 31_000, count: 1_000 };
 
 /** The command lines of the real servers that tests/setup fetched. */
 export const servers = {
@@ -21,7 +26,7 @@ export const servers = {
   office: ["node", join(TESTS, "servers/office.mjs"), join(CACHE, "npm")],
 };
 
-/** Calls `look` until it answers something, and throws saying what was awaited. */
+/** Calls `look` until it returns a truthy value. The timeout error names the awaited condition. */
 export async function eventually(what, withinMs, look) {
   const end = Date.now() + withinMs;
   for (;;) {
@@ -32,18 +37,36 @@ export async function eventually(what, withinMs, look) {
   }
 }
 
+/** Repeats the assertions in `check` until they hold, for state that the page or the node updates later. Throws the last failure. */
+export async function assertEventually(check, withinMs = SETTLED_WITHIN_MS) {
+  const end = Date.now() + withinMs;
+  for (;;) {
+    try {
+      return await check();
+    } catch (error) {
+      if (!(error instanceof AssertionError) || Date.now() > end) throw error;
+    }
+    await pause(100);
+  }
+}
+
+let portsTried = randomInt(PORTS.count);
+
+/** A port that stays free until the test uses it, and while a node is down. */
 export async function freePort() {
-  const server = createServer();
-  await new Promise((listening) => server.listen(0, "127.0.0.1", listening));
-  const { port } = server.address();
-  await new Promise((closed) => server.close(closed));
-  return port;
+  for (let tries = 0; tries < PORTS.count; tries++) {
+    const port = PORTS.first + (portsTried++ % PORTS.count);
+    const server = createServer();
+    const isFree = await new Promise((resolved) => server.once("error", () => resolved(false)).listen(port, "127.0.0.1", () => resolved(true)));
+    if (isFree) return new Promise((closed) => server.close(() => closed(port)));
+  }
+  throw new Error(`all ${PORTS.count} ports from ${PORTS.first} are in use`);
 }
 
 /** Where photographs are. */
 export const PICTURES = join(CACHE, "pictures");
 
-/** Why `tests/setup` left out this part, as `speech`, if it did; who needs it is skipped with that reason. */
+/** The reason why `tests/setup` skipped a part, such as `speech`; false if the part is installed. */
 export function whyAbsent(part) {
   const note = join(CACHE, "skipped", part);
   return existsSync(note) && `${part}: ${readFileSync(note, "utf8").trim()}`;
@@ -54,12 +77,12 @@ export class TroupeNode {
     return TroupeNode.#start(null, argv);
   }
 
-  /** One that has the models which tests/setup fetched. */
+  /** A node with the models that tests/setup fetched. */
   static startWithModels(...argv) {
     return TroupeNode.#start(join(CACHE, "models"), argv);
   }
 
-  /** One with further settings, as environment variables, that depend on its address. */
+  /** A node with further environment variables, which `settings` derives from the address of the node. */
   static startWith(settings) {
     return TroupeNode.#start(null, [], settings);
   }
@@ -97,7 +120,7 @@ export class TroupeNode {
     return readFileSync(join(this.folder, "node.log"), "utf8");
   }
 
-  /** Runs a troupe command against this node; answers the JSON it printed. */
+  /** Runs a troupe command against this node; returns its JSON output. */
   async cli(...argv) {
     const own = argv.includes("--") ? argv.indexOf("--") : argv.length;
     const line = [...argv.slice(0, own), "--json", "--data", this.data, ...argv.slice(own)];
