@@ -7,14 +7,13 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::document_rows::is_in;
+use crate::nouns;
 use crate::router::wording::phrases::{self, Word};
 use troupe_models::pattern::constant;
 
 /// Longest noun, in words: "new open invoices".
 const NOUN_WORDS_MAX: usize = 3;
-/// Plurals without an "s".
-const IRREGULAR: &str = "children men people staff women";
-/// They end as plurals do.
+/// Words that only look like plurals.
 const NO_PLURALS: &str = "does has is this was";
 /// They follow a noun without "that": "customers from Kiel".
 const PREPOSITIONS: &str = "at by for from in of on over since under with";
@@ -91,8 +90,8 @@ pub(super) fn with_condition(question: &str, message: &str) -> Option<String> {
 fn last_of_noun(words: &[Word]) -> usize {
     let is_plural = |word: &Word| {
         let text = word.text.as_str();
-        let ends_so = text.ends_with('s') && !text.ends_with("ss") && !text.ends_with("'s");
-        is_in(IRREGULAR, text) || (ends_so && !is_in(NO_PLURALS, text))
+        let only_looks_so = text.ends_with("ss") || text.ends_with("'s") || is_in(NO_PLURALS, text);
+        nouns::is_plural(text) && !only_looks_so
     };
     words
         .iter()

@@ -178,12 +178,12 @@ pub(super) async fn of_subjects(
         return Some(found);
     }
     // "How many customers do we have?" is for the table of this name, not for a note that mentions a customer.
-    if spending::asks_for_figure(question)
-        && tables::is_any_named(for_tables, &toolbox, lookup).await
-        && let Finding::Found(found) = table_wording::find(for_tables, &toolbox, lookup).await
-        && matches!(*found, Routed::Calls(_))
-    {
-        return Some(*found);
+    let mut in_tables = None;
+    if spending::asks_for_figure(question) && tables::is_any_named(for_tables, &toolbox, lookup).await {
+        match table_wording::find(for_tables, &toolbox, lookup).await {
+            Finding::Found(found) if matches!(*found, Routed::Calls(_)) => return Some(*found),
+            finding => in_tables = Some(finding),
+        }
     }
     let mut searched = Vec::new();
     match told_notes::find(question, shown, &toolbox, lookup).await {
@@ -219,8 +219,12 @@ pub(super) async fn of_subjects(
         searched.retain(|place| *place != "file names");
         searched.push("files");
     }
+    let in_tables = match in_tables {
+        Some(finding) => finding,
+        None => table_wording::find(for_tables, &toolbox, lookup).await,
+    };
     let mut too_hard = None;
-    match table_wording::find(for_tables, &toolbox, lookup).await {
+    match in_tables {
         // Lines that answer a question say more than that it is too hard.
         Finding::Found(found) if !matches!(*found, Routed::Explained { .. }) => return Some(*found),
         Finding::Found(found) if !is_in_texts => too_hard = Some(*found),

@@ -59,7 +59,11 @@ pub fn has_other_code(question: &str, text: &str) -> bool {
             .map(|code| (code[1].to_lowercase(), code[2].to_owned()))
             .collect()
     };
-    let (asked, said) = (codes(question), codes(text));
+    let asked = codes(question);
+    if asked.is_empty() {
+        return false;
+    }
+    let said = codes(text);
     let is_same_series = |(series, _): &(String, String)| asked.iter().any(|(other, _)| other == series);
     said.iter().any(is_same_series) && !said.iter().any(|code| asked.contains(code))
 }
