@@ -13,7 +13,7 @@ use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_cluster::{ActorLocation, Nowhere};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, OpaqueArc, StartChildError};
 
-use super::UpstreamActor;
+use super::actor::UpstreamActor;
 use super::connection_key::ConnectionKey;
 use super::connection_pool::UpstreamConnectionPool;
 use super::error::UpstreamError;
