@@ -148,9 +148,15 @@ impl Outcome {
                 };
                 let are_right = |right: &Arguments| {
                     let given = given.as_object().unwrap();
+                    // The end of "28 December to 8 January" follows its start, also if today lies between them.
+                    let start = right.get("start_date").and_then(Value::as_str);
+                    let start = start
+                        .filter(|text| text.contains('-'))
+                        .and_then(|text| date(text, today));
                     given.len() == right.len()
                         && right.iter().all(|(name, right)| {
-                            given.get(name).is_some_and(|given| is_same(right, given, today))
+                            let from = start.filter(|_| name == "end_date").unwrap_or(today);
+                            given.get(name).is_some_and(|given| is_same(right, given, from))
                         })
                 };
                 format!("{server}/{tool}") == *call && arguments.as_ref().is_none_or(are_right)
