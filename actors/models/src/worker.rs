@@ -268,20 +268,31 @@ mod tests {
 
     use super::*;
 
+    /// A worker whose model is the number of earlier loads.
+    fn counting(idle_max: Duration) -> Worker<u32> {
+        let loads = AtomicU32::new(0);
+        Worker::new("test", idle_max, move || Ok(loads.fetch_add(1, Ordering::SeqCst)))
+    }
+
+    async fn which(worker: &Worker<u32>) -> u32 {
+        worker.run(Priority::Live, |model| Ok(*model)).await.unwrap()
+    }
+
     #[tokio::test]
-    async fn model_is_loaded_for_the_first_job_and_after_idle_time_or_panic() {
-        let loads = Arc::new(AtomicU32::new(0));
-        let counted = Arc::clone(&loads);
-        let worker = Worker::new("test", Duration::from_millis(20), move || {
-            Ok(counted.fetch_add(1, Ordering::SeqCst))
-        });
+    async fn model_is_loaded_for_the_first_job_and_after_idle_time() {
+        let worker = counting(Duration::from_millis(20));
         assert!(!worker.is_awake());
-        let which = |worker: Worker<u32>| async move { worker.run(Priority::Live, |model| Ok(*model)).await };
-        assert_eq!(which(worker.clone()).await.unwrap(), 0);
+        assert_eq!(which(&worker).await, 0);
         while worker.is_awake() {
             tokio::task::yield_now().await;
         }
-        assert_eq!(which(worker.clone()).await.unwrap(), 1);
+        assert_eq!(which(&worker).await, 1);
+    }
+
+    #[tokio::test]
+    async fn model_is_loaded_again_after_a_panic() {
+        let worker = counting(IDLE_MAX);
+        assert_eq!(which(&worker).await, 0);
         let panicked = worker.run(Priority::Live, |_| -> Result<(), ModelError> {
             panic!("as asked")
         });
@@ -289,7 +300,7 @@ mod tests {
             panicked.await,
             Err(WorkError::Model(ModelError::Job { job: "test", .. }))
         ));
-        assert_eq!(which(worker).await.unwrap(), 2);
+        assert_eq!(which(&worker).await, 1);
     }
 
     #[tokio::test]
