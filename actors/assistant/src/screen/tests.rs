@@ -260,12 +260,15 @@ async fn requests_during_a_look_share_the_next_one() {
 #[tokio::test]
 async fn silent_source_times_out_and_the_switch_stops_all_looks() {
     let bed = bed(vec![Scripted::new("mute", "ada", Vec::new())], &[]).await;
-    // Long enough for a busy machine to ask the source.
+    // The connector answers once it has started. From then on, the look only waits for timers.
+    bed.glazyr.newest(&person("ada")).await.unwrap_err();
+    tokio::time::pause();
     let deadline = Deadline::within(Duration::from_secs(2));
     let looked = bed
         .glazyr
         .look(&person("ada"), Want::WORDS, Duration::ZERO, deadline)
         .await;
+    tokio::time::resume();
     assert!(
         matches!(&looked, Err(GlazyrError::Late(name)) if name == "mute"),
         "{looked:?}"
