@@ -48,7 +48,7 @@ async fn bed_with_start_timeout(start_timeout_ms: u64) -> Bed {
 #[cfg(target_os = "linux")]
 #[tokio::test]
 async fn an_installation_may_take_longer_than_the_start_timeout() {
-    let bed = Arc::new(bed_with_start_timeout(5_000).await);
+    let bed = Arc::new(bed_with_start_timeout(25_000).await);
     register_package(&bed);
     let call = background(&bed, "package", "pid");
     bed.logged("installing").await;
@@ -60,7 +60,10 @@ async fn an_installation_may_take_longer_than_the_start_timeout() {
         panic!("{state:?}")
     };
     assert_eq!(progress.step, StartStep::InstallingPackages);
-    tokio::time::sleep(std::time::Duration::from_millis(5_100)).await; // longer than the start timeout
+    // The process waits for the file, so only timers run meanwhile.
+    tokio::time::pause();
+    tokio::time::sleep(std::time::Duration::from_millis(25_100)).await; // longer than the start timeout
+    tokio::time::resume();
     std::fs::write(bed.folder.path().join("log.installed"), "").unwrap();
     call.await.unwrap().unwrap();
     assert_eq!(bed.log().matches("installing").count(), 1);
