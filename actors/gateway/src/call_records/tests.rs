@@ -72,7 +72,12 @@ impl Bed {
     async fn copied(&self) {
         for (records, _) in &self.nodes {
             records.context.write().await;
-            assert!(records.context.copy().await);
+            // An attempt times out if the other node's disk is slow. The actor repeats it too.
+            let deadline = testkit::soon();
+            while !records.context.copy().await {
+                assert!(!deadline.remaining().is_zero(), "no node keeps a copy");
+                tokio::task::yield_now().await;
+            }
         }
     }
 
