@@ -23,10 +23,21 @@ const SOON: Duration = Duration::from_secs(60);
 async fn looking_through(browser: &Chromium, settings: &[(&str, &str)]) -> Node {
     let options = NodeOptions::default().environment("TROUPE_GLAZYR_CDP_URL", &browser.url());
     let settings = settings.iter();
-    settings
+    let node = settings
         .fold(options, |options, (name, value)| options.environment(name, value))
         .start()
-        .await
+        .await;
+    connect(&node).await;
+    node
+}
+
+/// Waits until the node is connected to its browser, and removes the capture. One attempt to connect has only two seconds.
+async fn connect(node: &Node) {
+    eventually("a connection to the browser", SOON, async || {
+        node.api.try_get("/api/v1/screen?max_age_ms=0").await
+    })
+    .await;
+    node.api.delete("/api/v1/screen").await.ok();
 }
 
 /// Another person with a key of the role `user`.
@@ -341,6 +352,9 @@ async fn another_node_answers_when_the_first_fails_during_a_look() {
     };
     let options = ClusterOptions::default().environment("TROUPE_GLAZYR_CDP_URL", &browser.url());
     let mut cluster = options.start(3).await;
+    for node in &cluster.nodes {
+        connect(node).await;
+    }
     let id = open_at(&cluster, 1).await;
     let api = cluster.nodes[0].api.clone();
     browser.pause();
