@@ -84,14 +84,18 @@ async fn a_question_about_the_page_is_answered_from_it() {
 
     // The trace has the steps, and the connector's part in them.
     let trace = format!("/api/v1/traces/{}", answer["correlation_id"].as_str().unwrap());
-    let trace = node.api.get(&trace).await.ok().to_string();
     for step in [
         "GlazyrContextRequested",
         "ContextRequested",
         "ContextReady",
         "AnswerReady",
     ] {
-        assert!(trace.contains(step), "no {step} in {trace}");
+        // A step is recorded when it ends, which may be after the answer.
+        eventually(&format!("the step {step} in the trace"), SOON, async || {
+            let steps = node.api.try_get(&trace).await?;
+            steps.to_string().contains(step).then_some(())
+        })
+        .await;
     }
 
     // A principal that may not use the browser sees nothing, not even the context of another one.
