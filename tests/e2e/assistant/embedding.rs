@@ -75,11 +75,15 @@ async fn an_endpoint_makes_vectors_and_words_are_left_while_it_is_away() {
     .await;
     give(api, "bread.txt", "The bakery sells rye bread and rolls.").await;
     finds(api, QUESTION, "tide.txt").await;
-    let tools = api
-        .get("/api/v1/tools/search?q=what+do+I+have+to+read")
-        .await
-        .ok();
-    assert!(tools["items"][0]["dense_score"].is_number(), "{tools:#}");
+    // A search uses only words if the vector of its question takes more than half a second.
+    eventually("a tool is found by its vector", SOON, async || {
+        let tools = api
+            .get("/api/v1/tools/search?q=what+do+I+have+to+read")
+            .await
+            .ok();
+        tools["items"][0]["dense_score"].is_number().then_some(())
+    })
+    .await;
 
     // Clients get the same vectors, under the model's name.
     let made = vector(api, "wordllama").await.ok();
