@@ -72,10 +72,7 @@ async fn tokyo_is_answered_by_the_time_server_with_the_model() {
     };
     let node = NodeOptions::default().models(models).start().await;
     node.add_server("time", &time).await;
-    assert_eq!(
-        node.api.get("/api/v1/status").await.ok()["model"]["state"],
-        "ready"
-    );
+    node.wait_embedding_model().await;
     assert_tokyo(&node).await;
 }
 
