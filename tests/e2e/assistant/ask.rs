@@ -11,6 +11,14 @@ fn tokyo_hours() -> [String; 2] {
     [seconds - 60, seconds].map(|at| format!("{:02}:", (at / 3600 + 9) % 24))
 }
 
+/// The answer for 14:30 in Berlin today. Berlin has summer time, and Tokyo does not.
+fn berlin_in_tokyo() -> String {
+    let today = jiff::Timestamp::now().in_tz("Europe/Berlin").unwrap().date();
+    let berlin = today.at(14, 30, 0, 0).in_tz("Europe/Berlin").unwrap();
+    let hour = berlin.in_tz("Asia/Tokyo").unwrap().hour();
+    format!("14:30 in Berlin is {hour}:30 in Tokyo.")
+}
+
 async fn assert_tokyo(node: &Node) {
     let answer = node.ask("what time is it in Tokyo?").await;
     assert_eq!(answer["status"], "answered", "{answer:#}");
@@ -120,7 +128,7 @@ async fn a_question_for_two_things_is_answered_by_two_calls() {
     assert_eq!(tools, ["convert_time", "get_current_time"], "{answer:#}");
     let text = answer["answer"].as_str().unwrap();
     assert!(
-        text.contains("14:30 in Berlin is 22:30 in Tokyo.") && text.contains("in Rome ("),
+        text.contains(&berlin_in_tokyo()) && text.contains("in Rome ("),
         "{text}"
     );
 }
@@ -177,10 +185,7 @@ async fn a_tool_is_offered_as_a_form_and_runs_when_the_form_is_filled_in() {
         json!({ "source_timezone": "Europe/Berlin", "time": "14:30", "target_timezone": "Asia/Tokyo" });
     let form = format!("time/convert_time {arguments}");
     let answered = node.cli(&["ask", &form]).await.ok();
-    assert!(
-        answered.contains("14:30 in Berlin is 22:30 in Tokyo."),
-        "{answered}"
-    );
+    assert!(answered.contains(&berlin_in_tokyo()), "{answered}");
 }
 
 #[tokio::test]
