@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use troupe_tests::stage::Stage;
 use troupe_tests::wire::Session;
 use troupe_tests::{Answer, Events, Node, parts};
 
@@ -87,18 +88,25 @@ async fn a_broken_stream_of_a_call_is_resumed_without_loss_or_repetition() {
 
 #[tokio::test]
 async fn a_silent_call_can_be_resumed_and_streams_are_not_mixed() {
-    let Some(node) = node_with_everything().await else {
-        return;
-    };
-    let session = Session::open(&node.api, PATH).await.unwrap();
+    // The calls are held: a call that ends before the node has opened its stream is answered with JSON.
+    let (stage, node) = (Stage::start(&["call 1", "call 2"]).await, Node::start().await);
+    let shop = json!({ "name": "shop", "url": stage.tools_url });
+    node.api.post("/api/v1/servers", &shop).await.ok();
+    node.wait_online("shop").await;
+    let path = "/mcp/servers/shop";
+    let session = Session::open(&node.api, path).await.unwrap();
     let mut ids = Vec::new();
     for id in [1, 2] {
-        let mut events = sent(&session, &node, &long_call(id, 3, None)).await;
+        let params = json!({ "name": "show_order", "arguments": { "order": id } });
+        let call = json!({ "jsonrpc": "2.0", "id": id, "method": "tools/call", "params": params });
+        let mut events = sent(&session, &node, &call).await;
         events.event().await.unwrap();
         ids.push(events.last_id.unwrap());
     }
     for (id, last_id) in [(1, &ids[0]), (2, &ids[1])] {
-        let answers = resumed(&session, &node, last_id).await.rest().await;
+        let mut events = resumed(&session, &node, last_id).await;
+        stage.release();
+        let answers = events.rest().await;
         assert!(
             matches!(&*answers, [answer] if answer["id"] == id && answer["result"].is_object()),
             "{answers:?}"
@@ -112,7 +120,7 @@ async fn a_silent_call_can_be_resumed_and_streams_are_not_mixed() {
         refused.status, 400,
         "the session is not over, which 404 would say: {refused:?}"
     );
-    let other = Session::open(&node.api, PATH).await.unwrap();
+    let other = Session::open(&node.api, path).await.unwrap();
     let refused = Answer::of(other.listen(&node.api, Some(&ids[0]))).await;
     assert_eq!(refused.status, 400, "another session's stream: {refused:?}");
 }
