@@ -106,10 +106,11 @@ fn code(answer: &Answer) -> i64 {
         .unwrap_or_else(|| panic!("an error code in {answer:?}"))
 }
 
+/// Counts only tool calls: the list also has the node's own health checks and requests for lists.
 async fn calls_in_flight(node: &Node) -> u64 {
-    node.api.get("/api/v1/calls").await.ok()["total"]
-        .as_u64()
-        .unwrap()
+    let listed = node.api.get("/api/v1/calls").await.ok();
+    let calls = listed["items"].as_array().unwrap().iter();
+    calls.filter(|call| call["method"] == "tools/call").count() as u64
 }
 
 async fn until_calls_are(node: &Node, wanted: u64) {
