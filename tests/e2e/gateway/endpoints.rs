@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use reqwest::header::HeaderMap;
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
+use troupe_tests::stage::Stage;
 use troupe_tests::{Answer, Api, Events, Node, NodeOptions, eventually, parts, process};
 
 const BOTH: &str = "application/json, text/event-stream";
@@ -464,7 +465,14 @@ async fn calls_end_only_when_their_client_cancels_or_a_modern_one_disconnects() 
     hangs_up.abort();
     until_calls_are(&node, 0).await;
 
-    let loses_its_connection = tokio::spawn(session.post(&request(12, "tools/call", params(10))).send());
+    let stage = Stage::start(&["call 1"]).await;
+    let shop = json!({ "name": "shop", "url": stage.tools_url });
+    node.api.post("/api/v1/servers", &shop).await.ok();
+    node.wait_online("shop").await;
+    let session = Session::open(&node.api, "/mcp/servers/shop").await;
+    let held = json!({ "name": "show_order", "arguments": { "order": 1 } });
+    let loses_its_connection = tokio::spawn(session.post(&request(12, "tools/call", held)).send());
+    stage.reached("call 1").await;
     until_calls_are(&node, 1).await;
     loses_its_connection.abort();
     tokio::time::sleep(Duration::from_secs(1)).await;
@@ -473,6 +481,7 @@ async fn calls_end_only_when_their_client_cancels_or_a_modern_one_disconnects() 
         1,
         "a legacy client that is gone has not cancelled"
     );
+    stage.release();
     until_calls_are(&node, 0).await;
 }
 
