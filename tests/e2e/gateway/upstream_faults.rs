@@ -417,14 +417,20 @@ async fn calls_beyond_a_servers_limit_are_rejected() {
     add_stdio(&node).await;
     let limit = json!({ "tool_timeouts_ms": { "hang": HANGING_MS }, "calls_max": 4 });
     node.api.patch("/api/v1/servers/bad", &limit).await.ok();
+    let over = Arc::new(AtomicBool::new(false));
     let hangs = |_| {
-        let api = node.api.clone();
+        let (api, over) = (node.api.clone(), Arc::clone(&over));
         tokio::spawn(async move {
             loop {
                 let answer = call(&api, "bad", "hang", json!({})).await;
                 // Other calls and health checks may use up the limit.
-                if answer.status != 429 {
-                    return answer;
+                if answer.status == 429 {
+                    continue;
+                }
+                answer.problem(504, "T3003");
+                // The limit stays used up until the test has seen both refusals.
+                if over.load(Ordering::Relaxed) {
+                    break;
                 }
             }
         })
@@ -446,8 +452,9 @@ async fn calls_beyond_a_servers_limit_are_rejected() {
     .await;
     let refused = mcp_refusal(&node, "echo", 429).await;
     assert_eq!(refused, (1, "T3004".to_owned()));
+    over.store(true, Ordering::Relaxed);
     for one in hanging {
-        one.await.expect("it was answered").problem(504, "T3003");
+        one.await.expect("its calls timed out");
     }
     recovers(&node, "bad").await;
     bystander.assert_undisturbed().await;
