@@ -493,6 +493,16 @@ async fn clients_that_stop_reading_are_disconnected_and_occupy_no_memory() {
     let files = process::open_files(node.pid());
     let mut deaf = Vec::new();
     for _ in 0..DEAF {
+        let socket = TcpSocket::new_v4().expect("a socket");
+        socket.set_recv_buffer_size(64 * 1024).expect("a small buffer");
+        deaf.push(socket.connect(node.listen).await.expect("the node listens"));
+    }
+    // Before the requests: two seconds after them the node closes the first connection.
+    eventually("their connections open", PATIENCE, async || {
+        (process::open_files(node.pid()) >= files + DEAF).then_some(())
+    })
+    .await;
+    for stream in &mut deaf {
         let body = json!({ "arguments": { "bytes": DEAF_BYTES } }).to_string();
         let head = format!(
             "POST /api/v1/servers/bad/tools/large/call HTTP/1.1\r\nhost: {}\r\nauthorization: Bearer {}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",
@@ -500,19 +510,11 @@ async fn clients_that_stop_reading_are_disconnected_and_occupy_no_memory() {
             node.key,
             body.len(),
         );
-        let socket = TcpSocket::new_v4().expect("a socket");
-        socket.set_recv_buffer_size(64 * 1024).expect("a small buffer");
-        let mut stream = socket.connect(node.listen).await.expect("the node listens");
         stream
             .write_all(head.as_bytes())
             .await
             .expect("the request is taken");
-        deaf.push(stream);
     }
-    eventually("their connections open", PATIENCE, async || {
-        (process::open_files(node.pid()) >= files + DEAF).then_some(())
-    })
-    .await;
     // They read nothing until the node has closed their connections. A few may remain, because the test itself opens
     // connections.
     eventually("the connections closed", PATIENCE, async || {
