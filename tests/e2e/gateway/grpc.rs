@@ -108,10 +108,10 @@ async fn streams_outlast_the_timeout_and_endless_ones_end() {
     node.cli(&[["server", "set", "shop"].as_slice(), timeouts.as_slice()].concat())
         .await
         .ok();
-    let arguments = json!({ "count": 4, "pause": "1.5s" });
+    let arguments = json!({ "count": 24, "pause": "0.25s" });
     let exported = node.call_tool("shop", "Orders_ExportOrders", arguments).await;
     let messages = exported["structuredContent"]["messages"].as_array().unwrap();
-    assert_eq!((messages.len(), &messages[3]["id"]), (4, &json!("4")));
+    assert_eq!((messages.len(), &messages[23]["id"]), (24, &json!("24")));
     let watched = node.call_tool("shop", "Orders_WatchOrders", json!({})).await;
     let messages = watched["structuredContent"]["messages"].as_array().unwrap();
     assert_eq!(messages.len(), 1);
