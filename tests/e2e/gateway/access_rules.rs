@@ -341,7 +341,12 @@ async fn a_new_rule_ends_running_calls_at_other_nodes() {
         "{:?}",
         withdrawn.elapsed()
     );
-    let records = first.api.get("/api/v1/call-records?outcome=cancelled").await.ok();
+    // A page lacks the records of a node that does not respond in time.
+    let records = eventually("the records of the calls", Duration::from_secs(60), async || {
+        let records = first.api.get("/api/v1/call-records?outcome=cancelled").await.ok();
+        (records["items"].as_array().unwrap().len() >= 3).then_some(records)
+    })
+    .await;
     assert_eq!(records["items"].as_array().unwrap().len(), 3, "{records}");
 }
 

@@ -100,10 +100,15 @@ async fn an_approval_outlives_its_node_and_makes_exactly_one_call() {
     statuses.sort_unstable();
     assert!(matches!(statuses[..], [200, 403 | 409]), "{statuses:?}");
     assert_eq!(journal.notes().get("pay"), Some(&1));
-    let records = admin
-        .get("/api/v1/call-records?outcome=answered&server=ledger")
-        .await
-        .ok();
+    // A page lacks the records of a node that does not respond in time.
+    let records = eventually("the record of the call", WITHIN, async || {
+        let records = admin
+            .get("/api/v1/call-records?outcome=answered&server=ledger")
+            .await
+            .ok();
+        records["items"][0].is_object().then_some(records)
+    })
+    .await;
     let approved_by = &records["items"][0]["approved_by"];
     assert!(approved_by.is_string(), "{records:#}");
 }
