@@ -129,9 +129,12 @@ async fn a_server_that_hangs_costs_only_its_own_callers() {
         .ok();
     node.wait_online("stuck").await;
     let argument = json!({ "timezone": "UTC" });
-    call(&node.api, "stuck", "get_current_time", argument.clone())
-        .await
-        .ok();
+    // The short timeout also applies to this call.
+    eventually("the server answers", BACK_WITHIN, async || {
+        let answer = call(&node.api, "stuck", "get_current_time", argument.clone()).await;
+        (answer.status == 200).then_some(())
+    })
+    .await;
 
     let stuck = server_pid(&node, "Europe/Oslo");
     process::signal(stuck, "STOP");
