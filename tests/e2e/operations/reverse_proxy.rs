@@ -6,7 +6,7 @@ use reqwest::{Method, Url, header};
 use serde_json::{Value, json};
 use tokio::io::AsyncReadExt;
 use troupe_tests::{
-    Answer, Api, Events, Nginx, Node, NodeOptions, ProxyKind,
+    Answer, Api, Events, Nginx, Node, NodeOptions, ProxyKind, eventually,
     mcp::{self, Era},
 };
 
@@ -66,7 +66,8 @@ async fn a_login_link_opens_the_ui() {
         };
         let (api, page_url) = (proxied.api.with_key(None), proxied.page());
         let link = format!("{page_url}#/login?code=");
-        let log = proxied.node.log();
+        let printed = async || Some(proxied.node.log()).filter(|log| log.contains("\ndata in "));
+        let log = eventually("the greeting of the node", Duration::from_secs(60), printed).await;
         assert!(
             log.contains(&format!(" is up at {}\n", api.base)),
             "{kind:?}: {log}"
