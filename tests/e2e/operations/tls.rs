@@ -172,11 +172,15 @@ async fn an_authority_issues_one_certificate_for_all_nodes() {
         wait_served(&authority, address).await;
     }
     assert_eq!(authority.certificates_issued(), 1);
-    let mut owners = 0;
-    for node in 0..3 {
-        owners += usize::from(acme(&cluster, node).await["orders_here"] == true);
-    }
-    assert_eq!(owners, 1);
+    // An actor that does not report within half a second is shown with an earlier state, or with none.
+    eventually("exactly one node orders certificates", SOON, async || {
+        let mut owners = 0;
+        for node in 0..3 {
+            owners += usize::from(acme(&cluster, node).await["orders_here"] == true);
+        }
+        (owners == 1).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
