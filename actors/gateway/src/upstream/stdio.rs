@@ -46,6 +46,8 @@ const WRITE_QUEUE_BYTES_MAX: usize = 64 * 1024 * 1024;
 const WRITE_BATCH_LINES_MAX: usize = 64;
 /// How long to wait for the rest of standard error after the process has ended.
 const LAST_WORDS_WAIT: Duration = Duration::from_millis(100);
+/// How long to wait for the exit status of a process that has closed its output.
+const EXIT_STATUS_WAIT: Duration = Duration::from_millis(500);
 
 /// A queued line, and the call whose request it is.
 struct Outgoing {
@@ -149,7 +151,8 @@ impl StdioLink {
             return Err(match failure {
                 // The process ended a moment ago, and its last output is still being read.
                 Failure::NotSent(_) => {
-                    let _ = tokio::time::timeout(3 * LAST_WORDS_WAIT, self.connection_context.ended()).await;
+                    let wait = 2 * LAST_WORDS_WAIT + EXIT_STATUS_WAIT;
+                    let _ = tokio::time::timeout(wait, self.connection_context.ended()).await;
                     Failure::NotSent(self.connection_context.reason())
                 }
                 other => other,
@@ -296,7 +299,11 @@ impl Pump {
             // The last lines of the server usually explain an early end.
             let _ = tokio::time::timeout(LAST_WORDS_WAIT, &mut errors).await;
         }
-        let status = tokio::time::timeout(LAST_WORDS_WAIT, tree.ended()).await.ok();
+        let wait = match self.stop.is_cancelled() {
+            true => LAST_WORDS_WAIT,
+            false => EXIT_STATUS_WAIT,
+        };
+        let status = tokio::time::timeout(wait, tree.ended()).await.ok();
         let mut reason = status.unwrap_or(reason);
         let last_words = self.connection_context.log.last_words();
         if !last_words.is_empty() && !self.stop.is_cancelled() {
