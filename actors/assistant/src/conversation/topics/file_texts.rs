@@ -5,6 +5,7 @@ mod asked_times;
 mod neighbours;
 mod open_tasks;
 mod outcome;
+mod settings;
 
 use std::sync::{Arc, LazyLock};
 
@@ -147,7 +148,7 @@ pub(super) async fn search(
     }
     let mut known: Vec<(String, String)> = Vec::new();
     for read in toolbox.all(Ability::ReadFile) {
-        let texts = texts(&read, toolbox, lookup).await;
+        let texts = contents(&read, searched_text, toolbox, lookup).await;
         known.extend(texts.into_iter().flat_map(|(texts, _)| texts));
     }
     let said = known
@@ -205,7 +206,7 @@ async fn search_as_typed(
     };
     let mut all_texts: Vec<(String, String)> = Vec::new();
     for read in toolbox.all(Ability::ReadFile) {
-        let Some((mut texts, is_complete)) = texts(&read, toolbox, lookup).await else {
+        let Some((mut texts, is_complete)) = contents(&read, searched_text, toolbox, lookup).await else {
             continue;
         };
         open_tasks::keep(question, &mut texts);
@@ -282,6 +283,32 @@ pub(super) async fn texts(
     toolbox: &Toolbox,
     lookup: &mut Lookup<'_>,
 ) -> Option<(Vec<(String, String)>, bool)> {
+    contents(read, written_text, toolbox, lookup).await
+}
+
+/// The text of a file as it is written. A JSON file arrives as a value, without its text.
+fn written_text(content: Value) -> Option<String> {
+    match content {
+        Value::String(text) => Some(text),
+        _ => None,
+    }
+}
+
+/// The text of a file, or the settings of a JSON file as lines. An edit cannot refer to these lines.
+fn searched_text(content: Value) -> Option<String> {
+    match content {
+        Value::Object(members) => settings::as_lines(&members),
+        other => written_text(other),
+    }
+}
+
+/// As [`texts`], with the text that `text_of` makes of the content of each file.
+async fn contents(
+    read: &Arc<ToolDocument>,
+    text_of: fn(Value) -> Option<String>,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Option<(Vec<(String, String)>, bool)> {
     let mut paths = files::all(&read.server, toolbox, lookup).await?;
     paths.retain(|path| !files::is_binary(path));
     let is_whole = paths.len() <= FILES_MAX;
@@ -293,7 +320,8 @@ pub(super) async fn texts(
         Some(arguments)
     });
     let arguments: Vec<Arguments> = arguments.collect::<Option<_>>()?;
-    let texts = lookup.texts(read, &arguments).await;
+    let values = lookup.values(read, &arguments).await.into_iter();
+    let texts: Vec<Option<String>> = values.map(|content| content.and_then(text_of)).collect();
     let is_read = |text: &Option<String>| text.as_ref().is_some_and(|text| text.len() <= TEXT_BYTES_MAX);
     let is_complete = is_whole && texts.iter().all(is_read);
     let texts = paths
