@@ -189,10 +189,12 @@ async fn locate(
         };
         let Some(old) = old else { return };
         // "Move it to the archive" names a folder.
-        let renamed = match is_file(&new) {
-            true => old.rsplit_once('/').map(|(folder, _)| joined(folder, &new)),
+        let beside_old = old.rsplit_once('/').map(|(folder, _)| joined(folder, &new));
+        let renamed = match is_file(&new) || message.to_lowercase().contains("rename") {
+            true => beside_old,
             false => {
-                let folder = listed(&new, &tool, shown, toolbox, lookup).await;
+                // The server refuses a folder that does not exist. Without the file's name, it would rename the file.
+                let folder = listed(&new, &tool, shown, toolbox, lookup).await.or(beside_old);
                 folder.map(|folder| joined(&folder, file_name(&old)))
             }
         };

@@ -2,7 +2,8 @@
 
 use super::*;
 
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 6] = [
+    ("/home/ada/config.json", r#"{"port": 8080, "debug": false}"#),
     ("/home/ada/invoices/invoice-1041.txt", "Invoice 1041: 80 euros"),
     ("/home/ada/invoices/invoice-1042.txt", "Invoice 1042: 120 euros"),
     (
@@ -108,7 +109,7 @@ async fn last_turns(conversations: &[&[&str]]) -> Vec<Turn> {
 
 #[tokio::test]
 async fn notes_files_and_tables_answer() {
-    let answered: [(&[&str], &str); 23] = [
+    let answered: [(&[&str], &str); 24] = [
         (&["is there a recipe for pancakes?"], "500 ml milk"),
         (
             &[
@@ -122,6 +123,7 @@ async fn notes_files_and_tables_answer() {
         (&["find my invoices", "open the second one"], "Invoice 1042"),
         (&["whats the wifi password"], "sunny-lake"),
         (&["guest wifi pw?"], "sunny-lake"),
+        (&["which port is set in config.json?"], "port: 8080"),
         (&["what's on my shoping list"], "eggs"),
         (&["what do I still need to buy?"], "eggs"),
         (
@@ -166,7 +168,7 @@ async fn notes_files_and_tables_answer() {
 
 #[tokio::test]
 async fn what_changes_something_waits_for_approval() {
-    let proposed: [(&[&str], &str, &str); 15] = [
+    let proposed: [(&[&str], &str, &str); 16] = [
         (
             &["remember that Ben plays chess"],
             "create_entities",
@@ -244,6 +246,11 @@ async fn what_changes_something_waits_for_approval() {
             &["rename pancakes.md to waffles.md"],
             "move_file",
             "/home/ada/recipes/waffles.md",
+        ),
+        (
+            &["move shopping.txt into recipes"],
+            "move_file",
+            "/home/ada/recipes/shopping.txt",
         ),
         (
             &["remind me to water the ferns"],

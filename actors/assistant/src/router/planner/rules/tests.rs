@@ -304,6 +304,11 @@ fn names_of_files_may_have_spaces_and_a_move_has_two_ends() {
             json!({"source": "a.txt", "destination": "b.txt"}),
         ),
         (
+            "move shopping.txt into Docs.",
+            &rename,
+            json!({"source": "shopping.txt", "destination": "Docs"}),
+        ),
+        (
             "create a file called shopping list.txt that says milk",
             &write,
             json!({"path": "shopping list.txt", "content": "milk"}),

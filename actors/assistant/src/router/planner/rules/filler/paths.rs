@@ -16,6 +16,14 @@ const BEFORE_DESTINATIONS: &[&str] = &["as", "into", "onto", "to"];
 const FIRST_WORDS_MAX: usize = 3;
 /// They are no part of the name of a file.
 const NO_NAMES: &[&str] = &["and", "file", "it", "or", "that", "with"];
+/// Words that lead to the folder into which a file is moved.
+const BEFORE_FOLDERS: &[&str] = &["into", "to"];
+/// Words that say which folder is meant, not what the folder is called.
+const NO_FOLDERS: &[&str] = &[
+    "home", "main", "parent", "root", "same", "whole", "working", "empty", "other",
+];
+/// Words for a place that has no name.
+const PLACES: &[&str] = &["directory", "folder", "here", "there", "this", "top"];
 
 /// Which end of a move a parameter takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,8 +86,30 @@ impl Filler<'_> {
                 spans: vec![path.span.clone()],
                 source: ValueSource::Path(path.text.clone()),
             }),
-            None => self.named_path(parameter, all),
+            None => {
+                let named = self.named_path(parameter, all);
+                named.or_else(|| self.last_folder().filter(|_| end == Some(End::Destination)))
+            }
         }
+    }
+
+    /// The folder at the end of a move: "move a.txt into *docs*".
+    fn last_folder(&self) -> Option<ExtractedValue> {
+        let question = self.entities.text;
+        let file = self.entities.paths.first()?;
+        let rest = question.get(file.span.end..)?;
+        let words: Vec<String> = rest.split_whitespace().map(text::clean).collect();
+        let [lead, articles @ .., name] = words.as_slice() else {
+            return None;
+        };
+        let is_folder = BEFORE_FOLDERS.contains(&lead.as_str())
+            && articles.iter().all(|word| ARTICLES.contains(&word.as_str()))
+            && ![NO_FOLDERS, NO_NAMES, PLACES]
+                .iter()
+                .any(|list| list.contains(&name.as_str()))
+            && !question.to_lowercase().contains("rename");
+        let piece = text::piece(question, text::spans(question).pop()?);
+        (is_folder && self.is_nothing_else(&piece.span)).then(|| ExtractedValue::text(piece))
     }
 
     fn is_filled_source(&self, parameter: &Parameter<'_>) -> bool {
@@ -119,10 +149,6 @@ impl Filler<'_> {
 
     /// A path that is written as a word: quoted, or beside "folder".
     fn named_path(&self, parameter: &Parameter<'_>, all: &[Parameter<'_>]) -> Option<ExtractedValue> {
-        /// They say which folder, not what it is called.
-        const NO_FOLDERS: &[&str] = &[
-            "home", "main", "parent", "root", "same", "whole", "working", "empty", "other",
-        ];
         let mut quoted = self.entities.quoted.iter();
         let quoted = quoted.find(|piece| {
             self.is_free(&piece.span)
