@@ -183,7 +183,9 @@ async fn a_modern_client_reaches_a_legacy_server_with_named_questions_and_tasks(
 /// The node as a client: each scenario's server is registered and used through it.
 async fn as_client(revision: Revision, failing: &[&str]) {
     let Some(suite) = parts::conformance() else { return };
-    let node = Node::start().await;
+    // One process serves all scenarios at once. If it is late with `server/discover`, the node tries `initialize`.
+    let options = NodeOptions::default().environment("TROUPE_UPSTREAM_PROBE_TIMEOUT_MS", "60000");
+    let node = options.start().await;
     let environment = [
         ("TROUPE_TEST_NODE", node.api.base.as_str()),
         ("TROUPE_TEST_KEY", node.key.as_str()),
