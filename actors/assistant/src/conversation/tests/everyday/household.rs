@@ -123,7 +123,7 @@ async fn notes_files_and_tables_answer() {
         (&["find my invoices", "open the second one"], "Invoice 1042"),
         (&["whats the wifi password"], "sunny-lake"),
         (&["guest wifi pw?"], "sunny-lake"),
-        (&["which port is set in config.json?"], "port: 8080"),
+        (&["what is the port in config.json?"], "port: 8080"),
         (&["what's on my shoping list"], "eggs"),
         (&["what do I still need to buy?"], "eggs"),
         (
