@@ -13,7 +13,7 @@ use std::{
 use clap::Args;
 use serde_json::{Value, json};
 use troupe_protocol::{
-    conversation::{AskAnswer, ToolOffer, TurnStatus},
+    conversation::{AskAnswer, ToolCall, ToolOffer, TurnStatus},
     id::ConversationId,
     routing::Route,
 };
@@ -191,7 +191,10 @@ fn in_words(answer: &AskAnswer) -> String {
     let turn = &answer.turn;
     let mut text = format!("{}\n\n", turn.answer.trim_end());
     for route in turn.route.iter().chain(&turn.further_routes) {
-        text.push_str(&choice(route, turn.status));
+        let is_of_route = |call: &&ToolCall| call.server == route.server && call.tool == route.tool;
+        let is_refused = |call: &ToolCall| call.started_at.is_none() && call.problem.is_some();
+        let was_refused = turn.calls.iter().rfind(is_of_route).is_some_and(is_refused);
+        text.push_str(&choice(route, turn.status, was_refused));
         text.push('\n');
     }
     if let Some(ms) = turn.duration_ms {
@@ -202,14 +205,14 @@ fn in_words(answer: &AskAnswer) -> String {
 }
 
 /// The chosen tool with the reason or, if no tool fits, the closest one.
-fn choice(route: &Route, status: TurnStatus) -> String {
+fn choice(route: &Route, status: TurnStatus, was_refused: bool) -> String {
     let tool = format!("{}/{}", route.server, route.tool);
     let verb = match status {
         TurnStatus::NothingFits if !route.by_search => {
             let confidence = route.confidence * 100.0;
             return format!("closest tool: {tool} (not called; confidence {confidence:.0} %)");
         }
-        TurnStatus::Answered | TurnStatus::NothingFits => "called",
+        TurnStatus::Answered | TurnStatus::NothingFits if !was_refused => "called",
         _ => "selected",
     };
     format!("{verb} {tool} {}\n  {}", route.arguments, route.why)
@@ -240,9 +243,11 @@ mod tests {
         });
         let route: Route = serde_json::from_value(route).unwrap();
         let closest = "closest tool: troupe/current_time (not called; confidence 45 %)";
-        assert_eq!(choice(&route, TurnStatus::NothingFits), closest);
+        assert_eq!(choice(&route, TurnStatus::NothingFits, false), closest);
         assert_eq!(outcome(TurnStatus::NothingFits), "no answer after");
         let called = "called troupe/current_time {}\n  No tool matches.";
-        assert_eq!(choice(&route, TurnStatus::Answered), called);
+        assert_eq!(choice(&route, TurnStatus::Answered, false), called);
+        let refused = called.replace("called", "selected");
+        assert_eq!(choice(&route, TurnStatus::Answered, true), refused);
     }
 }
