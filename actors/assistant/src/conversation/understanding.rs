@@ -231,7 +231,10 @@ pub(super) async fn supplied(
     let mut lookup = Lookup::new(around, caller, reranker);
     match topics::in_repository(task, shown, &mut lookup).await {
         Some(found) => (found, lookup.into_calls()),
-        None => (routed, Vec::new()),
+        None => {
+            let located = topics::located(routed, &task.question, shown, &mut lookup).await;
+            (located, Vec::new())
+        }
     }
 }
 

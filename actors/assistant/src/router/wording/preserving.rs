@@ -1,5 +1,5 @@
-//! Requests that leave the original as it is: to copy something, or to add to a file. A tool that would move or overwrite it is
-//! chosen for neither, even if its arguments fit.
+//! Requests that leave the original as it is: to copy something, to add to a file, or to change a part of a file. A tool that
+//! would move or overwrite the original is not chosen, even if its arguments fit.
 
 use std::sync::LazyLock;
 
@@ -22,17 +22,29 @@ static ADDING: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
+/// "set the port to 80 in config.json", "remove the header from a.csv"
+static CHANGING: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r"(?ix)^(?:(?:adjust|change|correct|decrease|disable|edit|enable|fix|increase|lower|modify|raise|set|switch|turn|update)\s
+        |(?:delete|remove|replace|swap|take)\s.*\b(?:from|in|inside|off|out\ of)\s).*\w\.[a-z][a-z0-9]{0,9}\b",
+    )
+});
+/// "set *the content of* a.txt to hello"
+static WHOLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
+    constant(r"(?i)^\w+ (?:the )?(?:entire |whole )?(?:contents?|everything|text) (?:in|of) ")
+});
+
 /// What a request leaves as it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Preserved {
     /// What is copied.
     Source,
-    /// The content of the file to which something is added.
+    /// The other content of a file that is added to or changed.
     Content,
 }
 
 impl Preserved {
-    /// What this request leaves as it is, if it is to copy or to add.
+    /// What this request leaves as it is, if it is to copy, to add or to change a part.
     pub fn by(question: &str) -> Option<Self> {
         let core = request::core(question);
         let words = phrases::words(core);
@@ -40,7 +52,10 @@ impl Preserved {
         match word(0) {
             "back" if word(1) != "up" => None,
             first if COPYING.contains(&first) => Some(Self::Source),
-            _ => ADDING.is_match(core).then_some(Self::Content),
+            _ => {
+                let changes_part = CHANGING.is_match(core) && !WHOLE_TEXT.is_match(core);
+                (changes_part || ADDING.is_match(core)).then_some(Self::Content)
+            }
         }
     }
 
@@ -58,7 +73,10 @@ impl Preserved {
                     .iter()
                     .any(|term| about.contains(term))
             }
-            Self::Content => !tool.description.to_lowercase().contains("overwrit"),
+            Self::Content => {
+                let about = format!("{} {}", tool.name, tool.description).to_lowercase();
+                !(about.contains("overwrit") && about.contains("file"))
+            }
         }
     }
 }
@@ -71,7 +89,7 @@ mod tests {
     use crate::router::index::document::ToolHints;
 
     #[test]
-    fn copying_and_adding_leave_the_original() {
+    fn copying_adding_and_changing_leave_the_original() {
         for (question, preserved) in [
             ("copy a.txt to b.txt", Some(Preserved::Source)),
             ("please back up notes.txt", Some(Preserved::Source)),
@@ -80,6 +98,11 @@ mod tests {
             ("add 'call Ann' to my jobs.txt", Some(Preserved::Content)),
             ("add a line to jobs.txt: call Ann", Some(Preserved::Content)),
             ("put jam on our list.txt", Some(Preserved::Content)),
+            ("set replicas to 6 in app/config.json", Some(Preserved::Content)),
+            ("change the port in a.toml to 80", Some(Preserved::Content)),
+            ("replace red with blue in a.md", Some(Preserved::Content)),
+            ("replace a.md with hello", None),
+            ("set the content of a.txt to hello", None),
             ("put a file jobs.txt in there", None),
             ("move a.txt to b.txt", None),
             ("write \"hello\" to a.txt", None),
