@@ -309,6 +309,16 @@ fn names_of_files_may_have_spaces_and_a_move_has_two_ends() {
             json!({"source": "shopping.txt", "destination": "Docs"}),
         ),
         (
+            "move the notes folder to archive",
+            &rename,
+            json!({"source": "notes", "destination": "archive"}),
+        ),
+        (
+            "rename the folder summer photos to photos 2026",
+            &rename,
+            json!({"source": "summer photos", "destination": "photos 2026"}),
+        ),
+        (
             "create a file called shopping list.txt that says milk",
             &write,
             json!({"path": "shopping list.txt", "content": "milk"}),

@@ -1,6 +1,10 @@
 //! Files and folders: names with spaces, and the two ends of a move: "rename *a.txt* to *b.txt*".
 
+use std::sync::LazyLock;
+
+use regex::Regex;
 use serde_json::json;
+use troupe_models::pattern::constant;
 
 use super::introduced::{ARTICLES, NAMING, PREPOSITIONS};
 use super::{ExtractedValue, Filler};
@@ -24,6 +28,15 @@ const NO_FOLDERS: &[&str] = &[
 ];
 /// Words for a place that has no name.
 const PLACES: &[&str] = &["directory", "folder", "here", "there", "this", "top"];
+/// "move the *notes* folder to *archive*", "rename the folder *notes* to *personal*"
+static FOLDER_MOVE: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r"(?ix)\b(?:move|put|rename)\s+(?:(?:my|our|the)\s+)?
+        (?:(?:directory|folder)\s+(?:called\s+|named\s+)?(?<after>[\w-]+(?:\ [\w-]+){0,2}?)|(?<before>[\w-]+(?:\ [\w-]+){0,2}?)\s+(?:directory|folder))
+        \s+(?:as|in|inside|into|to)\s+(?:(?:my|our|the)\s+)?(?:(?:directory|folder)\s+)?
+        (?<new>[\w/-]+(?:\ [\w-]+){0,2}?)(?:\s+(?:directory|folder))?(?:,?\s+please)?[\s.!?]*$",
+    )
+});
 
 /// Which end of a move a parameter takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,9 +68,24 @@ pub(super) fn is_end_of_move(parameter: &Parameter<'_>, all: &[Parameter<'_>]) -
     End::of_pair(parameter, all).is_some()
 }
 
+/// Whether words are the name of a folder, and do not only point to one: "that", "the parent".
+fn is_name_of_folder(words: &str) -> bool {
+    let lists = [ARTICLES, NO_FOLDERS, NO_NAMES, PLACES, PREPOSITIONS];
+    let is_listed = |word: &str| lists.iter().any(|list| list.contains(&word));
+    !words.is_empty() && !words.to_lowercase().split(' ').any(is_listed)
+}
+
 impl Filler<'_> {
     pub(super) fn path(&self, parameter: &Parameter<'_>, all: &[Parameter<'_>]) -> Option<ExtractedValue> {
         let end = End::of_pair(parameter, all);
+        if let (Some(end), Some(found)) = (end, FOLDER_MOVE.captures(self.entities.text)) {
+            let name = match end {
+                End::Source => found.name("before").or(found.name("after")),
+                End::Destination => found.name("new"),
+            };
+            let piece = text::piece(self.entities.text, name?.range());
+            return is_name_of_folder(&piece.text).then(|| ExtractedValue::text(piece));
+        }
         let paths = self.entities.paths.iter();
         let paths = paths.filter(|path| mention::fits(&path.text, parameter.name));
         let paths = paths.map(|path| self.whole_name(path, end.is_some()));
@@ -104,9 +132,7 @@ impl Filler<'_> {
         };
         let is_folder = BEFORE_FOLDERS.contains(&lead.as_str())
             && articles.iter().all(|word| ARTICLES.contains(&word.as_str()))
-            && ![NO_FOLDERS, NO_NAMES, PLACES]
-                .iter()
-                .any(|list| list.contains(&name.as_str()))
+            && is_name_of_folder(name)
             && !question.to_lowercase().contains("rename");
         let piece = text::piece(question, text::spans(question).pop()?);
         (is_folder && self.is_nothing_else(&piece.span)).then(|| ExtractedValue::text(piece))
@@ -160,6 +186,13 @@ impl Filler<'_> {
         }
         let tool = self.request.tool;
         let about = analysis::terms(&format!("{} {}", analysis::spaced(&tool.name), tool.description));
+        // What follows "to" is no source: "move it to the archive folder".
+        let is_source = End::of_pair(parameter, all) == Some(End::Source);
+        let is_at_end = |piece: &Piece| {
+            let mut before = self.entities.text[..piece.span.start].split_whitespace().rev();
+            let lead = before.find(|word| !ARTICLES.contains(&text::clean(word).as_str()));
+            !is_source || !lead.is_some_and(|lead| BEFORE_DESTINATIONS.contains(&text::clean(lead).as_str()))
+        };
         let is_name = |piece: &Piece| {
             let terms = analysis::terms(&piece.text);
             self.is_nothing_else(&piece.span)
@@ -176,6 +209,6 @@ impl Filler<'_> {
             named.or_else(|| text::beside_noun(self.entities.text, &folder, is_name))
         };
         let piece = ["folder", "directory"].into_iter().find_map(beside)?;
-        Some(ExtractedValue::text(piece))
+        is_at_end(&piece).then(|| ExtractedValue::text(piece))
     }
 }
