@@ -5,7 +5,6 @@ mod asked_times;
 mod neighbours;
 mod open_tasks;
 mod outcome;
-mod settings;
 
 use std::sync::{Arc, LazyLock};
 
@@ -20,7 +19,7 @@ use super::lines::{self, Search};
 use super::question::{ContentWord, Question, has_all};
 use super::quotes::{self, FILES_QUOTED_MAX, LINES_QUOTED_MAX};
 use super::shown::Shown;
-use super::{Finding, files, paths, steps, typing_errors};
+use super::{Finding, files, paths, settings_files, steps, typing_errors};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::state::Routed;
 use crate::router::index::document::ToolDocument;
@@ -144,7 +143,7 @@ pub(super) async fn search(
 ) -> Searched {
     // A server's own search finds only what is spelled as in its texts.
     if !toolbox.all(Ability::SearchText).is_empty() {
-        return search_as_typed(question, shown, toolbox, lookup).await;
+        return search_as_typed(question, question.text, shown, toolbox, lookup).await;
     }
     let mut known: Vec<(String, String)> = Vec::new();
     for read in toolbox.all(Ability::ReadFile) {
@@ -154,14 +153,34 @@ pub(super) async fn search(
     let said = known
         .iter()
         .flat_map(|(path, text)| [paths::file_name(path), text.as_str()]);
-    match typing_errors::corrected(question, said) {
-        Some(corrected) => search_as_typed(&Question::read(&corrected), shown, toolbox, lookup).await,
-        None => search_as_typed(question, shown, toolbox, lookup).await,
+    let whole = question.text;
+    match for_setting(whole, &known).or_else(|| typing_errors::corrected(question, said)) {
+        Some(reworded) => search_as_typed(&Question::read(&reworded), whole, shown, toolbox, lookup).await,
+        None => search_as_typed(question, whole, shown, toolbox, lookup).await,
     }
 }
 
+/// Whether a question names a settings file as the place of its answer.
+pub(super) fn names_settings_file(question: &Question<'_>) -> bool {
+    let name = paths::IN_FILE
+        .captures(question.text)
+        .and_then(|found| found.get(1));
+    name.is_some_and(|name| settings_files::Format::of(name.as_str()).is_some())
+}
+
+/// A question for a setting without the name of its file, whose words would match other settings: "mail" in "the port in mail.ini".
+fn for_setting(question: &str, texts: &[(String, String)]) -> Option<String> {
+    let name = paths::IN_FILE.captures(question)?.get(1)?.as_str();
+    settings_files::Format::of(name)?;
+    let rest = format!("{}?", paths::IN_FILE.replace(question, ""));
+    let exists = texts.iter().any(|(path, _)| paths::ends_with(path, name));
+    (exists && !searched_words(&Question::read(&rest)).is_empty()).then_some(rest)
+}
+
+/// `whole` is the question as it was asked, which may name a file.
 async fn search_as_typed(
     question: &Question<'_>,
+    whole: &str,
     shown: Option<&Shown>,
     toolbox: &Toolbox,
     lookup: &mut Lookup<'_>,
@@ -209,6 +228,7 @@ async fn search_as_typed(
         let Some((mut texts, is_complete)) = contents(&read, searched_text, toolbox, lookup).await else {
             continue;
         };
+        keep_named(whole, &mut texts);
         open_tasks::keep(question, &mut texts);
         searched.is_complete |= is_complete;
         if has_few_words
@@ -258,6 +278,18 @@ async fn search_as_typed(
     searched
 }
 
+/// Keeps only the file that a question names as the place of its answer, if there is such a file.
+fn keep_named(question: &str, texts: &mut Vec<(String, String)>) {
+    let named = paths::IN_FILE
+        .captures_iter(question)
+        .filter_map(|found| found.get(1));
+    let named: Vec<&str> = named.map(|name| name.as_str()).collect();
+    let is_named = |(path, _): &(String, String)| named.iter().any(|name| paths::ends_with(path, name));
+    if texts.iter().any(is_named) {
+        texts.retain(is_named);
+    }
+}
+
 /// Leaves out what the last answer said if the question names something else that is in another statement: "and how much are the tickets?"
 fn leave_out_told(question: &Question<'_>, answer: &str, statements: &mut Vec<Statement<'_>>) {
     let is_elsewhere = |statement: &Statement<'_>| question.is_in(statement.text);
@@ -287,25 +319,26 @@ pub(super) async fn texts(
 }
 
 /// The text of a file as it is written. A JSON file arrives as a value, without its text.
-fn written_text(content: Value) -> Option<String> {
+fn written_text(_: &str, content: Value) -> Option<String> {
     match content {
         Value::String(text) => Some(text),
         _ => None,
     }
 }
 
-/// The text of a file, or the settings of a JSON file as lines. An edit cannot refer to these lines.
-fn searched_text(content: Value) -> Option<String> {
+/// The text of a file, or its settings as lines. An edit cannot refer to these lines.
+fn searched_text(path: &str, content: Value) -> Option<String> {
     match content {
-        Value::Object(members) => settings::as_lines(&members),
-        other => written_text(other),
+        Value::Object(members) => settings_files::object_as_lines(&members),
+        Value::String(text) => settings_files::as_lines(path, &text).or(Some(text)),
+        _ => None,
     }
 }
 
 /// As [`texts`], with the text that `text_of` makes of the content of each file.
 async fn contents(
     read: &Arc<ToolDocument>,
-    text_of: fn(Value) -> Option<String>,
+    text_of: fn(&str, Value) -> Option<String>,
     toolbox: &Toolbox,
     lookup: &mut Lookup<'_>,
 ) -> Option<(Vec<(String, String)>, bool)> {
@@ -320,8 +353,8 @@ async fn contents(
         Some(arguments)
     });
     let arguments: Vec<Arguments> = arguments.collect::<Option<_>>()?;
-    let values = lookup.values(read, &arguments).await.into_iter();
-    let texts: Vec<Option<String>> = values.map(|content| content.and_then(text_of)).collect();
+    let contents = paths.iter().zip(lookup.values(read, &arguments).await);
+    let texts: Vec<Option<String>> = contents.map(|(path, content)| text_of(path, content?)).collect();
     let is_read = |text: &Option<String>| text.as_ref().is_some_and(|text| text.len() <= TEXT_BYTES_MAX);
     let is_complete = is_whole && texts.iter().all(is_read);
     let texts = paths
@@ -346,13 +379,17 @@ pub(super) fn quoted(
     words: &[&ContentWord],
     question: &Question<'_>,
 ) -> Option<Routed> {
+    let is_settings = settings_files::Format::of(path).is_some();
+    let is_searched = |word: &&ContentWord| !is_settings || !word.is_in(paths::file_name(path));
+    let searched: Vec<&ContentWord> = words.iter().copied().filter(is_searched).collect();
     let search = Search {
-        words,
+        words: if searched.is_empty() { words } else { &searched },
         context: &[],
         file: None,
         wants_value: VALUE_ASKED.is_match(question.text),
     };
-    let texts = [(path.to_owned(), text.to_owned())];
+    let text = settings_files::as_lines(path, text).unwrap_or_else(|| text.to_owned());
+    let texts = [(path.to_owned(), text)];
     let files = asked_times::preferred(question, lines::best(&texts, &search)?.files);
     let files = neighbours::with_lines(question, files, &texts, &Zoned::now());
     let said = || Routed::Said(quotes::in_words(&quotes::quotations(&files)));
@@ -437,6 +474,54 @@ mod tests {
                 quoted("/data/house.txt", other, &words, &question).is_none(),
                 "{other}"
             );
+        }
+    }
+
+    #[test]
+    fn a_setting_is_quoted_with_its_section() {
+        let question = Question::read("what is the imap port in mail.ini?");
+        let words: Vec<&ContentWord> = question.words.iter().collect();
+        let text = "[smtp]\nhost = mail.local\nport = 587\n[imap]\nhost = inbox.local\nport = 993";
+        let Some(Routed::Said(said)) = quoted("/mail.ini", text, &words, &question) else {
+            panic!("nothing quoted");
+        };
+        assert!(
+            said.contains("imap › port: 993") && !said.contains("587"),
+            "{said}"
+        );
+    }
+
+    #[test]
+    fn the_name_of_a_settings_file_is_not_searched_for() {
+        let texts = ["/mail.ini", "/mail.txt"].map(|path| (path.to_owned(), String::new()));
+        for (question, searched) in [
+            ("what is the port in mail.ini", Some("what is the port?")),
+            ("what is in mail.ini", None),
+            ("what is the port in other.ini", None),
+            ("what is the port in mail.txt", None),
+        ] {
+            assert_eq!(for_setting(question, &texts).as_deref(), searched, "{question}");
+        }
+    }
+
+    #[test]
+    fn only_the_named_file_is_searched() {
+        let all = [
+            "/app/config.json",
+            "/app/deploy/config.json",
+            "/myapp/config.json",
+        ];
+        for (question, kept) in [
+            ("what is the port in app/config.json", &all[..1]),
+            ("what is the port in the file deploy/Config.json", &all[1..2]),
+            ("what is the port in config.json", &all[..]),
+            ("what is the port in other.json", &all[..]),
+            ("which file mentions app/config.json", &all[..]),
+        ] {
+            let mut texts = all.map(|path| (path.to_owned(), String::new())).to_vec();
+            keep_named(question, &mut texts);
+            let paths: Vec<&str> = texts.iter().map(|(path, _)| path.as_str()).collect();
+            assert_eq!(paths, kept, "{question}");
         }
     }
 

@@ -10,9 +10,11 @@ use troupe_protocol::text::escape_markdown;
 use super::abilities::{self, Ability, EDITS, PATH, Toolbox};
 use super::continuation::DATE;
 use super::question::{ContentWord, Question};
-use super::{additions, file_texts, files, likeness, paths, steps};
+use super::settings_files::Format;
+use super::{additions, declined, file_texts, files, likeness, paths, setting_changes, steps};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::state::Routed;
+use crate::router::index::document::ToolDocument;
 use crate::router::wording::phrases;
 use troupe_models::pattern::constant;
 
@@ -20,6 +22,8 @@ use troupe_models::pattern::constant;
 static CHANGE: LazyLock<Regex> = LazyLock::new(|| {
     constant(r"(?i)^(?:change|correct|set|update) (?:(?:my|our|the) )?(.+?)(?: from (.+?))? to (.+)$")
 });
+/// Files with the same name that are read.
+const NAMESAKES_MAX: usize = 4;
 static NUMBER: LazyLock<Regex> = LazyLock::new(|| constant(r"\d+(?:[.,:]\d+)*"));
 
 /// A line that has a value, with the line that replaces it.
@@ -38,7 +42,13 @@ pub(super) async fn answer(
     toolbox: &Toolbox,
     lookup: &mut Lookup<'_>,
 ) -> Option<Routed> {
-    let found = CHANGE.captures(question.text)?;
+    // "Set the port *in config.json* to 80", "set the port to 80 *in config.json*"
+    let file = paths::IN_FILE
+        .captures(question.text)
+        .and_then(|found| found.get(1));
+    let file = file.map(|file| file.as_str());
+    let without_file = paths::IN_FILE.replace(question.text, "");
+    let found = CHANGE.captures(&without_file)?;
     let about = Question::read(found.get(1)?.as_str());
     let before = found.get(2).map(|before| before.as_str());
     let value = found.get(3)?.as_str().trim_matches(additions::QUOTES);
@@ -46,28 +56,88 @@ pub(super) async fn answer(
         let Some(read) = toolbox.at(&edit.server, Ability::ReadFile) else {
             continue;
         };
-        let Some((texts, _)) = file_texts::texts(&read, toolbox, lookup).await else {
+        if let Some((file, format)) = file.and_then(|file| Some((file, Format::of(file)?))) {
+            let texts = written_texts(file, &read, toolbox, lookup).await;
+            let changes = texts.iter().filter_map(|(path, text)| {
+                let change = setting_changes::replacement(format, text, &about.words, before, value)?;
+                Some((path, change))
+            });
+            let changes: Vec<_> = changes.collect();
+            if let [(path, change)] = changes.as_slice() {
+                let old = format!(
+                    "{}: {}",
+                    change.keys,
+                    change.old_value.trim_matches(additions::QUOTES)
+                );
+                let new = format!("{}: {value}", change.keys);
+                return planned(&edit, path, [change.old, &change.new], [&old, &new], lookup);
+            }
+            if texts.is_empty() {
+                continue;
+            }
+            return Some(declined(format!(
+                "I changed nothing: I cannot tell which setting in {} is meant, or the value does not fit its type. Name the \
+                 setting with its section, and the file with its folder.",
+                escape_markdown(file)
+            )));
+        }
+        let Some((mut texts, _)) = file_texts::texts(&read, toolbox, lookup).await else {
             continue;
         };
-        let Some(change) = only_change(&texts, &about.words, before, value) else {
-            continue;
-        };
-        let edits = json!([{"oldText": change.old, "newText": change.new}]);
-        let arguments = abilities::arguments(&edit, &[(PATH, json!(change.path)), (EDITS, edits)])?;
-        let note = format!(
-            "this call changes “{}” to “{}” in {}",
-            escape_markdown(change.old),
-            escape_markdown(&change.new),
-            escape_markdown(paths::file_name(change.path))
-        );
-        let routed = steps::changes(
-            vec![(Arc::clone(&edit), arguments)],
-            files::SUBJECT,
-            &lookup.around,
-        );
-        return Some(steps::noted(routed, &note));
+        texts.retain(|(path, _)| file.is_none_or(|file| paths::ends_with(path, file)));
+        if let Some(change) = only_change(&texts, &about.words, before, value) {
+            let lines = [change.old, &change.new];
+            return planned(&edit, change.path, lines, lines, lookup);
+        }
     }
     None
+}
+
+/// The call that replaces a text with another one, with a note that shows the old and the new value.
+fn planned(
+    edit: &Arc<ToolDocument>,
+    path: &str,
+    [old, new]: [&str; 2],
+    [shown_old, shown_new]: [&str; 2],
+    lookup: &Lookup<'_>,
+) -> Option<Routed> {
+    let edits = json!([{"oldText": old, "newText": new}]);
+    let arguments = abilities::arguments(edit, &[(PATH, json!(path)), (EDITS, edits)])?;
+    let note = format!(
+        "this call changes “{}” to “{}” in {}",
+        escape_markdown(shown_old),
+        escape_markdown(shown_new),
+        escape_markdown(paths::file_name(path))
+    );
+    let routed = steps::changes(
+        vec![(Arc::clone(edit), arguments)],
+        files::SUBJECT,
+        &lookup.around,
+    );
+    Some(steps::noted(routed, &note))
+}
+
+/// The files of this name with their texts as they are written, also those with JSON; none if the name has too many files.
+async fn written_texts(
+    file: &str,
+    read: &ToolDocument,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Vec<(String, String)> {
+    let mut named = files::all(&read.server, toolbox, lookup)
+        .await
+        .unwrap_or_default();
+    named.retain(|path| paths::ends_with(path, file));
+    let mut texts = Vec::new();
+    for path in named.iter().filter(|_| named.len() <= NAMESAKES_MAX) {
+        let Some(arguments) = abilities::arguments(read, &[(PATH, json!(path))]) else {
+            continue;
+        };
+        let result = lookup.result(read, &arguments).await.unwrap_or_default();
+        let text = result["content"][0]["text"].as_str();
+        texts.extend(text.map(|text| (path.clone(), text.to_owned())));
+    }
+    texts
 }
 
 /// The change of the only line that has the value best.

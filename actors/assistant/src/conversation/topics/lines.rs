@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use super::question::ContentWord;
-use super::{likeness, sheets};
+use super::{likeness, settings_files, sheets};
 use crate::router::index::analysis;
 
 /// How much a word counts that is in the path of the file instead of the line …
@@ -122,6 +122,8 @@ struct File<'a> {
     path: &'a str,
     in_path: Likeness,
     in_text: Likeness,
+    /// How much a word in another line counts.
+    other_lines: f32,
     /// Lines with a word of the search.
     lines: Vec<(&'a str, Likeness)>,
 }
@@ -145,10 +147,12 @@ impl<'a> File<'a> {
                 lines.push((line, in_line));
             }
         }
+        let has_sections = settings_files::names_sections(path, text);
         Self {
             path,
             in_path,
             in_text,
+            other_lines: if has_sections { 0.0 } else { IN_OTHER_LINE },
             lines,
         }
     }
@@ -215,7 +219,7 @@ pub(super) fn best<'a>(texts: &'a [(String, String)], search: &Search<'_>) -> Op
             }
             let score = |word: usize| {
                 let apart = (IN_PATH * counted(word, file.in_path[word]))
-                    .max(IN_OTHER_LINE * counted(word, file.in_text[word]));
+                    .max(file.other_lines * counted(word, file.in_text[word]));
                 weights[word] * counted(word, in_line[word]).max(apart)
             };
             let share = (0..asked).map(score).sum::<f32>();

@@ -23,6 +23,7 @@
 //!   [`row_states`]: rows that are named by what other tables say of them; [`stock_changes`]: numbers in stock, also in files
 //! - [`additions`]: lines that are added to a file; [`list_edits`]: items that are added to a list or taken off; [`list_changes`]: items that are
 //!   replaced; [`membership`]: whether a list has an item; [`file_values`]: values that are changed; [`new_files`]: files in a folder that is named
+//! - [`settings_files`]: the values in JSON, YAML, TOML and INI files; [`setting_changes`]: changes of one value
 //! - [`event_times`]: questions that no clock answers; [`time_left`]: the time until the date of an answer; [`meant_date`]: which date that is;
 //!   [`date_follow_ups`]: questions about it; [`measures`]: lengths of time, weights and volumes
 //! - [`entries`]: tools that keep a record, such as expenses; [`expenses`]: files that do
@@ -99,6 +100,8 @@ mod row_changes;
 mod row_states;
 mod search_confidence;
 mod select;
+mod setting_changes;
+mod settings_files;
 mod sheets;
 mod shown;
 mod shown_rows;

@@ -26,6 +26,20 @@ use troupe_models::pattern::constant;
 /// The highest confidence of a call whose folder is unclear.
 const UNCLEAR_CONFIDENCE_MAX: f32 = 0.6;
 
+const SEPARATORS: [char; 2] = ['/', '\\'];
+
+/// "in the file *app/config.json*"
+pub(super) static IN_FILE: LazyLock<Regex> = LazyLock::new(|| {
+    constant(r"(?i) in (?:(?:my|our|the) )?(?:file )?([\w./\\~-]*\w\.[a-z][a-z0-9]{0,9})\b")
+});
+
+/// "rename the file *oslo trip.txt* to norway.txt"
+static MOVED: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r"(?i)\b(?:move|put|rename) (?:(?:my|our|the) )?(?:file )?((?:[\w-]+ ){1,3}[\w.-]+) (?:as|into|to) ",
+    )
+});
+
 /// "in there"
 static THERE: LazyLock<Regex> = LazyLock::new(|| {
     constant(
@@ -179,28 +193,11 @@ async fn locate(
         abilities::name_of(&tool, SOURCE),
         abilities::name_of(&tool, DESTINATION),
     ) {
-        let (old, new) = (said_at(call, &source), said_at(call, &destination));
-        if new.contains(['/', '\\']) || new.is_empty() {
-            return;
-        }
-        let old = match old.contains(['/', '\\']) {
-            true => Some(old),
-            false => listed(&old, &tool, shown, toolbox, lookup).await,
-        };
-        let Some(old) = old else { return };
-        // "Move it to the archive" names a folder.
-        let beside_old = old.rsplit_once('/').map(|(folder, _)| joined(folder, &new));
-        let renamed = match is_file(&new) || message.to_lowercase().contains("rename") {
-            true => beside_old,
-            false => {
-                // The server refuses a folder that does not exist. Without the file's name, it would rename the file.
-                let folder = listed(&new, &tool, shown, toolbox, lookup).await.or(beside_old);
-                folder.map(|folder| joined(&folder, file_name(&old)))
-            }
-        };
-        if let (Some(renamed), Some(arguments)) = (renamed, call.route.arguments.as_object_mut()) {
+        let said = [said_at(call, &source), said_at(call, &destination)];
+        let ends = ends_of_move(said, message, &tool, shown, toolbox, lookup).await;
+        if let (Some([old, new]), Some(arguments)) = (ends, call.route.arguments.as_object_mut()) {
             arguments.insert(source, json!(old));
-            arguments.insert(destination, json!(renamed));
+            arguments.insert(destination, json!(new));
         }
         return;
     }
@@ -234,6 +231,72 @@ async fn locate(
     }
 }
 
+/// The paths of the source and the destination of a move, from the names in the message.
+async fn ends_of_move(
+    [old, new]: [String; 2],
+    message: &str,
+    tool: &ToolDocument,
+    shown: &Shown,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Option<[String; 2]> {
+    if new.is_empty() {
+        return None;
+    }
+    let mut found = None;
+    for name in longer_name(&old, message).into_iter().chain([old.as_str()]) {
+        if found.is_none() {
+            found = anywhere(name, tool, shown, toolbox, lookup).await;
+        }
+    }
+    let old = found?;
+    let is_path = new.contains(SEPARATORS);
+    let beside_old = || Some(joined(old.rsplit_once('/')?.0, &new));
+    // "Move it to the archive" names a folder. Between two whole paths of folders, a move may be a new name.
+    let names_folder = !is_file(&new) && !message.to_lowercase().contains("rename");
+    let new = if names_folder && (is_file(&old) || !is_path) {
+        // The server refuses a folder that does not exist. Without the file's name, the server would rename the file.
+        let folder = anywhere(&new, tool, shown, toolbox, lookup).await;
+        joined(&folder.or_else(beside_old)?, file_name(&old))
+    } else if is_path {
+        new
+    } else {
+        beside_old()?
+    };
+    Some([old, new])
+}
+
+/// The name of a moved file with the words before its last one: "rename *oslo trip.txt* to …".
+fn longer_name<'a>(name: &str, message: &'a str) -> Option<&'a str> {
+    let whole = MOVED.captures(message)?.get(1)?.as_str();
+    whole.strip_suffix(name)?.ends_with(' ').then_some(whole)
+}
+
+/// As [`listed`], also for a folder below other folders. A path stands for itself.
+async fn anywhere(
+    name: &str,
+    tool: &ToolDocument,
+    shown: &Shown,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Option<String> {
+    if name.contains(SEPARATORS) {
+        return Some(name.to_owned());
+    }
+    match listed(name, tool, shown, toolbox, lookup).await {
+        None if !is_file(name) => searched(name, tool, toolbox, lookup).await,
+        found => found,
+    }
+}
+
+/// Whether a path is that of a file with this name, which may begin with folders.
+pub(super) fn ends_with(path: &str, name: &str) -> bool {
+    let plain = |text: &str| text.to_lowercase().replace('\\', "/");
+    let (path, name) = (plain(path), plain(name));
+    let before = path.strip_suffix(name.trim_start_matches("./"));
+    before.is_some_and(|before| before.is_empty() || before.ends_with('/'))
+}
+
 /// The value of an argument; empty if it is no text.
 fn said_at(call: &PlannedCall, name: &str) -> String {
     let said = call.route.arguments.get(name).and_then(Value::as_str);
@@ -264,10 +327,24 @@ pub(super) async fn listed(
     if let Some(path) = only_called(name, found) {
         return Some(path);
     }
+    match is_file(name) {
+        true => searched(name, tool, toolbox, lookup).await,
+        false => None,
+    }
+}
+
+/// The only path with this name that the server's search finds.
+async fn searched(
+    name: &str,
+    tool: &ToolDocument,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Option<String> {
+    let (_, roots) = files::roots(&tool.server, toolbox, lookup).await?;
     let search = toolbox.at(&tool.server, Ability::SearchFiles)?;
     let words = Question::read(name);
     let mut below = Vec::new();
-    for root in roots.iter().filter(|_| is_file(name)) {
+    for root in &roots {
         let (_, paths) = files::matches(&search, root, words.words.first()?, lookup).await?;
         below.extend(paths);
     }

@@ -151,12 +151,14 @@ pub(super) async fn of_subjects(
     }
     if !is_open {
         // A form is no certain answer, but a line may be one.
-        let is_asked = *decision != Decision::Ask && request::is_question(question.text);
-        return match is_asked {
-            true => file_texts::search(question, Some(shown), &toolbox, lookup)
-                .await
-                .certain(),
-            false => None,
+        let names_settings = file_texts::names_settings_file(question);
+        if !request::is_question(question.text) || (*decision == Decision::Ask && !names_settings) {
+            return None;
+        }
+        let texts = file_texts::search(question, Some(shown), &toolbox, lookup).await;
+        return match names_settings && texts.is_sure() {
+            true => texts.found,
+            false => texts.certain(),
         };
     }
     if let Some(found) = entries::answer(question, &tools, lookup).await {

@@ -168,7 +168,7 @@ async fn notes_files_and_tables_answer() {
 
 #[tokio::test]
 async fn what_changes_something_waits_for_approval() {
-    let proposed: [(&[&str], &str, &str); 16] = [
+    let proposed: [(&[&str], &str, &str); 19] = [
         (
             &["remember that Ben plays chess"],
             "create_entities",
@@ -251,6 +251,21 @@ async fn what_changes_something_waits_for_approval() {
             &["move shopping.txt into recipes"],
             "move_file",
             "/home/ada/recipes/shopping.txt",
+        ),
+        (
+            &["move shopping.txt into /home/ada/recipes"],
+            "move_file",
+            "/home/ada/recipes/shopping.txt",
+        ),
+        (
+            &["set the port to 81 in config.json"],
+            "edit_file",
+            r#"port\": 81"}"#,
+        ),
+        (
+            &["set the guest password in wifi.txt to blue-lake"],
+            "edit_file",
+            "guest password: blue-lake",
         ),
         (
             &["remind me to water the ferns"],
