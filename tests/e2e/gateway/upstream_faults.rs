@@ -578,5 +578,12 @@ async fn a_killed_node_leaves_no_server_process() {
         assert!(!process::is_running(old[0]), "ended before its successor starts");
         recovers(&node, "stubborn").await;
     }
-    assert_eq!(stubborn(&node).len(), 1);
+    let last = stubborn(&node);
+    assert_eq!(last.len(), 1);
+    // The end of the test would remove the data folder, in which the node's watcher looks for the process.
+    node.stop(PATIENCE).await;
+    eventually("the last server ended", PATIENCE, async || {
+        (!process::is_running(last[0])).then_some(())
+    })
+    .await;
 }
