@@ -168,7 +168,12 @@ fn dated(last: Option<&str>, date: Date) -> Option<String> {
 fn written(others: &[&str], amount: f64) -> String {
     let has_comma = others.iter().any(|value| value.contains(','));
     let is_whole = amount.fract() == 0.0 && others.iter().all(|value| !value.contains(['.', ',']));
-    let sign = if others.iter().any(|value| value.trim().starts_with('-')) {
+    // A few negative amounts are refunds. In a bank statement, most amounts are negative.
+    let negative = others
+        .iter()
+        .filter(|value| value.trim().starts_with('-'))
+        .count();
+    let sign = if negative > 0 && 2 * negative >= others.len() {
         "-"
     } else {
         ""
@@ -228,6 +233,12 @@ fn known_category(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_amount_has_the_sign_of_most_others() {
+        assert_eq!(written(&["4.20", "-8.00", "31.00"], 12.5), "12.50");
+        assert_eq!(written(&["-4.20", "900.00", "-31.00"], 12.5), "-12.50");
+    }
 
     fn written_row(thing: &str, category: Option<&str>, text: &str) -> Option<Row> {
         let expense = Expense {
