@@ -44,7 +44,9 @@ pub(super) async fn answer(
         let mut routed = steps::changes(vec![(write, arguments)], files::SUBJECT, &lookup.around);
         if let Routed::Calls(calls) = &mut routed {
             for call in calls {
-                paths::note_replaced_text(call, toolbox, lookup).await;
+                if let Some(refusal) = paths::note_replaced_text(call, question.text, toolbox, lookup).await {
+                    return Some(refusal);
+                }
             }
         }
         return Some(routed);

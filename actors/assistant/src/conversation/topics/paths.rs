@@ -12,7 +12,7 @@ use super::abilities::{self, Ability, DESTINATION, PATH, SOURCE, Toolbox};
 use super::files;
 use super::question::Question;
 use super::shown::{Shown, entries, is_absolute, is_file, joined};
-use super::{steps, working_directories};
+use super::{declined, steps, working_directories};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::fill;
 use crate::conversation::state::{PlannedCall, Routed};
@@ -21,11 +21,17 @@ use crate::router::planner::rules::dictation;
 use crate::router::planner::{Arguments, Filled, Plan};
 use crate::router::route::reason::ChoiceReason;
 use crate::router::tool_effect::may_change_something;
+use crate::router::wording::request;
 use troupe_models::pattern::constant;
 
 /// The highest confidence of a call whose folder is unclear.
 const UNCLEAR_CONFIDENCE_MAX: f32 = 0.6;
 
+/// Most words of a name before its last one.
+const FIRST_WORDS_MAX: usize = 2;
+/// Words that lead to a name.
+const BEFORE_NAMES: &str =
+    "a called file folder from in into me move my named of open our put read rename show the to";
 const SEPARATORS: [char; 2] = ['/', '\\'];
 
 /// "in the file *app/config.json*"
@@ -33,12 +39,9 @@ pub(super) static IN_FILE: LazyLock<Regex> = LazyLock::new(|| {
     constant(r"(?i) in (?:(?:my|our|the) )?(?:file )?([\w./\\~-]*\w\.[a-z][a-z0-9]{0,9})\b")
 });
 
-/// "rename the file *oslo trip.txt* to norway.txt"
-static MOVED: LazyLock<Regex> = LazyLock::new(|| {
-    constant(
-        r"(?i)\b(?:move|put|rename) (?:(?:my|our|the) )?(?:file )?((?:[\w-]+ ){1,3}[\w.-]+) (?:as|into|to) ",
-    )
-});
+/// "create a file …", "write a new note …"
+static NEW_FILE: LazyLock<Regex> =
+    LazyLock::new(|| constant(r"(?i)^(?:add|create|make|new|start|\w+ (?:a new|another))\b"));
 
 /// "in there"
 static THERE: LazyLock<Regex> = LazyLock::new(|| {
@@ -75,7 +78,9 @@ pub(super) async fn located(
         Routed::Calls(mut calls) => {
             for call in &mut calls {
                 locate(call, message, shown, toolbox, lookup).await;
-                note_replaced_text(call, toolbox, lookup).await;
+                if let Some(refusal) = note_replaced_text(call, message, toolbox, lookup).await {
+                    return refusal;
+                }
             }
             Routed::Calls(calls)
         }
@@ -145,36 +150,38 @@ fn shown_source<'a>(
     (is_there && SOURCE.contains(&name.as_str()) && POINTER.is_match(message)).then_some((name, path))
 }
 
-/// Notes that a call replaces the text of a file, so that people know before they approve it.
-pub(super) async fn note_replaced_text(call: &mut PlannedCall, toolbox: &Toolbox, lookup: &mut Lookup<'_>) {
+/// Notes that a call replaces the text of a file, so that people know before they approve it. Returns the refusal if the message asks for a new
+/// file.
+pub(super) async fn note_replaced_text(
+    call: &mut PlannedCall,
+    message: &str,
+    toolbox: &Toolbox,
+    lookup: &mut Lookup<'_>,
+) -> Option<Routed> {
     let around = lookup.around;
-    let Some(tool) = around
+    let tool = around
         .router
-        .tool(&call.route.server, &call.route.tool, around.principal)
-    else {
-        return;
-    };
+        .tool(&call.route.server, &call.route.tool, around.principal)?;
     let overwrites = may_change_something(&tool) && tool.description.to_lowercase().contains("overwrit");
-    let Some(name) = abilities::name_of(&tool, PATH).filter(|_| overwrites) else {
-        return;
-    };
-    let path = call.route.arguments.get(&name).and_then(Value::as_str);
-    let Some((path, (read, arguments))) =
-        path.and_then(|path| Some((path, files::opened(&tool.server, path, toolbox)?)))
-    else {
-        return;
-    };
-    let file = file_name(path);
-    let note = format!("this call replaces the whole text of {}", escape_markdown(file));
-    let is_empty = |text: &Value| text.as_str().is_some_and(|text| text.trim().is_empty());
-    if lookup
-        .value(&read, &arguments)
-        .await
-        .is_some_and(|text| !is_empty(&text))
-    {
-        let known = call.note.take().map(|known| format!("{known}; "));
-        call.note = Some(known.unwrap_or_default() + &note);
+    let name = abilities::name_of(&tool, PATH).filter(|_| overwrites)?;
+    let path = call.route.arguments.get(&name)?.as_str()?;
+    let (read, arguments) = files::opened(&tool.server, path, toolbox)?;
+    let file = escape_markdown(file_name(path));
+    let content = lookup.value(&read, &arguments).await?;
+    if content.as_str().is_some_and(|text| text.trim().is_empty()) {
+        return None;
     }
+    if NEW_FILE.is_match(request::core(message)) {
+        return Some(declined(format!(
+            "{file} already exists, so I changed nothing. Choose another name, or replace the text with “write … into {file}”."
+        )));
+    }
+    let known = call.note.take().map(|known| format!("{known}; "));
+    call.note = Some(format!(
+        "{}this call replaces the whole text of {file}",
+        known.unwrap_or_default()
+    ));
+    None
 }
 
 async fn locate(
@@ -222,7 +229,15 @@ async fn locate(
             folder.map(|(_, folder)| joined(folder, &said))
         }
         None if may_change_something(&tool) => None,
-        None => listed(&said, &tool, shown, toolbox, lookup).await,
+        None => {
+            let mut found = listed(&said, &tool, shown, toolbox, lookup).await;
+            for name in with_words_before(&said, message) {
+                if found.is_none() {
+                    found = listed(name, &tool, shown, toolbox, lookup).await;
+                }
+            }
+            found
+        }
     };
     if let Some(meant) = meant
         && let Some(arguments) = call.route.arguments.as_object_mut()
@@ -243,20 +258,14 @@ async fn ends_of_move(
     if new.is_empty() {
         return None;
     }
-    let mut found = None;
-    for name in longer_name(&old, message).into_iter().chain([old.as_str()]) {
-        if found.is_none() {
-            found = anywhere(name, tool, shown, toolbox, lookup).await;
-        }
-    }
-    let old = found?;
+    let old = anywhere(&old, message, tool, shown, toolbox, lookup).await?;
     let is_path = new.contains(SEPARATORS);
     let beside_old = || Some(joined(old.rsplit_once('/')?.0, &new));
     // "Move it to the archive" names a folder. Between two whole paths of folders, a move may be a new name.
     let names_folder = !is_file(&new) && !message.to_lowercase().contains("rename");
     let new = if names_folder && (is_file(&old) || !is_path) {
         // The server refuses a folder that does not exist. Without the file's name, the server would rename the file.
-        let folder = anywhere(&new, tool, shown, toolbox, lookup).await;
+        let folder = anywhere(&new, message, tool, shown, toolbox, lookup).await;
         joined(&folder.or_else(beside_old)?, file_name(&old))
     } else if is_path {
         new
@@ -266,15 +275,31 @@ async fn ends_of_move(
     Some([old, new])
 }
 
-/// The name of a moved file with the words before its last one: "rename *oslo trip.txt* to …".
-fn longer_name<'a>(name: &str, message: &'a str) -> Option<&'a str> {
-    let whole = MOVED.captures(message)?.get(1)?.as_str();
-    whole.strip_suffix(name)?.ends_with(' ').then_some(whole)
+/// The names with spaces of which a word of a message may be the last part, the longest first: "open the *oslo trip.txt*".
+fn with_words_before<'a>(last: &str, message: &'a str) -> Vec<&'a str> {
+    let Some(at) = message
+        .find(&format!(" {last}"))
+        .filter(|_| !last.contains(SEPARATORS))
+    else {
+        return Vec::new();
+    };
+    let end = at + 1 + last.len();
+    // The first word of a request is its verb.
+    let begins = message[..at].rmatch_indices(' ').map(|(space, _)| space + 1);
+    let is_name = |name: &&str| {
+        let first = name.split(' ').next().unwrap_or_default().to_lowercase();
+        !first.is_empty() && !first.contains(SEPARATORS) && !BEFORE_NAMES.split(' ').any(|word| word == first)
+    };
+    let names = begins.take(FIRST_WORDS_MAX).map(|begin| &message[begin..end]);
+    let mut names: Vec<&str> = names.take_while(is_name).collect();
+    names.reverse();
+    names
 }
 
-/// As [`listed`], also for a folder below other folders. A path stands for itself.
+/// As [`listed`], also for a name with spaces and for a folder below other folders. A path stands for itself.
 async fn anywhere(
     name: &str,
+    message: &str,
     tool: &ToolDocument,
     shown: &Shown,
     toolbox: &Toolbox,
@@ -283,10 +308,16 @@ async fn anywhere(
     if name.contains(SEPARATORS) {
         return Some(name.to_owned());
     }
-    match listed(name, tool, shown, toolbox, lookup).await {
-        None if !is_file(name) => searched(name, tool, toolbox, lookup).await,
-        found => found,
+    for name in with_words_before(name, message).into_iter().chain([name]) {
+        let found = match listed(name, tool, shown, toolbox, lookup).await {
+            None if !is_file(name) => searched(name, tool, toolbox, lookup).await,
+            found => found,
+        };
+        if found.is_some() {
+            return found;
+        }
     }
+    None
 }
 
 /// Whether a path is that of a file with this name, which may begin with folders.
@@ -375,6 +406,26 @@ pub(super) fn file_name(path: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_name_may_have_several_words() {
+        for (last, message, names) in [
+            (
+                "trip.txt",
+                "rename oslo trip.txt to a.txt",
+                &["oslo trip.txt"][..],
+            ),
+            (
+                "stuff",
+                "what's in the old house stuff folder?",
+                &["old house stuff", "house stuff"],
+            ),
+            ("a.txt", "open the file a.txt", &[]),
+            ("a.txt", "move a.txt to docs", &[]),
+        ] {
+            assert_eq!(with_words_before(last, message), names, "{message}");
+        }
+    }
 
     #[test]
     fn a_name_leads_to_the_only_such_path() {

@@ -285,6 +285,15 @@ async fn what_changes_something_waits_for_approval() {
 }
 
 #[tokio::test]
+async fn a_new_file_does_not_replace_an_existing_one() {
+    let turn = last_turns(&[&["create a file shopping.txt with apples"]])
+        .await
+        .remove(0);
+    assert!(turn.answer.starts_with("shopping.txt already exists"), "{turn:?}");
+    assert!(turn.approval.is_none(), "{turn:?}");
+}
+
+#[tokio::test]
 async fn a_line_is_added_to_a_file_without_overwriting_it() {
     let asked: [&[&str]; 2] = [
         &["add 'rye flour' to my shopping.txt"],
