@@ -144,7 +144,13 @@ pub(super) fn added(text: &str, lines: &[&str]) -> Option<Value> {
         .find(|last| !last.trim().is_empty() && text.matches(*last).count() == 1)?;
     let form = last.lines().next_back()?;
     let lines: Vec<String> = lines.iter().map(|line| in_form_of(form, line)).collect();
-    Some(json!([{"oldText": last, "newText": format!("{last}\n{}", lines.join("\n"))}]))
+    let newline = newline_of(text);
+    Some(json!([{"oldText": last, "newText": format!("{last}{newline}{}", lines.join(newline))}]))
+}
+
+/// The line ending of a text. An edit of several lines must have the same one.
+pub(super) fn newline_of(text: &str) -> &'static str {
+    if text.contains("\r\n") { "\r\n" } else { "\n" }
 }
 
 /// A line in the form of the last one: "- eggs" is followed by "- butter", and "- [x] eggs" by "- [ ] butter".

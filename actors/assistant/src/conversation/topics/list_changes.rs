@@ -7,6 +7,7 @@ use regex::Regex;
 use serde_json::{Value, json};
 
 use super::abilities::{self, Ability, EDITS, PATH, Toolbox};
+use super::additions;
 use super::question::Question;
 use super::shown::Shown;
 use super::{file_names, files, list_edits, steps};
@@ -102,12 +103,13 @@ impl Change<'_> {
                 let mark = line.len() - item.len();
                 let begin = place.saturating_sub(1);
                 let end = (place + 2).min(lines.len());
-                let around = lines.get(begin..end)?.join("\n");
+                let newline = additions::newline_of(text);
+                let around = lines.get(begin..end)?.join(newline);
                 let mut changed: Vec<String> =
                     lines[begin..end].iter().map(|line| (*line).to_owned()).collect();
                 *changed.get_mut(place - begin)? = format!("{}{new}", &line[..mark]);
                 let is_clear = text.matches(around.as_str()).count() == 1;
-                is_clear.then(|| json!([{"oldText": around, "newText": changed.join("\n")}]))
+                is_clear.then(|| json!([{"oldText": around, "newText": changed.join(newline)}]))
             }
         }
     }

@@ -45,7 +45,7 @@ static ADD_HERE: LazyLock<Regex> =
 /// "take the onions off the list", "actually take the tea off again"
 static REMOVE: LazyLock<Regex> = LazyLock::new(|| {
     constant(
-        r"(?i)^(?:(?:actually|and|but|oh|ok(?:ay)?|oops|please|so|sorry|then|well|yes) )*(?:check off|cross|delete|drop|erase|remove|scratch|strike|take|tick) (?:(?:off|out) )?(.+?)(?: (?:off|out))?( (?:from|in|of|off|on) (?:it|there|(?:my|our|that|the|this) (?:(.+) )?(?:file|list|note)))?(?: (?:after all|again|as well|too))*$",
+        r"(?i)^(?:(?:actually|and|but|oh|ok(?:ay)?|oops|please|so|sorry|then|well|yes) )*(?:check off|cross|delete|drop|erase|remove|scratch|strike|take|tick) (?:(?:off|out) )?(.+?)(?: (?:off|out))?( (?:from|in|of|off|on) (?:it|there|(?:my|our|that|the|this) (?:(.+) )?(?:file|list|note)|(?:(?:my|our|the) )?([\w-]+\.(?:md|txt))))?(?: (?:after all|again|as well|too))*$",
     )
 });
 /// "I bought the milk, *take it off the list*"
@@ -128,7 +128,7 @@ impl<'a> Edit<'a> {
                 false,
                 found.get(2).is_some(),
                 found.get(1)?.as_str(),
-                found.get(3),
+                found.get(3).or(found.get(4)),
             )
         } else if let Some(item) = had_items::read(message) {
             is_had = true;
@@ -204,6 +204,8 @@ pub(super) async fn file(
             }
             let named = list
                 .to_lowercase()
+                .trim_end_matches(".md")
+                .trim_end_matches(".txt")
                 .replace("to-do", "todo")
                 .replace("to do", "todo");
             let named = format!("the {named} list");
@@ -375,13 +377,14 @@ fn without(text: &str, left_out: &[usize]) -> Option<Value> {
     let lines: Vec<&str> = text.lines().collect();
     let (first, last) = (*left_out.iter().min()?, *left_out.iter().max()?);
     let end = (last + 2).min(lines.len());
+    let newline = additions::newline_of(text);
     let begins = (0..=first.saturating_sub(1)).rev().take(LINES_MAX);
     let mut edits = begins.filter_map(|begin| {
-        let old = lines.get(begin..end)?.join("\n");
+        let old = lines.get(begin..end)?.join(newline);
         let kept = (begin..end).filter(|place| !left_out.contains(place));
         let kept: Vec<&str> = kept.map(|place| lines[place]).collect();
         let is_clear = text.matches(old.as_str()).count() == 1;
-        is_clear.then(|| json!([{"oldText": old, "newText": kept.join("\n")}]))
+        is_clear.then(|| json!([{"oldText": old, "newText": kept.join(newline)}]))
     });
     edits.next()
 }

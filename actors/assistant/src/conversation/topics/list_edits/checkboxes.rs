@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use crate::conversation::topics::additions;
 use regex::Regex;
 use serde_json::{Value, json};
 use troupe_models::pattern::constant;
@@ -69,13 +70,13 @@ pub fn ticked(text: &str, places: &[usize]) -> Option<Ticked> {
     let last = open.iter().map(|(place, _)| *place).max()?;
     // The edit repeats as many lines before the first one as it takes to fit only there.
     let mut edits = (0..=first).rev().take(LINES_MAX).filter_map(|begin| {
-        let old = lines.get(begin..=last)?.join("\n");
+        let old = lines.get(begin..=last)?.join(additions::newline_of(text));
         let mut new: Vec<&str> = lines.get(begin..=last)?.to_vec();
         for (place, line) in &open {
             *new.get_mut(place - begin)? = line.as_str();
         }
         let is_clear = text.matches(old.as_str()).count() == 1;
-        is_clear.then(|| json!([{"oldText": old, "newText": new.join("\n")}]))
+        is_clear.then(|| json!([{"oldText": old, "newText": new.join(additions::newline_of(text))}]))
     });
     edits.next().map(Ticked::Edits)
 }

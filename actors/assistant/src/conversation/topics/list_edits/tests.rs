@@ -57,6 +57,10 @@ fn changes_of_lists_are_recognised() {
             "someone left a pair of sunglasses here, put them on the lost property list",
             Some((true, vec!["pair of sunglasses"], Some("lost property"))),
         ),
+        (
+            "tick off call dentist in todo.md",
+            Some((false, vec!["call dentist"], Some("todo.md"))),
+        ),
         ("the mail is here, check it", None),
         ("show the list and take it off", None),
         ("add it to the list", None),
@@ -96,6 +100,10 @@ fn only_the_named_lines_are_left_out() {
         Some(json!([{"oldText": "rice\noat milk", "newText": "oat milk"}]))
     );
     assert_eq!(edited(&["butter"]), None);
+    assert_eq!(
+        without("rice\r\nsalt\r\ntea\r\n", &[1]),
+        Some(json!([{"oldText": "rice\r\nsalt\r\ntea", "newText": "rice\r\ntea"}]))
+    );
     let jobs = "- order red paint (Ole)\n- call the roofer\n- buy a red brush";
     assert_eq!(line_about("the red paint has come", jobs), Some(0));
     assert_eq!(line_about("I spoke to the roofer", jobs), Some(1));

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use crate::conversation::topics::additions;
 use crate::router::index::analysis;
 
 /// What may separate values.
@@ -61,8 +62,9 @@ impl<'t> Sheet<'t> {
         }
         // "tea,5" is in "green tea,5", too.
         let before = self.lines.get(place.checked_sub(1)?)?;
-        let old = format!("{before}\n{line}");
-        is_clear(&old).then(|| (old, format!("{before}\n{changed}")))
+        let newline = additions::newline_of(self.text);
+        let old = format!("{before}{newline}{line}");
+        is_clear(&old).then(|| (old, format!("{before}{newline}{changed}")))
     }
 }
 
