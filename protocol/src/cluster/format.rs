@@ -27,8 +27,10 @@ impl ClusterFormat {
     pub const V1: Self = Self(1);
     /// The format of release 0.2.
     pub const V2: Self = Self(2);
+    /// The format of release 0.3.
+    pub const V3: Self = Self(3);
     /// The newest format that this program understands.
-    pub const CURRENT: Self = Self::V2;
+    pub const CURRENT: Self = Self::V3;
 
     /// The newest format that a release understands, limited to [`CURRENT`](Self::CURRENT). A version that is not a number
     /// counts as the first release, so that nothing new is sent to an unknown program.
@@ -38,7 +40,8 @@ impl ClusterFormat {
             .map(|part| part.parse::<u32>().ok());
         match (numbers.next().flatten(), numbers.next().flatten()) {
             (Some(0), Some(0 | 1)) | (None, _) | (_, None) => Self::V1,
-            _ => Self::V2,
+            (Some(0), Some(2)) => Self::V2,
+            _ => Self::V3,
         }
     }
 
@@ -88,8 +91,9 @@ mod tests {
             ("0.1.9", ClusterFormat::V1),
             ("0.2.0", ClusterFormat::V2),
             ("0.2.0-rc.1", ClusterFormat::V2),
-            ("0.10.3", ClusterFormat::V2),
-            ("1.0.0", ClusterFormat::V2),
+            ("0.3.0", ClusterFormat::V3),
+            ("0.10.3", ClusterFormat::V3),
+            ("1.0.0", ClusterFormat::V3),
             ("", ClusterFormat::V1),
             ("unknown", ClusterFormat::V1),
         ] {
