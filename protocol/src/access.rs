@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -14,6 +15,7 @@ use ulid::Ulid;
 use utoipa::ToSchema;
 
 use crate::id::{InvalidId, travels_as_string, ulid_id};
+use crate::server::ServerName;
 use crate::time::Timestamp;
 
 mod audit;
@@ -21,6 +23,7 @@ mod rules;
 mod secret;
 mod secret_source;
 mod users;
+mod via;
 
 pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery};
 pub use rules::{
@@ -35,6 +38,7 @@ pub use users::{
     Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount, NewUser, User, UserId, UserInvitation,
     UserKind, UserPatch,
 };
+pub use via::Via;
 
 /// Permissions of a principal. Each role includes the permissions of the roles before it.
 #[derive(
@@ -163,6 +167,10 @@ pub struct Principal {
     #[ts(as = "Option<ToolsShown>", optional)]
     #[serde(default, skip_serializing_if = "ToolsShown::is_full")]
     pub tools: ToolsShown,
+    /// The virtual server through which the principal makes this request.
+    #[ts(skip)]
+    #[serde(skip)]
+    pub via: Option<Arc<Via>>,
 }
 
 impl Principal {
@@ -199,6 +207,7 @@ impl Principal {
             user: None,
             linked: Vec::new(),
             tools: ToolsShown::Full,
+            via: None,
         }
     }
 
@@ -248,6 +257,20 @@ impl Principal {
     #[must_use]
     pub fn shown(self, tools: ToolsShown) -> Self {
         Self { tools, ..self }
+    }
+
+    /// This principal in a request through a virtual server.
+    #[must_use]
+    pub fn through(&self, via: impl Into<Arc<Via>>) -> Self {
+        Self {
+            via: Some(via.into()),
+            ..self.clone()
+        }
+    }
+
+    /// Name of the virtual server through which the principal makes this request.
+    pub fn virtual_server(&self) -> Option<&ServerName> {
+        self.via.as_ref().map(|via| &via.name)
     }
 
     /// A caller without a key on a node that was started with `--open`. It has the user role.

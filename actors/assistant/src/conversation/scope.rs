@@ -10,10 +10,11 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::{Descriptor, ListKind};
+use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 
 use super::caller::{CallFailure, ToolCaller};
@@ -36,7 +37,10 @@ pub(super) fn within(
         return (router.clone(), Arc::clone(caller));
     };
     let server = virtual_servers.get(name.as_str());
-    let part = Arc::new(Part::of(server.as_deref()));
+    let part = Arc::new(Part {
+        shares_name: router.is_registered(name),
+        ..Part::of(server.as_deref())
+    });
     let caller = Arc::new(CallerThrough {
         part: Arc::clone(&part),
         caller: Arc::clone(caller),
@@ -48,6 +52,10 @@ pub(super) fn within(
 struct Part {
     /// By server, then by tool.
     items: HashMap<String, HashMap<String, VirtualItem>>,
+    /// The name of the virtual server, unless it is gone.
+    name: Option<ServerName>,
+    /// See [`Via::shares_name`].
+    shares_name: bool,
 }
 
 impl Part {
@@ -74,11 +82,24 @@ impl Part {
                 of_server.remove(&tool);
             }
         }
-        Self { items }
+        let name = server.map(|server| server.name.clone());
+        Self {
+            items,
+            name,
+            shares_name: false,
+        }
     }
 
     fn item(&self, server: &str, tool: &str) -> Option<&VirtualItem> {
         self.items.get(server)?.get(tool)
+    }
+
+    /// The principal in a call of this tool.
+    fn principal_for(&self, server: &str, tool: &str, principal: &Principal) -> Principal {
+        match &self.name {
+            Some(name) => principal.through(Via::new(name, self.shares_name, self.item(server, tool))),
+            None => principal.clone(),
+        }
     }
 }
 
@@ -89,6 +110,10 @@ fn are_called_alike(one: &VirtualItem, other: &VirtualItem) -> bool {
 impl ToolLens for Part {
     fn includes(&self, tool: &ToolDocument) -> bool {
         self.item(&tool.server, &tool.name).is_some()
+    }
+
+    fn principal(&self, tool: &ToolDocument, principal: &Principal) -> Option<Principal> {
+        Some(self.principal_for(&tool.server, &tool.name, principal))
     }
 
     fn shown(&self, tool: &Arc<ToolDocument>) -> Option<Arc<ToolDocument>> {
@@ -167,6 +192,7 @@ impl ToolCaller for CallerThrough {
             let prepared = self.prepared(server, tool, arguments);
             let (arguments, time_max) = prepared.map_err(|failure| *failure)?;
             let deadline = shortened(deadline, time_max);
+            let principal = &self.part.principal_for(server, tool, principal);
             self.caller
                 .call_reporting(server, tool, arguments, principal, deadline, report)
                 .await
@@ -185,6 +211,7 @@ impl ToolCaller for CallerThrough {
             let prepared = self.prepared(server, tool, arguments);
             let (arguments, time_max) = prepared.map_err(|failure| *failure)?;
             let deadline = shortened(deadline, time_max);
+            let principal = &self.part.principal_for(server, tool, principal);
             self.caller
                 .search_further(server, tool, arguments, principal, deadline)
                 .await
@@ -199,6 +226,7 @@ impl ToolCaller for CallerThrough {
         principal: &Principal,
     ) -> bool {
         let prepared = self.prepared(server, tool, arguments);
+        let principal = &self.part.principal_for(server, tool, principal);
         prepared
             .is_ok_and(|(arguments, _)| self.caller.waits_for_approval(server, tool, arguments, principal))
     }

@@ -44,6 +44,9 @@ pub trait ToolLens: Send + Sync {
     /// Whether the tool is among them. Asked of every tool for every question.
     fn includes(&self, tool: &ToolDocument) -> bool;
 
+    /// The principal in calls of the tool there, if access rules can tell it from this one.
+    fn principal(&self, tool: &ToolDocument, principal: &Principal) -> Option<Principal>;
+
     /// The tool as it looks there; nothing if it cannot be used there as it is now.
     fn shown(&self, tool: &Arc<ToolDocument>) -> Option<Arc<ToolDocument>>;
 }
@@ -55,6 +58,10 @@ struct Without {
 }
 
 impl ToolLens for Without {
+    fn principal(&self, tool: &ToolDocument, principal: &Principal) -> Option<Principal> {
+        self.inner.as_ref()?.principal(tool, principal)
+    }
+
     fn includes(&self, tool: &ToolDocument) -> bool {
         !(self.is_left_out)(tool) && self.inner.as_ref().is_none_or(|inner| inner.includes(tool))
     }
@@ -232,6 +239,11 @@ impl RouterHandle {
             .collect()
     }
 
+    /// Whether a server of this name is registered.
+    pub fn is_registered(&self, server: &ServerName) -> bool {
+        self.shared.servers.is_registered(server)
+    }
+
     /// Whether a server has this tool. Ignores permissions.
     pub fn has_tool(&self, server: &str, tool: &str) -> bool {
         self.shared.index.load().tool(server, tool).is_some()
@@ -273,7 +285,14 @@ impl RouterHandle {
     }
 
     fn allows(&self, principal: &Principal, tool: &ToolDocument) -> bool {
-        self.lens.as_ref().is_none_or(|lens| lens.includes(tool)) && (self.shared.policy)(principal, tool)
+        let Some(lens) = &self.lens else {
+            return (self.shared.policy)(principal, tool);
+        };
+        lens.includes(tool)
+            && (self.shared.policy)(
+                lens.principal(tool, principal).as_ref().unwrap_or(principal),
+                tool,
+            )
     }
 
     fn shown(&self, tool: &Arc<ToolDocument>) -> Option<Arc<ToolDocument>> {

@@ -374,6 +374,11 @@ impl<'a> CallContext<'a> {
         }
     }
 
+    /// The virtual server through which the request comes: at its MCP address, in a chat, or as a model.
+    pub fn virtual_server(&self) -> Option<&'a ServerName> {
+        self.principal.virtual_server()
+    }
+
     /// The tool, prompt or resource that the request is about.
     pub fn name(&self) -> Option<Cow<'a, str>> {
         let key = match self.method {

@@ -1,21 +1,24 @@
 //! Clients are shown only what they may use. Calls are decided where they go out
 //! ([`crate::policy::CallGate`]); here the same policy filters lists, endpoints and notices.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
+use troupe_protocol::virtual_server::VirtualItem;
 
 use super::endpoint::Endpoint;
 use super::gateway::Gateway;
 use super::refusal::Refusal;
 use crate::policy::Action;
+use crate::registry::VirtualServer;
 use crate::upstream::UpstreamError;
 
 impl Gateway {
@@ -30,7 +33,9 @@ impl Gateway {
             Endpoint::Virtual(name) => match self.parts.virtual_servers.get(name.as_str()) {
                 Some(server) => {
                     let mut items = server.definition.items.iter();
-                    items.len() == 0 || items.any(|item| self.shows(principal, &item.server))
+                    items.len() == 0
+                        || items
+                            .any(|item| self.shows(&self.through(principal, &server, [item]), &item.server))
                 }
                 None => true,
             },
@@ -88,9 +93,38 @@ impl Gateway {
                 changes.mark_unchanged();
                 readable.clear();
             }
-            let decide = |server: &ServerName| gateway.check_read(&principal, server).is_ok();
+            let decide = |server: &ServerName| {
+                let principal = gateway.principal_at(&principal, &endpoint);
+                gateway.check_read(&principal, server).is_ok()
+            };
             *readable.entry(server).or_insert_with_key(decide)
         }
+    }
+
+    /// The principal in a request about these items of a virtual server.
+    pub(super) fn through<'a>(
+        &self,
+        principal: &Principal,
+        server: &VirtualServer,
+        items: impl IntoIterator<Item = &'a VirtualItem>,
+    ) -> Principal {
+        let shares_name = self.parts.registry.load().entry(server.name.as_str()).is_some();
+        principal.through(Via::new(&server.name, shares_name, items))
+    }
+
+    /// The principal in requests at this endpoint.
+    pub(super) fn principal_at<'a>(
+        &self,
+        principal: &'a Principal,
+        endpoint: &Endpoint,
+    ) -> Cow<'a, Principal> {
+        let server = match endpoint {
+            Endpoint::Virtual(name) => self.parts.virtual_servers.get(name.as_str()),
+            Endpoint::Aggregate | Endpoint::Server(_) => None,
+        };
+        server.map_or(Cow::Borrowed(principal), |server| {
+            Cow::Owned(self.through(principal, &server, &server.definition.items))
+        })
     }
 
     /// Refuses to tell of resources that the principal may not read.

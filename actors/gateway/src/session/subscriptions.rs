@@ -141,7 +141,7 @@ impl Gateway {
         let (server, uri) = self.server_of(endpoint, uri)?;
         // Of a session from another node, only the owner is known: access is checked with each notice.
         if let Owner::Principal(principal) = on_behalf_of.owner {
-            self.check_read(principal, &server)?;
+            self.check_read(&self.principal_at(principal, endpoint), &server)?;
         }
         if server.as_str() == BUILTIN_SERVER {
             return Err(Refusal::MethodNotFound(method::RESOURCES_SUBSCRIBE.to_owned()));

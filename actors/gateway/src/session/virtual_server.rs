@@ -83,12 +83,17 @@ impl Gateway {
     pub(super) async fn answer_for_virtual(
         &self,
         name: &ServerName,
-        request: ClientRequest,
+        mut request: ClientRequest,
     ) -> Result<Answer, Refusal> {
         // It may have been removed since the client came.
         let server = self.parts.virtual_servers.get(name.as_str());
         let server =
             server.ok_or_else(|| Refusal::VirtualServer(VirtualServerError::NotFound(name.clone())))?;
+        // A call gets the way to its own item later.
+        if request.method != method::TOOLS_CALL {
+            request.client.principal =
+                Arc::new(self.through(&request.client.principal, &server, &server.definition.items));
+        }
         let is_legacy = request.client.era == Era::Legacy;
         match request.method.as_str() {
             method::TOOLS_LIST => self.list_chosen(&server, ListKind::Tools, &request).await,
@@ -138,8 +143,8 @@ impl Gateway {
             .await;
         let client = request.client.era;
         let (mut shown, mut missing) = (ExposedList::default(), Vec::new());
-        let principal = &request.client.principal;
         for item in items {
+            let principal = &self.through(&request.client.principal, server, [item]);
             let found = find_in(&lists, item);
             let is_shown = match &found {
                 Ok(thing) => self.shows_thing(principal, &item.server, kind, thing),
@@ -315,10 +320,11 @@ impl Gateway {
         &self,
         server: &VirtualServer,
         item: &VirtualItem,
-        request: ClientRequest,
+        mut request: ClientRequest,
         changed: Option<Box<RawValue>>,
     ) -> Result<Answer, Refusal> {
         let behind = &item.server;
+        request.client.principal = Arc::new(self.through(&request.client.principal, server, [item]));
         let request = match item.fixed.is_empty() {
             true => request,
             // The client cannot say in headers what it does not know of.

@@ -1,0 +1,56 @@
+//! The virtual server through which a request comes.
+
+use crate::server::ServerName;
+use crate::virtual_server::{VirtualItem, VirtualKind};
+
+/// A virtual server, and those of its items that a request is about. Known only to the node that serves the request.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Via {
+    /// Name of the virtual server.
+    pub name: ServerName,
+    /// Whether a registered server has the same name. The name then grants nothing at the virtual server.
+    pub shares_name: bool,
+    items: Vec<Item>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+struct Item {
+    server: ServerName,
+    /// For a tool: its name at its server, and its name at the virtual server.
+    tool: Option<(String, String)>,
+}
+
+impl Via {
+    /// The way to these items of a virtual server.
+    pub fn new<'a>(
+        name: &ServerName,
+        shares_name: bool,
+        items: impl IntoIterator<Item = &'a VirtualItem>,
+    ) -> Self {
+        let items = items.into_iter().map(|item| Item {
+            server: item.server.clone(),
+            tool: (item.kind == VirtualKind::Tool)
+                .then(|| (item.name.clone(), item.exposed_name().to_owned())),
+        });
+        Self {
+            name: name.clone(),
+            shares_name,
+            items: items.collect(),
+        }
+    }
+
+    /// Whether one of the items is from this server.
+    pub fn leads_to(&self, server: &str) -> bool {
+        self.items.iter().any(|item| item.server.as_str() == server)
+    }
+
+    /// The names that a tool of this server has at the virtual server: one for a call, none for a tool that is not an item.
+    pub fn names_of<'a>(&'a self, server: &'a str, tool: &'a str) -> impl Iterator<Item = &'a str> {
+        let items = self.items.iter();
+        let of_server = items.filter(move |item| item.server.as_str() == server);
+        of_server.filter_map(move |item| {
+            let (own, exposed) = item.tool.as_ref()?;
+            (own == tool).then_some(exposed.as_str())
+        })
+    }
+}
