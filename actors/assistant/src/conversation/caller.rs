@@ -191,7 +191,8 @@ fn failure(error: &UpstreamError) -> CallFailure {
     CallFailure {
         problem: Problem::new(error.code(), cause(error)),
         may_have_had_effects: !error.is_certainly_not_executed(),
-        is_retryable: error.is_retryable(),
+        // The call would be repeated at once, while the limit is still reached.
+        is_retryable: error.is_retryable() && error.code() != Code::LimitReached,
     }
 }
 
