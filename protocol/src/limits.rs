@@ -211,6 +211,31 @@ pub struct ListedLimit {
     pub limit: Limit,
 }
 
+/// A limit that applies to a caller, with the part that is used and left.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export, optional_fields)]
+pub struct CallerLimit {
+    /// Name of the limit.
+    pub name: String,
+    /// Definition of the limit, without the prices of servers that the reader may not use.
+    pub definition: LimitDefinition,
+    /// API key whose calls count, if the limit depends on the key. Each key of the caller has an entry of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// Whether other callers draw on the same amount. `used` is then the total of all.
+    pub shared: bool,
+    /// Number or cost of the calls that count at the moment; absent if unknown, as for limits per second.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub used: Option<f64>,
+    /// Number or cost of the calls that are possible at the moment; absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left: Option<f64>,
+    /// Time at which `left` grows next, because earlier calls stop counting; absent if nothing is used, and for
+    /// `calls_at_once`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub renews_at: Option<Timestamp>,
+}
+
 impl LimitDefinition {
     /// Description of the limit, such as `1000 calls per minute`.
     pub fn in_words(&self) -> String {

@@ -260,6 +260,9 @@ test("a limit and a budget are added, and the list shows their usage", async () 
   await row(page, "spending").getByText("cost of 20 per month for each user").waitFor();
   assert.equal(await callTool("echo", { message: "three" }, botKey), 200);
   await row(page, "spending").getByText("report-bot: 0.5 of 20", { exact: true }).waitFor();
+  await page.getByLabel("Show the usage of").selectOption("report-bot");
+  await page.getByRole("table", { name: "Limits of report-bot" }).getByText("19.5", { exact: true }).waitFor();
+  await page.getByLabel("Show the usage of").selectOption("");
   assertNoComplaints(page, "managing limits");
 });
 

@@ -121,6 +121,8 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/limits", ADMIN),
     rule("PUT", "/api/v1/limits/{name}", ADMIN),
     rule("DELETE", "/api/v1/limits/{name}", ADMIN),
+    rule("GET", "/api/v1/users/{name}/limits", ADMIN),
+    rule("GET", "/api/v1/me/limits", USER),
     // approvals and guards
     rule("GET", "/api/v1/approvals", USER), // callers see their own calls, and those on which they can decide
     rule("POST", "/api/v1/approvals/{id}", USER),

@@ -6,13 +6,16 @@ use clap::{Args, Subcommand};
 use serde_json::Value;
 use troupe_protocol::{
     api::{PAGE_ITEMS_MAX, Page},
-    limits::{Limit, LimitDefinition, LimitPeriod, LimitShare, LimitUsage, ListedLimit, WhenUnavailable},
+    limits::{
+        CallerLimit, Limit, LimitDefinition, LimitPeriod, LimitShare, LimitUsage, ListedLimit,
+        WhenUnavailable,
+    },
 };
 
 use super::{
     client::Client,
     error::CliError,
-    output::{Output, Table, or_dash},
+    output::{Output, Table, duration, or_dash},
     unknown_names::{self, Names},
 };
 
@@ -23,8 +26,14 @@ pub enum LimitCommand {
     /// Example: `troupe limit set agents --calls 1000/minute --group agents`. When you change a limit, options that you
     /// leave out keep their values.
     Set(Box<SetArgs>),
-    /// List the limits.
+    /// List all limits, each with its highest usage. For administrators.
     List,
+    /// Show the limits that apply to you: what is used, what is left, and when more is available.
+    Usage {
+        /// Show the limits of this user instead, or of an API key as key:NAME. For administrators.
+        #[arg(long)]
+        user: Option<String>,
+    },
     /// Remove a limit.
     Remove {
         /// Name of the limit.
@@ -131,6 +140,16 @@ pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Resu
             let limits = client.get(&["limits"], &[limit]).await?;
             output.show(limits, |page: Page<ListedLimit>| list_in_words(page.items))?;
         }
+        LimitCommand::Usage { user } => {
+            let path = match &user {
+                Some(user) => vec!["users", user.as_str(), "limits"],
+                None => vec!["me", "limits"],
+            };
+            let limits = client
+                .get(&path, &[("limit", PAGE_ITEMS_MAX.to_string())])
+                .await?;
+            output.show(limits, |page: Page<CallerLimit>| usage_in_words(page.items))?;
+        }
         LimitCommand::Remove { name } => {
             let answer = client.delete(&["limits", &name]).await?;
             output.show(answer, |_: Value| format!("removed {name}"))?;
@@ -213,15 +232,6 @@ fn list_in_words(limits: Vec<ListedLimit>) -> String {
     ]);
     for ListedLimit { usage, limit } in limits {
         let Limit { name, definition, .. } = limit;
-        let conditions = |conditions: [(&str, &Option<String>); 3]| {
-            let given = conditions.into_iter();
-            let given = given.filter_map(|(word, value)| Some(format!("{word} {}", value.as_ref()?)));
-            let given: Vec<String> = given.collect();
-            match given.is_empty() {
-                true => "all".to_owned(),
-                false => given.join(", "),
-            }
-        };
         let each = match definition.each {
             LimitShare::Together => "-".to_owned(),
             each => each.to_string(),
@@ -231,19 +241,51 @@ fn list_in_words(limits: Vec<ListedLimit>) -> String {
             definition.in_words(),
             or_dash(usage.map(in_use)),
             each,
-            conditions([
+            conditions(&[
                 ("user", &definition.user),
                 ("group", &definition.group),
                 ("key", &definition.key),
             ]),
-            conditions([
-                ("server", &definition.server),
-                ("tool", &definition.tool),
-                ("", &None),
-            ]),
+            conditions(&[("server", &definition.server), ("tool", &definition.tool)]),
         ]);
     }
     table.or("no limits")
+}
+
+fn usage_in_words(limits: Vec<CallerLimit>) -> String {
+    let mut table = Table::new(&["name", "limit", "used", "left", "renews", "applies to"]);
+    let now = jiff::Timestamp::now().as_millisecond();
+    for limit in limits {
+        let definition = &limit.definition;
+        let shared = if limit.shared { ", shared" } else { "" };
+        let renews_in_ms = limit
+            .renews_at
+            .map(|at| u64::try_from(at.unix_ms() - now).unwrap_or(0));
+        table.row([
+            limit.name,
+            format!("{}{shared}", definition.in_words()),
+            or_dash(limit.used),
+            or_dash(limit.left),
+            or_dash(renews_in_ms.map(|ms| format!("in {}", duration(ms)))),
+            conditions(&[
+                ("key", &limit.key),
+                ("server", &definition.server),
+                ("tool", &definition.tool),
+            ]),
+        ]);
+    }
+    table.or("no limits apply")
+}
+
+/// The conditions that are set, such as `server shop, tool order`.
+fn conditions(conditions: &[(&str, &Option<String>)]) -> String {
+    let given = conditions.iter();
+    let given = given.filter_map(|(word, value)| Some(format!("{word} {}", value.as_ref()?)));
+    let given: Vec<String> = given.collect();
+    match given.is_empty() {
+        true => "all".to_owned(),
+        false => given.join(", "),
+    }
 }
 
 /// How much of a limit is in use, and by whom if each user or key has the whole limit.

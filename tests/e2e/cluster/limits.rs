@@ -1,16 +1,16 @@
-//! A limit that three nodes share, while nodes are killed and cut off.
+//! Limits that three nodes share, while nodes are idle, drained, killed and cut off.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use troupe_tests::api::Api;
 use troupe_tests::network::{Network, isolated};
 use troupe_tests::report::figure;
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Cluster, ClusterOptions};
+use troupe_tests::{Cluster, ClusterOptions, eventually};
 
 use crate::ALONE;
 
@@ -50,15 +50,14 @@ fn most_within_a_period(calls: &[Call]) -> usize {
     calls.iter().map(|(sent, _)| within(*sent)).max().unwrap_or(0)
 }
 
-async fn shop_in(cluster: &Cluster, upstream: &HttpUpstream) {
+async fn shop_in(cluster: &Cluster, upstream: &HttpUpstream, limit: &Value) {
     let first = &cluster.nodes[0];
     let body = json!({ "name": "shop", "url": upstream.url });
     first.api.post("/api/v1/servers", &body).await.ok();
     for node in &cluster.nodes {
         node.wait_online("shop").await;
     }
-    let limit = json!({ "calls": LIMIT, "per": "minute" });
-    first.api.put("/api/v1/limits/all", &limit).await.ok();
+    first.api.put("/api/v1/limits/all", limit).await.ok();
 }
 
 #[test]
@@ -71,7 +70,7 @@ fn a_limit_of_three_nodes_is_used_and_never_exceeded() {
             let network = Network::new(3);
             let mut cluster = ClusterOptions::default().network(&network).start(3).await;
             let upstream = HttpUpstream::start_at(network.router()).await;
-            shop_in(&cluster, &upstream).await;
+            shop_in(&cluster, &upstream, &json!({ "calls": LIMIT, "per": "minute" })).await;
             cluster.wait_voters(3).await; // before, losing one may lose the majority
             let (began, is_over) = (Instant::now(), Arc::new(AtomicBool::new(false)));
             let mut clients = JoinSet::new();
@@ -106,6 +105,175 @@ fn a_limit_of_three_nodes_is_used_and_never_exceeded() {
             );
             assert!(most <= LIMIT, "{most} calls within a minute");
             assert!(used >= 0.95, "only {used:.3} of the limit was used");
+        },
+    );
+}
+
+const USERS: usize = 8;
+/// Longer than a node keeps a count that is not used.
+const IDLE: Duration = Duration::from_secs(65);
+const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Clone, Copy)]
+enum Event<'a> {
+    Idle,
+    Kill,
+    KillAll,
+    Drain,
+    Partition(&'a Network),
+    /// The limit is removed and set again.
+    SetAgain,
+}
+
+/// Users with one call a day each.
+struct Day {
+    cluster: Cluster,
+    keys: Vec<String>,
+    calls: [usize; USERS],
+}
+
+fn daily() -> Value {
+    json!({ "calls": 1, "per": "day", "each": "user" })
+}
+
+impl Day {
+    async fn begin(cluster: Cluster, upstream: &HttpUpstream) -> Self {
+        shop_in(&cluster, upstream, &daily()).await;
+        cluster.wait_voters(3).await;
+        let (api, mut keys) = (&cluster.nodes[0].api, Vec::new());
+        for user in 0..USERS {
+            let name = format!("user-{user}");
+            api.post("/api/v1/users", &json!({ "name": name })).await.ok();
+            let new = json!({ "name": name, "role": "user", "user": name });
+            let made = api.post("/api/v1/keys", &new).await.ok();
+            keys.push(made["key"].as_str().unwrap().to_owned());
+        }
+        Self {
+            cluster,
+            keys,
+            calls: [0; USERS],
+        }
+    }
+
+    /// Calls until the limit has decided.
+    async fn call(&mut self, user: usize, node: usize) {
+        let api = self.cluster.nodes[node].api.with_key(Some(&self.keys[user]));
+        let is_allowed = eventually("a decision of the limit", ANSWERED_WITHIN, async || {
+            let answer = api.post(CALL, &json!({ "arguments": { "text": "once" } })).await;
+            (answer.status == 200 || answer.text.contains("is reached")).then_some(answer.status == 200)
+        });
+        self.calls[user] += usize::from(is_allowed.await);
+    }
+
+    /// Each user calls twice at a node of their own, then at the other nodes that run.
+    async fn call_all(&mut self, without: Option<usize>) {
+        for user in 0..USERS {
+            for node in [0, 0, 1, 2].map(|step| (user + step) % 3) {
+                if Some(node) != without {
+                    self.call(user, node).await;
+                }
+            }
+        }
+    }
+
+    /// Lets the events happen in the order of a seed, with calls while each lasts and after it.
+    async fn play(&mut self, seed: u64, mut events: Vec<Event<'_>>) {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        rng.shuffle(&mut events);
+        for event in events {
+            let node = rng.usize(0..3);
+            let name = Cluster::name(node);
+            match event {
+                Event::Idle => {
+                    tokio::time::sleep(IDLE).await;
+                    continue; // the next event finds the counts forgotten
+                }
+                Event::Kill => {
+                    self.cluster.kill(node).await;
+                    self.cluster.wait_settled().await;
+                    self.call_all(Some(node)).await;
+                    self.cluster.nodes[node].start_again().await;
+                }
+                Event::KillAll => {
+                    for node in 0..3 {
+                        self.cluster.kill(node).await;
+                    }
+                    self.cluster.nodes.iter_mut().for_each(|node| node.launch());
+                    for node in &mut self.cluster.nodes {
+                        node.wait_ready().await;
+                    }
+                }
+                Event::Drain => {
+                    let witness = (node + 1) % 3;
+                    self.cluster.nodes[witness]
+                        .cli(&["node", "drain", &name])
+                        .await
+                        .ok();
+                    self.call_all(None).await;
+                    self.cluster.nodes[witness]
+                        .cli(&["node", "undrain", &name])
+                        .await
+                        .ok();
+                }
+                Event::Partition(network) => {
+                    network.isolate(node);
+                    self.call_all(Some(node)).await;
+                    for (key, calls) in self.keys.iter().zip(&mut self.calls) {
+                        let api = self.cluster.nodes[node].api.with_key(Some(key));
+                        let answer = api
+                            .post(CALL, &json!({ "arguments": { "text": "cut off" } }))
+                            .await;
+                        *calls += usize::from(answer.status == 200);
+                    }
+                    network.heal();
+                }
+                Event::SetAgain => {
+                    let api = &self.cluster.nodes[node].api;
+                    api.delete("/api/v1/limits/all").await.ok();
+                    api.put("/api/v1/limits/all", &daily()).await.ok();
+                }
+            }
+            self.cluster.wait_settled().await;
+            self.call_all(None).await;
+            assert_eq!(self.calls, [1; USERS], "after {event:?} at {name}, seed {seed}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn one_call_a_day_stays_one_over_a_drain_a_kill_and_a_new_definition() {
+    let _alone = ALONE.lock().await;
+    let upstream = HttpUpstream::start().await;
+    let mut day = Day::begin(Cluster::start(3).await, &upstream).await;
+    for user in 0..USERS {
+        day.call(user, user % 3).await;
+    }
+    day.play(0, vec![Event::SetAgain]).await;
+    day.play(1, vec![Event::Drain, Event::Kill]).await;
+    assert_eq!(upstream.calls(), USERS as u64);
+}
+
+#[test]
+#[ignore = "long: make faults"]
+fn one_call_a_day_stays_one_over_idle_minutes_kills_drains_and_a_partition() {
+    let _alone = ALONE.blocking_lock();
+    isolated(
+        "limits::one_call_a_day_stays_one_over_idle_minutes_kills_drains_and_a_partition",
+        async {
+            let network = Network::new(3);
+            let cluster = ClusterOptions::default().network(&network).start(3).await;
+            let upstream = HttpUpstream::start_at(network.router()).await;
+            let mut day = Day::begin(cluster, &upstream).await;
+            day.call_all(None).await;
+            day.play(0, vec![Event::Idle]).await;
+            let events = [Event::Kill, Event::Drain, Event::Partition(&network)];
+            day.play(1, events.to_vec()).await;
+            day.play(2, [events, [Event::Idle, Event::KillAll, Event::Drain]].concat())
+                .await;
+            day.call_all(None).await;
+            figure("calls of eight users with one a day", upstream.calls(), USERS);
+            assert_eq!(day.calls, [1; USERS]);
+            assert_eq!(upstream.calls(), USERS as u64);
         },
     );
 }

@@ -3,6 +3,8 @@
 use rmcp::model::CallToolRequestParams;
 use serde_json::{Value, json};
 use troupe_tests::Node;
+use troupe_tests::api::Api;
+use troupe_tests::cli;
 use troupe_tests::mcp::Era;
 use troupe_tests::upstream::HttpUpstream;
 
@@ -129,4 +131,119 @@ async fn every_way_in_leaves_a_record() {
         audit.contains("calls.read") && audit.contains("calls.export"),
         "{audit}"
     );
+}
+
+/// The API as a new user with the role `user` and the key `NAME-key`, and that key.
+async fn user(node: &Node, name: &str) -> (Api, String) {
+    node.api
+        .post("/api/v1/users", &json!({ "name": name }))
+        .await
+        .ok();
+    let new = json!({ "name": format!("{name}-key"), "role": "user", "user": name });
+    let made = node.api.post("/api/v1/keys", &new).await.ok();
+    let key = made["key"].as_str().unwrap();
+    (node.api.with_key(Some(key)), key.to_owned())
+}
+
+#[tokio::test]
+async fn people_see_their_own_limits_and_administrators_those_of_a_person() {
+    let (node, upstream) = shop().await;
+    let payroll = json!({ "name": "payroll", "url": upstream.url });
+    node.api.post("/api/v1/servers", &payroll).await.ok();
+    let (ada, _) = user(&node, "ada").await;
+    let (bob, bobs_key) = user(&node, "bob").await;
+    node.cli(&["access", "deny", "user:bob", "payroll"]).await.ok();
+    for limit in [
+        "adas --calls 9/day --user ada",
+        "daily --calls 1000/day --each user",
+        "keys --at-once 2 --each key",
+        "money --cost 2/month --each user --price shop__echo=0.25 --price payroll__*=1",
+        "salaries --calls 5/day --each user --server payroll",
+        "store --calls 10/hour --server shop",
+    ] {
+        let line: Vec<&str> = ["limit", "set"].into_iter().chain(limit.split(' ')).collect();
+        node.cli(&line).await.ok();
+    }
+    for api in [&ada, &ada, &ada, &bob] {
+        api.post(CALL, &json!({ "arguments": { "text": "hello" } }))
+            .await
+            .ok();
+    }
+    // The same number again keeps the count and the other settings.
+    node.cli(&["limit", "set", "daily", "--calls", "1000/day"])
+        .await
+        .ok();
+
+    let seen = |page: &Value| -> Value {
+        let items = page["items"].as_array().unwrap().iter();
+        let seen = |item: &Value| {
+            json!([
+                item["name"],
+                item["used"],
+                item["left"],
+                item["shared"],
+                item["key"]
+            ])
+        };
+        items.map(seen).collect()
+    };
+    let own = bob.get("/api/v1/me/limits").await.ok();
+    let expected = json!([
+        ["daily", 1.0, 999.0, false, null],
+        ["keys", 0.0, 2.0, false, "bob-key"],
+        ["money", 0.25, 1.75, false, null],
+        ["store", 4.0, 6.0, true, null],
+    ]);
+    assert_eq!(seen(&own), expected);
+    let text = own.to_string();
+    assert!(!text.contains("ada") && !text.contains("payroll"), "{text}");
+    let renews_at: jiff::Timestamp = own["items"][0]["renews_at"].as_str().unwrap().parse().unwrap();
+    let minutes = renews_at.duration_since(jiff::Timestamp::now()).as_mins();
+    assert!((23 * 60..25 * 60).contains(&minutes), "{own}");
+
+    let elsewhere = node.scratch().join("elsewhere");
+    let usage = ["limit", "usage", "--node", &node.url("")];
+    let table = cli::run_with_key(&elsewhere, Some(&bobs_key), &usage).await.ok();
+    let daily = table.lines().find(|line| line.starts_with("daily")).unwrap();
+    let words: Vec<&str> = daily.split_whitespace().collect();
+    assert_eq!(words[5..8], ["1", "999", "in"], "{table}");
+
+    for path in ["/api/v1/users/ada/limits", "/api/v1/limits"] {
+        assert_eq!(bob.get(path).await.status, 403, "{path}");
+    }
+    let adas = node
+        .cli(&["limit", "usage", "--user", "ada", "--json"])
+        .await
+        .json();
+    assert_eq!(seen(&adas)[0], json!(["adas", 3.0, 6.0, false, null]));
+    assert_eq!(seen(&adas)[1], json!(["daily", 3.0, 997.0, false, null]));
+    assert_eq!(node.api.get("/api/v1/users/eve/limits").await.status, 404);
+}
+
+#[tokio::test]
+async fn a_question_that_a_limit_refuses_leaves_one_record() {
+    let (node, _upstream) = shop().await;
+    node.wait_tools("shop").await;
+    node.cli(&["limit", "set", "one", "--calls", "1/day"]).await.ok();
+    let hello = json!({ "arguments": { "text": "hello" } });
+    node.api.post(CALL, &hello).await.ok();
+    let question = json!({ "text": "echo the text \"hello\"" });
+    let answer = node.api.post("/api/v1/ask", &question).await;
+    assert!(answer.text.contains("T4013"), "{answer:?}");
+    let refused = node.api.get("/api/v1/call-records?outcome=refused").await.ok();
+    assert_eq!(refused["items"].as_array().unwrap().len(), 1, "{refused:#}");
+}
+
+#[tokio::test]
+async fn a_restart_keeps_what_is_left_of_a_limit() {
+    let (mut node, _upstream) = shop().await;
+    node.cli(&["limit", "set", "daily", "--calls", "1000/day"])
+        .await
+        .ok();
+    let hello = json!({ "arguments": { "text": "hello" } });
+    node.api.post(CALL, &hello).await.ok();
+    assert_eq!(node.stop(std::time::Duration::from_secs(30)).await, Some(0));
+    node.start_again().await;
+    let listed = node.api.get("/api/v1/limits").await.ok();
+    assert_eq!(listed["items"][0]["usage"]["amount"], 1.0, "{listed}");
 }

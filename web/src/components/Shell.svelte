@@ -2,6 +2,7 @@
   // The frame of every page: navigation, status of the node, account menu.
   import Activity from "@lucide/svelte/icons/activity";
   import CircleUser from "@lucide/svelte/icons/circle-user";
+  import Gauge from "@lucide/svelte/icons/gauge";
   import KeyRound from "@lucide/svelte/icons/key-round";
   import LogOut from "@lucide/svelte/icons/log-out";
   import MessageSquare from "@lucide/svelte/icons/message-square";
@@ -124,6 +125,7 @@
           <a class="btn btn-quiet w-full justify-start" href={session.may("admin") ? "/access/keys" : "/keys"} use:link onclick={close}>
             <KeyRound class="size-4" aria-hidden="true" />API keys
           </a>
+          <a class="btn btn-quiet w-full justify-start" href="/limits" use:link onclick={close}><Gauge class="size-4" aria-hidden="true" />My limits</a>
           <a class="btn btn-quiet w-full justify-start" href="/approvals" use:link onclick={close}><ShieldQuestion class="size-4" aria-hidden="true" />Approvals</a>
           <button
             type="button"

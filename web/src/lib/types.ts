@@ -59,6 +59,7 @@ export type { ImportReport } from "./wire/ImportReport";
 export type { Invitation } from "./wire/Invitation";
 export type { KeyInfo } from "./wire/KeyInfo";
 export type { KeyScope } from "./wire/KeyScope";
+export type { CallerLimit } from "./wire/CallerLimit";
 export type { Limit } from "./wire/Limit";
 export type { LimitDefinition } from "./wire/LimitDefinition";
 export type { LimitPeriod } from "./wire/LimitPeriod";

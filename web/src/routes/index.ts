@@ -39,6 +39,7 @@ export const routes: RouteDefinition = {
   "/registry/audit": moved("/access/audit"),
   "/registry/:tab?": registry,
   "/keys": page(() => import("./access/OwnKeys.svelte")),
+  "/limits": page(() => import("./access/OwnLimits.svelte")),
   "/access/:tab?": page(() => import("./access/Access.svelte")),
   "/approvals": page(() => import("./approvals/Approvals.svelte")),
   "/console/:tab?/:id?": operations,

@@ -21,6 +21,7 @@ question:
     places: u64
     more: u64
   2 Usage: nothing
+  3 Renewal: nothing
 answer:
   0 Lent:
     units: u64
@@ -30,6 +31,9 @@ answer:
   2 UnknownLimit: nothing
   3 InUse:
     units: u64
+  4 Renewal:
+    units: u64
+    renewed_in_ms: u64
 inquiry:
   0 GiveBack:
     key: text

@@ -4,9 +4,10 @@ use parking_lot::Mutex;
 
 use super::clock::now_ms;
 use super::definition::Quantity;
+use super::identity::Identity;
 use super::places::HeldPlaces;
 use super::purse::{Purse, Take};
-use super::wire::{Answer, Borrower, Question, Told};
+use super::wire::{Answer, Question, Told};
 
 /// The node's part in a count. A call locks it for some nanoseconds, and no other count.
 #[derive(Debug)]
@@ -25,10 +26,10 @@ enum Held {
 }
 
 impl Account {
-    pub fn new(key: String, quantity: Quantity, borrower: Borrower) -> Self {
+    pub fn new(key: String, quantity: Quantity, identity: Identity) -> Self {
         let held = match quantity {
-            Quantity::Within(terms) => Held::Units(Purse::new(borrower, terms.period_ms)),
-            Quantity::AtOnce { .. } => Held::Places(HeldPlaces::new(borrower)),
+            Quantity::Within(terms) => Held::Units(Purse::new(identity, terms.period_ms)),
+            Quantity::AtOnce { .. } => Held::Places(HeldPlaces::new(identity)),
         };
         Self {
             key,
@@ -71,7 +72,7 @@ impl Account {
     pub fn question(&self, now: u64, units: u64) -> Question {
         match &mut *self.held.lock() {
             Held::Units(purse) => Question::Borrow(purse.request(now, units)),
-            Held::Places(places) => Question::Hold(places.request(units)),
+            Held::Places(places) => Question::Hold(places.request(now, units)),
         }
     }
 
@@ -95,11 +96,33 @@ impl Account {
     /// Returns unused units, because another node needs them.
     pub fn give_back(&self) -> Told {
         match &mut *self.held.lock() {
-            Held::Units(purse) => Told::Loans {
-                closed: purse.give_back(now_ms()),
-                borrower: purse.borrower(),
-            },
+            Held::Units(purse) => {
+                let now = now_ms();
+                if self.asking.try_lock().is_ok() {
+                    purse.give_up(now); // no call waits for the answer
+                }
+                Told::Loans {
+                    closed: purse.give_back(now),
+                    borrower: purse.borrower(),
+                }
+            }
             Held::Places(places) => Told::Places(places.give_back()),
+        }
+    }
+
+    /// Makes the next call ask the owner: what is borrowed may be more than a changed limit allows.
+    pub fn suspend(&self) {
+        match &mut *self.held.lock() {
+            Held::Units(purse) => purse.suspend(now_ms()),
+            Held::Places(places) => places.suspend(),
+        }
+    }
+
+    /// Whether the owner has yet to learn what was spent of a loan.
+    pub fn has_reports(&self) -> bool {
+        match &mut *self.held.lock() {
+            Held::Units(purse) => purse.has_reports(now_ms()),
+            Held::Places(_) => false,
         }
     }
 
@@ -112,7 +135,7 @@ impl Account {
     pub fn is_idle(&self) -> bool {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.is_idle(now_ms()),
-            Held::Places(places) => !places.has_places(),
+            Held::Places(places) => places.is_idle(now_ms()),
         }
     }
 }

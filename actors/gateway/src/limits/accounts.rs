@@ -63,20 +63,30 @@ impl Accounts {
         })
     }
 
-    /// Counts of calls that run at the same time.
-    pub fn places_in_use(&self) -> Vec<Arc<Account>> {
-        let mut in_use = Vec::new();
+    /// The counts that pass a test.
+    pub fn matching(&self, is_wanted: impl Fn(&Account) -> bool) -> Vec<Arc<Account>> {
+        let mut found = Vec::new();
         for shard in &self.shards {
             let shard = shard.read();
-            in_use.extend(
-                shard
-                    .accounts
-                    .values()
-                    .filter(|account| account.has_places())
-                    .cloned(),
-            );
+            let accounts = shard.accounts.values();
+            found.extend(accounts.filter(|account| is_wanted(account)).cloned());
         }
-        in_use
+        found
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.shards.iter().all(|shard| shard.read().accounts.is_empty())
+    }
+
+    /// See [`Account::suspend`].
+    pub fn suspend(&self) {
+        for shard in &self.shards {
+            shard
+                .read()
+                .accounts
+                .values()
+                .for_each(|account| account.suspend());
+        }
     }
 
     /// Forgets counts of which nothing is borrowed.

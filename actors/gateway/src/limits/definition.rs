@@ -4,7 +4,7 @@ use troupe_protocol::limits::LimitDefinition;
 use troupe_protocol::server::ServerName;
 
 use super::LimitError;
-use super::ledger::Terms;
+use super::ledger::{Terms, Unit};
 
 /// Costs are counted in millionths.
 pub(super) const MICROS: f64 = 1_000_000.0;
@@ -28,7 +28,7 @@ impl Quantity {
     /// Whether counts go on when this becomes that: only the number differs.
     pub fn continues(self, next: Self) -> bool {
         match (self, next) {
-            (Self::Within(terms), Self::Within(next)) => terms.period_ms == next.period_ms,
+            (Self::Within(terms), Self::Within(next)) => terms.continues(next),
             (Self::AtOnce { .. }, Self::AtOnce { .. }) => true,
             _ => false,
         }
@@ -65,6 +65,7 @@ pub(super) fn quantity(definition: &LimitDefinition) -> Result<Quantity, LimitEr
         (Some(calls), None, None) if (1..=CALLS_MAX).contains(calls) => Ok(Quantity::Within(Terms {
             units_max: *calls,
             period_ms: period_ms()?,
+            unit: Unit::Calls,
         })),
         (Some(_), None, None) => Err(LimitError::invalid(
             "calls",
@@ -81,6 +82,7 @@ pub(super) fn quantity(definition: &LimitDefinition) -> Result<Quantity, LimitEr
         (None, None, Some(cost)) if *cost > 0.0 && *cost <= COST_MAX => Ok(Quantity::Within(Terms {
             units_max: micros(*cost).max(1),
             period_ms: period_ms()?,
+            unit: Unit::Cost,
         })),
         (None, None, Some(_)) => Err(LimitError::invalid(
             "cost",

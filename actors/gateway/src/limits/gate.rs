@@ -65,7 +65,7 @@ fn with_limited_call<T>(
 }
 
 /// The user of a call. A key or account without a user counts as a user of its own, with a name that no user can have.
-fn user_of<'a>(caller: &Caller<'a>) -> Cow<'a, str> {
+pub(super) fn user_of<'a>(caller: &Caller<'a>) -> Cow<'a, str> {
     let principal = caller.principal;
     match caller.user() {
         Some(user) => Cow::Borrowed(user.name.as_str()),

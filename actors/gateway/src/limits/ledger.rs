@@ -38,9 +38,24 @@ const RECALLED_ALWAYS_MAX: u64 = 100;
 pub(super) struct Terms {
     pub units_max: u64,
     pub period_ms: u64,
+    pub unit: Unit,
+}
+
+/// What a count counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Unit {
+    Calls,
+    /// Millionths of a budget's currency.
+    Cost,
 }
 
 impl Terms {
+    /// Whether a count goes on when these terms become those: only the number differs.
+    pub fn continues(self, next: Self) -> bool {
+        self.period_ms == next.period_ms && self.unit == next.unit
+    }
+
     /// The longest time for which units may count that an earlier owner has lent.
     pub fn forgotten_after_ms(self) -> u64 {
         self.counted_ms(self.loan_ms(self.units_max))
@@ -151,6 +166,19 @@ impl Ledger {
         }
     }
 
+    /// Counts these loans as spent at their end, whatever is reported under their numbers. For borrowers of release 0.2, which
+    /// number their loans from 0 again after an idle minute.
+    pub fn write_off(&mut self, is_doubtful: impl Fn(Borrower, u64) -> bool) {
+        let spent = &mut self.spent;
+        self.loans.retain(|(borrower, number), loan| {
+            let is_written_off = is_doubtful(*borrower, *number);
+            if is_written_off {
+                *spent.entry(loan.forgotten_at).or_default() += loan.units;
+            }
+            !is_written_off
+        });
+    }
+
     fn forget(&mut self, now: u64) {
         self.spent = self.spent.split_off(&(now + 1));
         self.loans.retain(|_, loan| loan.forgotten_at > now);
@@ -160,6 +188,11 @@ impl Ledger {
     pub fn in_use(&mut self, now: u64) -> u64 {
         self.forget(now);
         self.counted()
+    }
+
+    /// When more is free than now.
+    pub fn renewed_in_ms(&self, now: u64) -> u64 {
+        self.free_in_ms(now, self.free() + 1)
     }
 
     fn counted(&self) -> u64 {
@@ -224,6 +257,7 @@ impl Ledger {
             revision,
             at,
             period_ms: self.terms.period_ms,
+            unit: Some(self.terms.unit),
             spent: self
                 .spent
                 .iter()
@@ -236,8 +270,8 @@ impl Ledger {
     /// The ledger of the former owner, at least `age_ms` after it was written down.
     pub fn restore(terms: Terms, record: &LedgerRecord, age_ms: u64, now: u64) -> Self {
         let mut ledger = Self::new(terms);
-        if record.period_ms != terms.period_ms {
-            return ledger; // the limit has another period now
+        if record.period_ms != terms.period_ms || record.unit.is_some_and(|unit| unit != terms.unit) {
+            return ledger; // the limit counts something else now
         }
         for (left_ms, units) in &record.spent {
             if *left_ms > age_ms {
@@ -270,6 +304,9 @@ pub struct LedgerRecord {
     /// For nodes that were started after the write.
     pub at: Timestamp,
     pub period_ms: u64,
+    /// Absent before cluster format 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unit: Option<Unit>,
     /// For how much longer how many spent units count.
     pub spent: Vec<(u64, u64)>,
     pub loans: Vec<LoanRecord>,
@@ -314,6 +351,7 @@ mod tests {
     const TERMS: Terms = Terms {
         units_max: 1_000,
         period_ms: 60_000,
+        unit: Unit::Calls,
     };
 
     fn borrow(node: u128, number: u64, units: u64, closed: Vec<ClosedLoan>) -> Borrow {

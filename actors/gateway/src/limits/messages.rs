@@ -51,7 +51,8 @@ impl fmt::Debug for LimitsHandle {
 impl LimitsHandle {
     /// All limits, by name.
     pub fn list(&self) -> Vec<Limit> {
-        self.context.rules.load().limits().cloned().collect()
+        let rules = self.context.rules.load();
+        rules.all().map(|rule| rule.limit.clone()).collect()
     }
 
     /// Sets a limit, in place of one of the same name. All nodes apply it when this returns.

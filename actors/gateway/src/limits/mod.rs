@@ -9,10 +9,10 @@
 //! # Layout
 //! - here: the actor, which follows the records of limits and borrows ahead; `messages`: [`LimitsHandle`]
 //! - `permit`: admitting a call; `rules`: which limits it counts for; `definition`, `prices`: what a limit says; pure
-//! - `accounts`, `account`: the counts of a limit, and what the node has of one
+//! - `accounts`, `account`: the counts of a limit, and what the node has of one; `identity`: its requests' numbers
 //! - `ledger`, `purse`: lending and spending units, pure, with the reason why they are exact; `places`: calls at once, pure
 //! - `host`, `owner`: the owner's side; `wire`: what the nodes say to each other
-//! - `usage`: how much of each limit is in use, for lists
+//! - `usage`: how much of each limit is in use, for administrators and for each caller
 //! - `storage`: the records; `shared`: what all of these have in common; `clock`
 //!
 //! State: limits and loans are replicated (trees `limits`, `limit_loans`). Loans for a second and places for running calls
@@ -25,6 +25,7 @@ mod definition;
 mod error;
 mod gate;
 mod host;
+mod identity;
 mod ledger;
 mod messages;
 mod owner;
@@ -51,6 +52,7 @@ pub use error::LimitError;
 pub use messages::{LimitsHandle, LimitsMessage};
 pub use permit::{Admission, CallAllowance, LimitReached};
 pub use rules::LimitedCall;
+pub use usage::CallerCount;
 
 use host::LimitsHost;
 use rules::Rules;
@@ -58,7 +60,9 @@ use shared::LimitsContext;
 use storage::LimitTrees;
 use troupe_runtime::store::replicated::nudge;
 use troupe_runtime::store::{RecordBatch, Store, StoreError, TreeFeed};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, System};
+use troupe_runtime::{
+    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, System,
+};
 
 /// The most limits.
 pub const LIMITS_MAX: usize = 1_000;
@@ -66,11 +70,15 @@ pub const LIMITS_MAX: usize = 1_000;
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 /// Interval of reports to the owners about running calls.
 const TICK: Duration = Duration::from_secs(3);
-/// After how many ticks unused counts are forgotten.
+/// After how many ticks unused counts are forgotten, and loans that are over are reported.
 const TICKS_TO_FORGET: u32 = 20;
 /// The most expired records that are removed at once.
 const REMOVED_AT_ONCE_MAX: usize = 256;
 const REMOVED_WITHIN: Duration = Duration::from_secs(5);
+/// The most counts that are reported at such a tick.
+const REPORTED_PER_TICK_MAX: usize = 1_024;
+/// How long a node that stops may take to give back what it has borrowed.
+const GIVEN_BACK_WITHIN: Duration = Duration::from_secs(1);
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) {
@@ -150,6 +158,15 @@ impl Actor for Limits {
         Ok(())
     }
 
+    /// Gives back what this node has borrowed, which would otherwise count as spent.
+    async fn stopped(&mut self, _: &ExitReason) {
+        let rules = self.context.rules.load_full();
+        rules.suspend();
+        let mut accounts = rules.unreported();
+        accounts.extend(rules.places_in_use());
+        let _ = tokio::time::timeout(GIVEN_BACK_WITHIN, self.context.report(accounts)).await;
+    }
+
     fn snapshot(&self) -> serde_json::Value {
         json!({
             "limits": self.context.rules.load().len(),
@@ -193,7 +210,10 @@ impl Limits {
             rules.forget_idle();
             self.host.forget_idle();
             let context = Arc::clone(&self.context);
-            ctx.spawn("remove old loans", async move {
+            let mut unreported = rules.unreported();
+            unreported.truncate(REPORTED_PER_TICK_MAX);
+            ctx.spawn("report and remove old loans", async move {
+                context.report(unreported).await;
                 if let Err(error) = remove_old_loans(&context).await {
                     tracing::debug!(%error, "cannot delete expired reservations yet");
                 }
@@ -215,10 +235,13 @@ async fn remove_old_loans(context: &LimitsContext) -> Result<(), troupe_runtime:
         let Some(record) = record.filter(|record| record.value.revision == revision) else {
             continue; // changed meanwhile
         };
+        let deadline = Deadline::within(REMOVED_WITHIN);
+        if context.age_ms(&key, &record.value, deadline).await < record.value.counts_for_ms() {
+            continue; // over only by the wall clock of this node
+        }
         let mut batch = RecordBatch::default();
         loans.guard_into(&mut batch, &key, Some(record.version));
         loans.remove_into(&mut batch, &key);
-        let deadline = Deadline::within(REMOVED_WITHIN);
         context.trees.store.write_records(batch, deadline).await?;
     }
     Ok(())

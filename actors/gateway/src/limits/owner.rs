@@ -4,11 +4,8 @@
 //! as a guard: so a former owner cannot lend beside the next one, whatever it still has in hand. What is lent for a second,
 //! and places for running calls, are in memory only. A new owner does not know of them, and waits until they have ended.
 
-use std::time::Duration;
-
-use futures::future::join_all;
 use troupe_cluster::ActorLocation;
-use troupe_protocol::cluster::{Address, EntityKind};
+use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::RecordVersion;
@@ -16,15 +13,11 @@ use troupe_runtime::store::{RecordBatch, WriteError};
 
 use super::clock::now_ms;
 use super::definition::Quantity;
-use super::host::TOPIC;
 use super::ledger::{Ledger, Terms};
 use super::places::{HELD_MS, Places};
 use super::shared::LimitsContext;
-use super::storage::{Age, wall_age_ms};
 use super::wire::{Answer, Borrow, Hold, Inquiry, Question, Told};
 
-/// How long other nodes may take to return unused units.
-const GIVEN_BACK_WITHIN: Duration = Duration::from_millis(250);
 /// Loans for shorter periods are not written down.
 const RECORDED_FROM_MS: u64 = 60_000;
 /// When to ask again if another node has become the owner.
@@ -93,7 +86,11 @@ impl Owner<'_> {
             (Question::Hold(hold), Quantity::AtOnce { max }) => {
                 Ok(self.if_owner(self.give_places(count, max, hold).await))
             }
-            (Question::Usage, quantity) => self.in_use(count, quantity).await,
+            (Question::Usage, quantity) => Ok(match self.in_use(count, quantity).await? {
+                Answer::Renewal { units, .. } => Answer::InUse { units },
+                answer => answer,
+            }),
+            (Question::Renewal, quantity) => self.in_use(count, quantity).await,
             // The definition of the limit has changed, and not all nodes apply the new one yet.
             _ => Ok(Answer::UnknownLimit),
         }
@@ -121,6 +118,7 @@ impl Owner<'_> {
             // `count.kept` changes only after the write, because the request may be cancelled at any moment.
             let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
             ledger.terms = terms; // the limit may have been raised
+            self.write_off_repeated(&mut ledger, request);
             let mut answer = ledger.borrow(now_ms(), request);
             if is_short(answer, request.units) && may_recall(&mut count.recalled_at, terms.period_ms) {
                 let others = ledger.other_borrowers(request.borrower.node);
@@ -131,8 +129,7 @@ impl Owner<'_> {
                     count.recalled_at = 0;
                 }
             }
-            // Reports are written with the next loan; until then, the record counts more than was spent.
-            let version = if !matches!(answer, Answer::Lent { .. }) {
+            let version = if !request.must_be_recorded(answer) {
                 version
             } else {
                 match self.write(&ledger, version).await {
@@ -153,7 +150,7 @@ impl Owner<'_> {
     }
 
     async fn lend(&self, count: &mut Count, terms: Terms, request: &Borrow) -> Answer {
-        if !matches!(&count.kept, Kept::InMemory(ledger) if ledger.terms.period_ms == terms.period_ms) {
+        if !matches!(&count.kept, Kept::InMemory(ledger) if ledger.terms.continues(terms)) {
             count.kept = Kept::InMemory(self.unknown(terms));
         }
         let Count { kept, recalled_at } = count;
@@ -161,6 +158,7 @@ impl Owner<'_> {
             return Answer::UnknownLimit;
         };
         ledger.terms = terms;
+        self.write_off_repeated(ledger, request);
         let answer = ledger.borrow(now_ms(), request);
         if !is_short(answer, request.units) || !may_recall(recalled_at, terms.period_ms) {
             return answer;
@@ -168,6 +166,13 @@ impl Owner<'_> {
         let others = ledger.other_borrowers(request.borrower.node);
         self.recall_units(ledger, others).await;
         ledger.borrow(now_ms(), request)
+    }
+
+    /// Keeps a borrower that has begun its numbers again from getting an earlier loan a second time.
+    fn write_off_repeated(&self, ledger: &mut Ledger, request: &Borrow) {
+        if self.limits.repeats_numbers(request.borrower.node) {
+            ledger.write_off(|borrower, number| borrower == request.borrower && number >= request.number);
+        }
     }
 
     async fn recall_units(&self, ledger: &mut Ledger, nodes: Vec<NodeId>) {
@@ -180,17 +185,22 @@ impl Owner<'_> {
 
     /// How much counts at the moment. All nodes first give back what they do not use.
     async fn in_use(&self, count: &mut Count, quantity: Quantity) -> Result<Answer, WriteError> {
-        let units = match quantity {
+        Ok(match quantity {
             Quantity::Within(terms) if terms.period_ms >= RECORDED_FROM_MS => {
                 let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
                 let borrowers = ledger.borrowers();
                 self.recall_units(&mut ledger, borrowers).await;
-                let units = ledger.in_use(now_ms());
+                ledger.terms = terms;
+                let now = now_ms();
+                let answer = Answer::Renewal {
+                    units: ledger.in_use(now),
+                    renewed_in_ms: ledger.renewed_in_ms(now),
+                };
                 count.kept = Kept::Recorded { ledger, version };
-                units
+                answer
             }
             // The period is over before the answer arrives.
-            Quantity::Within(_) => return Ok(Answer::UnknownLimit),
+            Quantity::Within(_) => Answer::UnknownLimit,
             Quantity::AtOnce { .. } => {
                 let mut nodes = self.limits.others();
                 nodes.push(self.limits.cluster.node_id());
@@ -202,10 +212,9 @@ impl Owner<'_> {
                         places.note(now_ms(), &hold);
                     }
                 }
-                running
+                Answer::InUse { units: running }
             }
-        };
-        Ok(Answer::InUse { units })
+        })
     }
 
     /// The ledger in memory, or else the recorded one.
@@ -215,7 +224,7 @@ impl Owner<'_> {
         terms: Terms,
     ) -> Result<(Ledger, Option<RecordVersion>), WriteError> {
         match kept {
-            Kept::Recorded { ledger, version } if ledger.terms.period_ms == terms.period_ms => {
+            Kept::Recorded { ledger, version } if ledger.terms.continues(terms) => {
                 Ok((ledger.clone(), *version))
             }
             _ => self.read(terms).await,
@@ -228,30 +237,11 @@ impl Owner<'_> {
             return Ok((Ledger::new(terms), None));
         };
         let record = found.value;
-        let age_ms = match self.limits.ages.of(self.key, record.revision) {
-            Age::AtLeast(ms) => ms,
-            Age::Unknown => {
-                let asked = self.ask_age(record.revision).await;
-                asked.unwrap_or_else(|| wall_age_ms(record.at))
-            }
-        };
-        let ledger = Ledger::restore(terms, &record, age_ms, now_ms());
+        let age_ms = self.limits.age_ms(self.key, &record, self.deadline).await;
+        let mut ledger = Ledger::restore(terms, &record, age_ms, now_ms());
+        // An owner of release 0.2 has not written all reports, so the numbers of these loans may be in use again.
+        ledger.write_off(|borrower, _| self.limits.repeats_numbers(borrower.node));
         Ok((ledger, Some(found.version)))
-    }
-
-    /// How old a record from before this node's start is. Nodes that run for longer know; each answer is true, so the highest
-    /// counts. `None` if no node knows: then the wall clock decides.
-    async fn ask_age(&self, revision: u64) -> Option<u64> {
-        let inquiry = Inquiry::Age {
-            key: self.key.to_owned(),
-            revision,
-        };
-        let (told, _) = self.inquire(self.limits.others(), &inquiry).await;
-        let ages = told.into_iter().filter_map(|told| match told {
-            Told::Age { ms } => Some(ms),
-            _ => None,
-        });
-        ages.max()
     }
 
     /// A ledger of which it is not known what a former owner has lent.
@@ -272,7 +262,10 @@ impl Owner<'_> {
     ) -> Result<RecordVersion, WriteError> {
         let loans = &self.limits.trees.loans;
         let at = jiff::Timestamp::now().into();
-        let record = ledger.record(now_ms(), fastrand::u64(..), at);
+        let mut record = ledger.record(now_ms(), fastrand::u64(..), at);
+        if self.limits.cluster.membership().format() < ClusterFormat::V3 {
+            record.unit = None;
+        }
         let mut batch = RecordBatch::default();
         loans.guard_into(&mut batch, self.key, version);
         loans.put_into(&mut batch, self.key, &record)?;
@@ -326,25 +319,13 @@ impl Owner<'_> {
         let inquiry = Inquiry::GiveBack {
             key: self.key.to_owned(),
         };
-        self.inquire(nodes, &inquiry).await
-    }
-
-    async fn inquire(&self, nodes: Vec<NodeId>, inquiry: &Inquiry) -> (Vec<Told>, bool) {
-        let cluster = &self.limits.cluster;
-        let deadline = self.deadline.earlier(Deadline::within(GIVEN_BACK_WITHIN));
-        let asked = nodes.len();
-        let told = nodes
-            .into_iter()
-            .map(|node| cluster.ask_node(node, TOPIC, inquiry, deadline));
-        let told: Vec<Told> = join_all(told).await.into_iter().filter_map(Result::ok).collect();
-        let is_complete = told.len() == asked;
-        (told, is_complete)
+        self.limits.inquire(nodes, &inquiry, self.deadline).await
     }
 }
 
 /// Whether needed units were refused.
 fn is_short(answer: Answer, needed: u64) -> bool {
-    needed > 0 && matches!(answer, Answer::Refused { .. })
+    needed > 0 && !matches!(answer, Answer::Lent { .. })
 }
 
 /// Whether unused units may be recalled again.

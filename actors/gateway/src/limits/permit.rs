@@ -128,7 +128,7 @@ impl LimitsHandle {
         if rules.is_empty() {
             return Admission::Allowed(CallAllowance::default());
         }
-        let charges: Charges = rules.charges(call, self.context.borrower).collect();
+        let charges: Charges = rules.charges(call, &self.context.identity).collect();
         match self.pay(&charges) {
             Ok(Some(allowance)) => Admission::Allowed(allowance),
             Ok(None) => Admission::Asking(Box::pin(self.clone().borrow(charges))),
@@ -139,7 +139,7 @@ impl LimitsHandle {
     /// Checks whether all limits have room for a call, and counts nothing.
     pub(super) fn has_room(&self, call: &LimitedCall<'_>) -> BoxFuture<'static, Result<(), LimitReached>> {
         let rules = self.context.rules.load();
-        let charges: Charges = rules.charges(call, self.context.borrower).collect();
+        let charges: Charges = rules.charges(call, &self.context.identity).collect();
         let limits = self.clone();
         Box::pin(async move { limits.borrow_missing(&charges).await })
     }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use troupe_protocol::id::NodeId;
 
+use super::identity::Identity;
 use super::purse::Take;
 use super::wire::{Answer, Borrower, Hold};
 
@@ -62,7 +63,10 @@ impl Places {
     /// Gives a node more places, if enough are free and this is its latest report.
     pub fn give(&mut self, now: u64, hold: &Hold) -> Answer {
         let counted: u64 = self.holders.values().map(|holder| holder.places).sum();
-        let free = self.max.saturating_sub(counted);
+        // The limit was lowered, or a node is back whose places were given away.
+        let Some(free) = self.max.checked_sub(counted) else {
+            return Answer::InUse { units: counted };
+        };
         let more = match hold.more {
             0 => 0,
             more if free < more || now < self.unknown_until => return REFUSED,
@@ -113,7 +117,7 @@ impl Places {
 /// A node's side.
 #[derive(Debug)]
 pub(super) struct HeldPlaces {
-    borrower: Borrower,
+    identity: Identity,
     places: u64,
     used: u64,
     /// The most places in use since the last report to the owner.
@@ -126,9 +130,9 @@ pub(super) struct HeldPlaces {
 }
 
 impl HeldPlaces {
-    pub fn new(borrower: Borrower) -> Self {
+    pub fn new(identity: Identity) -> Self {
         Self {
-            borrower,
+            identity,
             places: 0,
             used: 0,
             peak: 0,
@@ -173,7 +177,10 @@ impl HeldPlaces {
     }
 
     /// The report to the owner, with a request for more places; with zero, only to keep those in use.
-    pub fn request(&mut self, more: u64) -> Hold {
+    pub fn request(&mut self, now: u64, more: u64) -> Hold {
+        if now >= self.until {
+            self.places = self.used; // the others may be another node's by now
+        }
         self.places = self.peak.max(self.used).min(self.places.max(self.used));
         self.peak = self.used;
         self.say(more)
@@ -185,10 +192,16 @@ impl HeldPlaces {
         self.say(0)
     }
 
+    /// Admits no call, and believes no refusal, until the owner has answered again.
+    pub fn suspend(&mut self) {
+        self.number = self.identity.next_number();
+        (self.until, self.refused_until) = (0, 0);
+    }
+
     fn say(&mut self, more: u64) -> Hold {
-        self.number += 1;
+        self.number = self.identity.next_number();
         Hold {
-            borrower: self.borrower,
+            borrower: self.identity.borrower,
             number: self.number,
             places: self.places,
             more,
@@ -210,7 +223,8 @@ impl HeldPlaces {
                 self.until = asked_at + HELD_MS;
                 self.refused_until = now + REFUSED_MS;
             }
-            Answer::UnknownLimit | Answer::InUse { .. } => self.refused_until = now + REFUSED_MS,
+            Answer::InUse { .. } => (self.until, self.refused_until) = (0, now + REFUSED_MS),
+            Answer::UnknownLimit | Answer::Renewal { .. } => self.refused_until = now + REFUSED_MS,
         }
     }
 
@@ -222,6 +236,11 @@ impl HeldPlaces {
     pub fn has_places(&self) -> bool {
         self.places > 0 || self.used > 0
     }
+
+    /// Whether no call runs, and none could begin without the owner.
+    pub fn is_idle(&self, now: u64) -> bool {
+        self.used == 0 && (self.places == 0 || now >= self.until)
+    }
 }
 
 #[cfg(test)]
@@ -231,10 +250,7 @@ mod tests {
     use super::*;
 
     fn node(number: u128) -> HeldPlaces {
-        HeldPlaces::new(Borrower {
-            node: NodeId::from_ulid(Ulid(number)),
-            start: 0,
-        })
+        HeldPlaces::new(Identity::new(NodeId::from_ulid(Ulid(number)), 0))
     }
 
     /// Takes a place, after asking if need be.
@@ -242,7 +258,7 @@ mod tests {
         if let Take::Taken { .. } = node.take(now, 1) {
             return true;
         }
-        let hold = node.request(1);
+        let hold = node.request(now, 1);
         let answer = owner.hold(now, &hold);
         node.answered(now, now, &hold, answer);
         matches!(node.take(now, 1), Take::Taken { .. })
@@ -271,7 +287,7 @@ mod tests {
     fn places_that_were_given_back_are_not_used_when_an_answer_comes_late() {
         let mut owner = Places::new(1, 0);
         let mut node = node(1);
-        let hold = node.request(1);
+        let hold = node.request(1, 1);
         let answer = owner.hold(1, &hold);
         assert!(owner.note(2, &node.give_back()));
         node.answered(3, 1, &hold, answer);
@@ -287,6 +303,32 @@ mod tests {
         silent.release(1);
         assert_eq!(silent.take(HELD_MS, 1), Take::Empty);
         assert!(take(&mut other, &mut owner, HELD_MS + HELD_MARGIN_MS + 100));
+    }
+
+    #[test]
+    fn a_node_that_is_back_does_not_use_places_that_were_given_away() {
+        let later = HELD_MS + HELD_MARGIN_MS + 100;
+        for ends_before_it_is_back in [true, false] {
+            let mut owner = Places::new(1, 0);
+            let (mut paused, mut other) = (node(1), node(2));
+            assert!(take(&mut paused, &mut owner, 0));
+            assert!(take(&mut other, &mut owner, later));
+            if !ends_before_it_is_back {
+                assert!(!take(&mut paused, &mut owner, later));
+            }
+            paused.release(1);
+            assert!(!take(&mut paused, &mut owner, later + 100));
+        }
+    }
+
+    #[test]
+    fn a_count_that_was_forgotten_gets_places_at_once() {
+        let mut owner = Places::new(1, 0);
+        let mut before = node(1);
+        assert!(take(&mut before, &mut owner, 0));
+        before.release(1);
+        assert!(owner.note(1, &before.give_back()));
+        assert!(take(&mut HeldPlaces::new(before.identity), &mut owner, 2));
     }
 
     #[test]

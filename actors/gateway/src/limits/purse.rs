@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 
+use super::identity::Identity;
 use super::ledger::TICKS;
 use super::wire::{Answer, Borrow, Borrower, ClosedLoan, Spent};
 
@@ -35,13 +36,12 @@ pub(super) enum Take {
 
 #[derive(Debug)]
 pub(super) struct Purse {
-    borrower: Borrower,
+    identity: Identity,
     period_ms: u64,
     /// Open loans, oldest first.
     loans: VecDeque<Loan>,
     /// Closed loans that the owner may not know to be closed.
     closed: Vec<Loan>,
-    numbers: u64,
     /// The loan that was asked for and not answered.
     asked: Option<u64>,
     last_units: u64,
@@ -64,13 +64,12 @@ struct Loan {
 }
 
 impl Purse {
-    pub fn new(borrower: Borrower, period_ms: u64) -> Self {
+    pub fn new(identity: Identity, period_ms: u64) -> Self {
         Self {
-            borrower,
+            identity,
             period_ms,
             loans: VecDeque::new(),
             closed: Vec::new(),
-            numbers: 0,
             asked: None,
             last_units: 0,
             asked_at: 0,
@@ -81,7 +80,7 @@ impl Purse {
     }
 
     pub fn borrower(&self) -> Borrower {
-        self.borrower
+        self.identity.borrower
     }
 
     /// Whether so many units could be taken.
@@ -157,29 +156,30 @@ impl Purse {
             // Too little for this call: the rest is worth more at the owner.
             self.close_all();
         }
-        if let Some(number) = self.asked.take() {
-            // The answer was lost, and with it the loan.
-            self.closed.push(Loan {
-                number,
-                left: 0,
-                until: now,
-                spent: Vec::new(),
-            });
-        }
+        self.give_up(now);
         let soon_ms = (self.period_ms / LOAN_PART).clamp(LOAN_MS_MIN, LOAN_MS_MAX);
         let passed_ms = now.saturating_sub(self.asked_at).max(1);
         let expected = self.spent.saturating_mul(soon_ms) / passed_ms;
         (self.asked_at, self.spent) = (now, 0);
-        let number = self.numbers;
-        self.numbers += 1;
+        let number = self.identity.next_number();
         self.asked = Some(number);
         Borrow {
-            borrower: self.borrower,
+            borrower: self.borrower(),
             number,
             units,
             expected,
             closed: self.reports(now),
         }
+    }
+
+    /// Expects no answer to the last request any more. What the owner may have lent for it is reported as unspent.
+    pub fn give_up(&mut self, now: u64) {
+        self.closed.extend(self.asked.take().map(|number| Loan {
+            number,
+            left: 0,
+            until: now,
+            spent: Vec::new(),
+        }));
     }
 
     /// The owner has answered a request that was made at `asked_at`.
@@ -188,8 +188,10 @@ impl Purse {
             return; // given up, and reported as such
         }
         self.asked = None;
-        self.closed
-            .retain(|loan| !request.closed.iter().any(|known| known.number == loan.number));
+        if answer != Answer::UnknownLimit {
+            self.closed
+                .retain(|loan| !request.closed.iter().any(|known| known.number == loan.number));
+        }
         match answer {
             _ if request.units == 0 => {}
             Answer::Lent { units, lasts_ms } => {
@@ -203,7 +205,9 @@ impl Purse {
                 });
             }
             Answer::Refused { retry_after_ms } => self.refuse(now, retry_after_ms),
-            Answer::UnknownLimit | Answer::InUse { .. } => self.refuse(now, REFUSED_MS_MIN),
+            Answer::UnknownLimit | Answer::InUse { .. } | Answer::Renewal { .. } => {
+                self.refuse(now, REFUSED_MS_MIN)
+            }
         }
     }
 
@@ -229,8 +233,21 @@ impl Purse {
         self.reports(now)
     }
 
-    /// Whether nothing is borrowed, and nothing left to report.
+    /// Spends nothing more, and believes no refusal, until the owner has answered again.
+    pub fn suspend(&mut self, now: u64) {
+        self.give_up(now);
+        self.close_all();
+        self.refused = None;
+    }
+
+    /// Whether the owner counts loans from which nothing more will be spent.
+    pub fn has_reports(&mut self, now: u64) -> bool {
+        !self.reports(now).is_empty()
+    }
+
+    /// Whether nothing is borrowed, and nothing left to report. No request may be under way.
     pub fn is_idle(&mut self, now: u64) -> bool {
+        self.give_up(now);
         self.close_ended(now);
         // What was never reported is counted as spent at the end of its loan.
         let is_forgotten = |loan: &Loan| loan.until + 2 * self.period_ms < now;
@@ -248,6 +265,7 @@ impl Purse {
     }
 
     fn reports(&mut self, now: u64) -> Vec<ClosedLoan> {
+        self.close_ended(now);
         // A used-up loan is closed as well.
         while let Some(index) = self.loans.iter().position(|loan| loan.left == 0) {
             self.closed.extend(self.loans.remove(index));

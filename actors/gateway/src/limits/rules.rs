@@ -6,11 +6,12 @@ use std::sync::Arc;
 use sha2::{Digest, Sha256};
 use troupe_protocol::limits::{Limit, LimitShare};
 
+use super::LIMITS_MAX;
 use super::account::Account;
 use super::accounts::Accounts;
 use super::definition::{Quantity, quantity};
+use super::identity::Identity;
 use super::prices::Prices;
-use super::wire::Borrower;
 use crate::policy::matches;
 
 /// Subjects that are longer are hashed, so that the key of a record fits.
@@ -46,20 +47,13 @@ impl Rule {
     /// How much of the limit a call uses; zero if the limit is not about it.
     fn units(&self, call: &LimitedCall<'_>) -> u64 {
         let definition = &self.limit.definition;
-        let is = |wanted: &Option<String>, text: &str| wanted.as_ref().is_none_or(|wanted| wanted == text);
         let fits = |pattern: &Option<String>, name: &str| {
             let pattern = pattern.as_ref();
             pattern.is_none_or(|pattern| matches(pattern, name))
         };
-        let is_about = is(&definition.user, call.user)
-            && definition.key.as_ref().is_none_or(|key| call.key == Some(key))
-            && (definition.each != LimitShare::Key || call.key.is_some())
-            && fits(&definition.server, call.server)
+        let is_about = fits(&definition.server, call.server)
             && fits(&definition.tool, call.tool)
-            && definition
-                .group
-                .as_ref()
-                .is_none_or(|group| (call.is_member)(group));
+            && self.is_about_caller(call.user, call.key, call.is_member);
         // The caller does not decide how many searches Troupe makes, but each search uses its server and costs money.
         let is_about_callers =
             definition.calls.is_some() && definition.server.is_none() && definition.tool.is_none();
@@ -70,11 +64,21 @@ impl Rule {
         }
     }
 
-    fn subject<'a>(&self, call: &LimitedCall<'a>) -> &'a str {
+    /// Whether calls of this user with this key count, at the servers and tools that the limit names.
+    pub fn is_about_caller(&self, user: &str, key: Option<&str>, is_member: &dyn Fn(&str) -> bool) -> bool {
+        let definition = &self.limit.definition;
+        definition.user.as_ref().is_none_or(|wanted| wanted == user)
+            && definition.key.as_ref().is_none_or(|wanted| key == Some(wanted))
+            && (definition.each != LimitShare::Key || key.is_some())
+            && definition.group.as_deref().is_none_or(is_member)
+    }
+
+    /// Whose count a call belongs to.
+    pub fn subject<'a>(&self, user: &'a str, key: Option<&'a str>) -> &'a str {
         match self.limit.definition.each {
             LimitShare::Together => "",
-            LimitShare::User => call.user,
-            LimitShare::Key => call.key.unwrap_or_default(),
+            LimitShare::User => user,
+            LimitShare::Key => key.unwrap_or_default(),
         }
     }
 }
@@ -96,6 +100,8 @@ pub(super) struct Rules {
     of_key: HashMap<String, Vec<Arc<Rule>>>,
     of_server: HashMap<String, Vec<Arc<Rule>>>,
     general: Vec<Arc<Rule>>,
+    /// Removed limits with loans or running calls, which count again if the limit is set again.
+    removed: BTreeMap<String, Arc<Rule>>,
 }
 
 impl Rules {
@@ -110,13 +116,19 @@ impl Rules {
                 }
             }
         }
+        let known = before.by_name.iter().chain(&before.removed);
+        let removed = known.filter(|(name, rule)| rules.get(name).is_none() && !rule.accounts.is_empty());
+        let removed = removed.map(|(name, rule)| (name.clone(), Arc::clone(rule)));
+        rules.removed = removed.take(LIMITS_MAX).collect();
         rules
     }
 
     fn add(&mut self, limit: Limit, quantity: Quantity, before: &Self) {
-        let known = before.get(&limit.name).filter(|known| {
-            known.quantity.continues(quantity) && known.limit.definition.each == limit.definition.each
-        });
+        let known = before.get(&limit.name).or(before.removed.get(&limit.name));
+        let known = known.filter(|known| known.quantity.continues(quantity));
+        if let Some(changed) = known.filter(|known| known.quantity != quantity) {
+            changed.accounts.suspend();
+        }
         let accounts = known.map(|known| Arc::clone(&known.accounts)).unwrap_or_default();
         let prices = &limit.definition.prices;
         let rule = Arc::new(Rule {
@@ -145,8 +157,9 @@ impl Rules {
         self.by_name.get(name)
     }
 
-    pub fn limits(&self) -> impl Iterator<Item = &Limit> {
-        self.by_name.values().map(|rule| &rule.limit)
+    /// All rules, by name.
+    pub fn all(&self) -> impl Iterator<Item = &Arc<Rule>> {
+        self.by_name.values()
     }
 
     pub fn len(&self) -> usize {
@@ -154,7 +167,7 @@ impl Rules {
     }
 
     /// What a call is charged, limit by limit.
-    pub fn charges(&self, call: &LimitedCall<'_>, borrower: Borrower) -> impl Iterator<Item = Charge> {
+    pub fn charges(&self, call: &LimitedCall<'_>, identity: &Identity) -> impl Iterator<Item = Charge> {
         let of_user = self.of_user.get(call.user);
         let of_key = call.key.and_then(|key| self.of_key.get(key));
         let of_server = self.of_server.get(call.server);
@@ -162,8 +175,9 @@ impl Rules {
         self.general.iter().chain(named).filter_map(move |rule| {
             let units = rule.units(call);
             (units > 0).then(|| {
-                let subject = rule.subject(call);
-                let make = || Account::new(key_of(&rule.limit.name, subject), rule.quantity, borrower);
+                let subject = rule.subject(call.user, call.key);
+                let make =
+                    || Account::new(key_of(&rule.limit.name, subject), rule.quantity, identity.clone());
                 Charge {
                     account: rule.accounts.get_or_make(subject, make),
                     rule: Arc::clone(rule),
@@ -185,12 +199,25 @@ impl Rules {
     pub fn places_in_use(&self) -> Vec<Arc<Account>> {
         let at_once = |rule: &&Arc<Rule>| matches!(rule.quantity, Quantity::AtOnce { .. });
         let rules = self.by_name.values().filter(at_once);
-        rules.flat_map(|rule| rule.accounts.places_in_use()).collect()
+        rules
+            .flat_map(|rule| rule.accounts.matching(Account::has_places))
+            .collect()
+    }
+
+    /// Counts with loans that are over, of which their owners do not know.
+    pub fn unreported(&self) -> Vec<Arc<Account>> {
+        let unreported = |rule: &Arc<Rule>| rule.accounts.matching(Account::has_reports);
+        self.all().flat_map(unreported).collect()
+    }
+
+    /// Ends all loans of this node.
+    pub fn suspend(&self) {
+        self.all().for_each(|rule| rule.accounts.suspend());
     }
 
     /// Forgets counts of which nothing is borrowed.
     pub fn forget_idle(&self) {
-        for rule in self.by_name.values() {
+        for rule in self.all().chain(self.removed.values()) {
             rule.accounts.forget_idle();
         }
     }
@@ -213,13 +240,6 @@ mod tests {
     use ulid::Ulid;
 
     use super::*;
-
-    fn borrower() -> Borrower {
-        Borrower {
-            node: NodeId::from_ulid(Ulid(1)),
-            start: 0,
-        }
-    }
 
     fn limit(name: &str, definition: LimitDefinition) -> Limit {
         Limit {
@@ -251,7 +271,8 @@ mod tests {
     }
 
     fn charged_for(rules: &Rules, call: &LimitedCall<'_>) -> Vec<(String, u64)> {
-        let charges = rules.charges(call, borrower());
+        let identity = Identity::new(NodeId::from_ulid(Ulid(1)), 0);
+        let charges = rules.charges(call, &identity);
         let mut charged: Vec<(String, u64)> = charges
             .filter_map(|charge| Some((charge.account?.key.clone(), charge.units)))
             .collect();

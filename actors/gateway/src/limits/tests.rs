@@ -98,6 +98,31 @@ impl Bed {
         allowed
     }
 
+    /// What a minute without calls does at a node.
+    async fn rest(&self, number: usize) {
+        let context = &self.nodes[number].0.context;
+        let rules = context.rules.load_full();
+        rules.forget_idle();
+        context.report(rules.unreported()).await;
+    }
+
+    /// Stops a node and starts it again. A killed node gives nothing back.
+    async fn restart(&mut self, number: usize, is_killed: bool) {
+        let (limits, root) = self.nodes.remove(number);
+        if is_killed {
+            limits.context.rules.store(Arc::default());
+        }
+        let _ = root.shutdown().await;
+        let node = self.start(number).await;
+        self.nodes.insert(number, node);
+    }
+
+    /// Moves all counts away from a node, which goes on taking calls.
+    async fn drain(&self, number: usize) {
+        let others: Vec<usize> = (0..self.nodes.len()).filter(|other| *other != number).collect();
+        self.net.up(&others).await;
+    }
+
     /// The node that owns the count of a limit for all.
     fn owner(&self, name: &str) -> usize {
         let address = Address::new(EntityKind::Limit, rules::key_of(name, ""));
@@ -314,10 +339,7 @@ async fn a_restart_does_not_free_what_was_spent() {
     let mut bed = Bed::new(1).await;
     bed.set("all", calls_per(10, LimitPeriod::Day)).await;
     assert_eq!(bed.calls(&[0], 20).await, 10);
-    let (_, root) = bed.nodes.remove(0);
-    let _ = root.shutdown().await;
-    let node = bed.start(0).await;
-    bed.nodes.push(node);
+    bed.restart(0, true).await;
     assert_eq!(bed.calls(&[0], 5).await, 0);
     bed.end().await;
 }
@@ -342,5 +364,114 @@ async fn a_limit_per_second_slides() {
         let apart = window[20].1 - window[0].0;
         assert!(apart >= Duration::from_millis(990), "21 calls within {apart:?}");
     }
+    bed.end().await;
+}
+
+#[tokio::test]
+async fn eight_users_get_one_call_each_over_idle_minutes_restarts_and_drains() {
+    let mut bed = Bed::new(3).await;
+    let daily = LimitDefinition {
+        each: LimitShare::User,
+        ..calls_per(1, LimitPeriod::Day)
+    };
+    bed.set("daily", daily).await;
+    for seed in 0..20 {
+        let mut rng = fastrand::Rng::with_seed(seed);
+        let mut calls = [0; 8];
+        for _ in 0..8 {
+            for (user, calls) in calls.iter_mut().enumerate() {
+                let called = bed.call_as(rng.usize(0..3), &format!("user-{seed}-{user}")).await;
+                *calls += usize::from(called.is_ok());
+            }
+            for _ in 0..2 {
+                match (rng.u8(0..4), rng.usize(0..3)) {
+                    (0, number) => bed.restart(number, rng.bool()).await,
+                    (1, number) => bed.drain(number).await,
+                    _ => {
+                        for number in 0..3 {
+                            bed.rest(number).await;
+                        }
+                    }
+                }
+            }
+        }
+        assert_eq!(calls, [1; 8], "seed {seed}");
+    }
+    bed.end().await;
+}
+
+#[tokio::test]
+async fn a_node_that_stops_gives_back_what_it_has_not_spent() {
+    let mut bed = Bed::new(3).await;
+    bed.set("all", calls_per(640, LimitPeriod::Day)).await;
+    for number in 0..3 {
+        assert_eq!(bed.calls(&[number], 1).await, 1);
+        bed.restart(number, false).await;
+    }
+    assert_eq!(bed.calls(&[0], 700).await, 637);
+    bed.end().await;
+}
+
+#[tokio::test]
+async fn a_lowered_or_raised_limit_applies_to_the_next_call() {
+    let bed = Bed::new(2).await;
+    bed.set("all", calls_per(1_000, LimitPeriod::Day)).await;
+    assert_eq!(bed.calls(&[0, 1], 2).await, 2);
+    bed.set("all", calls_per(3, LimitPeriod::Day)).await;
+    assert_eq!(bed.calls(&[0, 1], 20).await, 1);
+    bed.set("all", calls_per(5, LimitPeriod::Day)).await;
+    assert_eq!(bed.calls(&[0, 1], 20).await, 2);
+    bed.end().await;
+}
+
+#[tokio::test]
+async fn a_lowered_limit_on_calls_at_once_admits_no_call_while_too_many_run() {
+    let bed = Bed::new(1).await;
+    let at_once = |calls| LimitDefinition {
+        calls_at_once: Some(calls),
+        ..LimitDefinition::default()
+    };
+    bed.set("parallel", at_once(5)).await;
+    let mut running = Vec::new();
+    for _ in 0..5 {
+        running.push(bed.call(0).await.unwrap());
+    }
+    bed.set("parallel", at_once(2)).await;
+    for _ in 0..3 {
+        running.pop();
+        assert!(bed.call(0).await.is_err(), "{} calls run", running.len());
+    }
+    bed.end().await;
+}
+
+#[tokio::test]
+async fn a_limit_that_is_set_again_or_removed_and_set_again_goes_on_counting() {
+    for calls in [1, 640] {
+        let bed = Bed::new(1).await;
+        let daily = calls_per(calls, LimitPeriod::Day);
+        bed.set("all", daily.clone()).await;
+        assert_eq!(bed.calls(&[0], 1).await, 1);
+        bed.set("all", daily.clone()).await;
+        bed.nodes[0].0.remove("all").await.unwrap();
+        bed.rest(0).await;
+        bed.set("all", daily).await;
+        assert_eq!(bed.calls(&[0], 700).await as u64, calls - 1);
+        bed.end().await;
+    }
+}
+
+#[tokio::test]
+async fn costs_do_not_count_as_calls_when_a_budget_becomes_a_limit_on_calls() {
+    let bed = Bed::new(1).await;
+    let budget = LimitDefinition {
+        cost: Some(100.0),
+        per: Some(LimitPeriod::Day),
+        prices: BTreeMap::from([("shop__*".to_owned(), 1.0)]),
+        ..LimitDefinition::default()
+    };
+    bed.set("all", budget).await;
+    assert_eq!(bed.calls(&[0], 1).await, 1);
+    bed.set("all", calls_per(3, LimitPeriod::Day)).await;
+    assert_eq!(bed.calls(&[0], 10).await, 3);
     bed.end().await;
 }

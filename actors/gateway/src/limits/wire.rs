@@ -18,6 +18,8 @@ pub enum Question {
     Hold(Hold),
     /// How much counts at the moment.
     Usage,
+    /// As `Usage`, and when the next unit is free. Needs cluster format 3.
+    Renewal,
 }
 
 /// Asks for a loan, and reports on earlier ones.
@@ -31,6 +33,13 @@ pub struct Borrow {
     /// How many it expects to spend within the next moments.
     pub expected: u64,
     pub closed: Vec<ClosedLoan>,
+}
+
+impl Borrow {
+    /// Whether the owner writes its record before it gives this answer. A borrower forgets a report once it is answered.
+    pub(super) fn must_be_recorded(&self, answer: Answer) -> bool {
+        matches!(answer, Answer::Lent { .. }) || !self.closed.is_empty()
+    }
 }
 
 /// A loan from which nothing more is spent. Reporting it again does no harm.
@@ -67,8 +76,11 @@ pub enum Answer {
     Refused { retry_after_ms: u64 },
     /// The owner does not know the limit: it was removed, or was set a moment ago.
     UnknownLimit,
-    /// Units that count at the moment, or places of running calls.
+    /// Units that count at the moment, or places of running calls. As the answer to a [`Hold`]: more places are in use
+    /// than the limit allows, so the node's places are not renewed.
     InUse { units: u64 },
+    /// Units that count at the moment, and when one more is free than now.
+    Renewal { units: u64, renewed_in_ms: u64 },
 }
 
 /// A question to a node about its part in a count.

@@ -170,7 +170,7 @@ impl ListedTool {
 }
 
 /// The principal of the user or, if there is none, of the key with this name. `user:NAME` and `key:NAME` are unambiguous.
-fn named(state: &EdgeState, name: &str) -> ApiResult<Principal> {
+pub(super) fn named(state: &EdgeState, name: &str) -> ApiResult<Principal> {
     let named: Option<RuleCaller> = name.parse().ok();
     let (user, key) = match &named {
         Some(RuleCaller::User(name)) => (Some(name.as_str()), None),

@@ -4,12 +4,14 @@ use axum::{Json, extract::State};
 use http::StatusCode;
 use troupe_actors::access::AccessError;
 use troupe_protocol::{
+    access::Principal,
     api::{Page, PageQuery},
     known_fields::KnownFields,
-    limits::{Limit, LimitDefinition, ListedLimit},
+    limits::{CallerLimit, Limit, LimitDefinition, ListedLimit},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use super::access_explanation::named;
 use crate::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState};
 
 /// The caller of a node that requires no key.
@@ -18,6 +20,8 @@ const ANONYMOUS: &str = "anonymous";
 pub fn routes() -> OpenApiRouter<EdgeState> {
     OpenApiRouter::new()
         .routes(routes!(list_limits))
+        .routes(routes!(list_own_limits))
+        .routes(routes!(list_user_limits))
         .routes(routes!(set_limit, remove_limit))
 }
 
@@ -40,6 +44,73 @@ async fn list_limits(
         total: page.total,
         unanswered: page.unanswered,
     })
+}
+
+/// Lists the limits that apply to the caller: what is used, what is left, and when more is available.
+#[utoipa::path(
+    get, path = "/api/v1/me/limits", tag = "limits", params(PageQuery), responses((status = 200, body = Page<CallerLimit>))
+)]
+async fn list_own_limits(
+    State(state): State<EdgeState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<CallerLimit>> {
+    Json(limits_of(&state, &caller.principal, &caller.principal, &query).await)
+}
+
+/// Lists the limits that apply to a user, with the user's usage. The name of an API key without a user is `key:NAME`.
+#[utoipa::path(
+    get, path = "/api/v1/users/{name}/limits", tag = "limits", params(("name" = String, Path), PageQuery),
+    responses((status = 200, body = Page<CallerLimit>))
+)]
+async fn list_user_limits(
+    State(state): State<EdgeState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> ApiResult<Json<Page<CallerLimit>>> {
+    let user = named(&state, &name)?;
+    Ok(Json(limits_of(&state, &user, &caller.principal, &query).await))
+}
+
+/// The limits of a principal, without those that would name a server that is hidden from the reader.
+async fn limits_of(
+    state: &EdgeState,
+    principal: &Principal,
+    reader: &Principal,
+    query: &PageQuery,
+) -> Page<CallerLimit> {
+    let is_shown = |server: &str| match server.parse() {
+        Ok(name) if state.virtual_servers.get(server).is_some() => state.shows_virtual_server(reader, &name),
+        Ok(_) => state.shows_server(reader, server),
+        Err(_) => true, // a pattern
+    };
+    let mut counts = {
+        let policy = state.access.policy().load_full();
+        let caller = policy.caller(principal);
+        let user = caller.user().map(|user| &user.name);
+        let mut keys = state.access.keys_for(reader);
+        keys.retain(|key| principal.key_id == Some(key.id) || (user.is_some() && key.user.as_ref() == user));
+        let keys: Vec<String> = keys.into_iter().map(|key| key.name).collect();
+        state.limits.counts_of(&caller, &keys)
+    };
+    counts.retain(|count| {
+        let Limit { name, definition, .. } = count.limit();
+        query.search.as_deref().is_none_or(|search| name.contains(search))
+            && definition.server.as_deref().is_none_or(is_shown)
+    });
+    let page = Page::slice(counts.into_iter(), query.cursor.as_deref(), query.limit);
+    let mut items = state.limits.caller_limits(page.items).await;
+    for limit in &mut items {
+        let prices = &mut limit.definition.prices;
+        prices.retain(|tool, _| tool.split_once("__").is_none_or(|(server, _)| is_shown(server)));
+    }
+    Page {
+        items,
+        next_cursor: page.next_cursor,
+        total: page.total,
+        unanswered: page.unanswered,
+    }
 }
 
 /// Creates or replaces a limit. All nodes apply the limit when the response arrives. If the request changes only the

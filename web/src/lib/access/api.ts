@@ -5,6 +5,7 @@ import type {
   AccessExplanation,
   AccessQuestion,
   AccessRule,
+  CallerLimit,
   CallRecordPage,
   CallRecordQuery,
   CreatedKey,
@@ -73,6 +74,8 @@ export const accessRules = {
 
 export const limits = {
   list: (options?: CallOptions) => readAll<ListedLimit>("/limits", options),
+  /** The limits that apply to a user; without one, to the caller. */
+  usage: (user: string | undefined, options?: CallOptions) => readAll<CallerLimit>(user === undefined ? "/me/limits" : path`/users/${user}/limits`, options),
   /** Creates a limit, or replaces the one with this name. */
   put: (name: string, definition: LimitDefinition) => put<Limit>(path`/limits/${name}`, definition),
   remove: (name: string) => del<void>(path`/limits/${name}`),

@@ -88,6 +88,11 @@ export function conditionsText(definition: LimitDefinition): string {
   return given.map((name) => `${name} ${definition[name]}`).join(", ") || "all calls";
 }
 
+/** A number of calls or a cost, if it is known. */
+export function amountText(amount: number | undefined): string {
+  return amount === undefined ? "–" : cost.format(amount);
+}
+
 /** The used part of a limit in words, such as "480 of 1,000" or "ada: 480 of 1,000". */
 export function usageText({ definition, usage }: ListedLimit): string | null {
   if (!usage) return null;

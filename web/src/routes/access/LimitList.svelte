@@ -15,12 +15,14 @@
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
   import LimitDialog from "./LimitDialog.svelte";
+  import LimitUsageList from "./LimitUsageList.svelte";
 
   const REFRESH_MS = 5_000;
   /** From this part on, the bar warns. */
   const NEARLY_USED = 0.8;
   const list = new Resource<ListedLimit[]>();
   let known = $state.raw(NOTHING_KNOWN);
+  let user = $state("");
   let adding = $state(false);
   let editing = $state.raw<ListedLimit | null>(null);
   let removing = $state<string | null>(null);
@@ -97,6 +99,19 @@
     </div>
   {/if}
 </section>
+
+{#if list.data?.length && known.users.length > 0}
+  <section class="panel mt-4" aria-label="Usage by user">
+    <div class="panel-head">
+      <h2>Usage by user</h2>
+      <select class="field ml-auto w-auto max-w-48" aria-label="Show the usage of" bind:value={user}>
+        <option value="">Choose a user</option>
+        {#each known.users as name (name)}<option value={name}>{name}</option>{/each}
+      </select>
+    </div>
+    {#key user}{#if user !== ""}<LimitUsageList {user} />{/if}{/key}
+  </section>
+{/if}
 
 {#if adding || editing}
   {@const taken = (list.data ?? []).map((limit) => limit.name)}

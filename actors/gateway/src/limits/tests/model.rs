@@ -1,5 +1,5 @@
-//! Nodes that share a limit, played with delays, losses, kills and partitions: more than the limit is never spent within
-//! any period, and little of it is left unused.
+//! Nodes that share a limit, played with delays, losses, idle minutes, kills, restarts, drains and partitions: more than
+//! the limit is never spent within any period, and little of it is left unused.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::VecDeque;
@@ -9,14 +9,15 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
-use super::super::ledger::{Ledger, LedgerRecord, Terms};
+use super::super::identity::Identity;
+use super::super::ledger::{Ledger, LedgerRecord, Terms, Unit};
 use super::super::purse::{Purse, Take};
-use super::super::wire::{Answer, Borrow, Borrower};
+use super::super::wire::{Answer, Borrow};
 
 const STEP_MS: u64 = 10;
 
 struct Node {
-    id: NodeId,
+    identity: Identity,
     /// What its clock shows beyond the true time.
     ahead_ms: u64,
     purse: Purse,
@@ -56,12 +57,41 @@ struct World {
     spent: VecDeque<(u64, u64)>,
     total: u64,
     writes: u64,
+    /// The most that was spent within a period.
+    most: u64,
+    /// Borrowers act as in release 0.2: each purse numbers its loans from 0, and reports only with a request.
+    has_old_borrowers: bool,
+    /// The owner acts as in release 0.2: it writes only when it lends, and trusts all numbers.
+    has_old_owner: bool,
 }
+
+/// What happens to a node.
+#[derive(Debug, Clone, Copy)]
+enum Event {
+    /// No node gets calls for some minutes.
+    Idle,
+    Kill,
+    /// The node gives back what it has borrowed, and starts again.
+    Restart,
+    KillAll,
+    /// The counts of the node move to another one.
+    Drain,
+    Partition,
+}
+
+const EVENTS: [Event; 6] = [
+    Event::Idle,
+    Event::Kill,
+    Event::Restart,
+    Event::KillAll,
+    Event::Drain,
+    Event::Partition,
+];
 
 /// What goes wrong, and how often.
 #[derive(Clone, Copy)]
 struct Faults {
-    /// Mean time between kills and partitions.
+    /// Mean time between events.
     every_ms: u64,
     /// Of a hundred messages.
     lost: u32,
@@ -76,17 +106,11 @@ impl World {
     fn new(seed: u64, terms: Terms, demands: &[f64]) -> Self {
         let mut rng = Rng::with_seed(seed);
         let node = |(number, demand): (usize, &f64)| {
-            let id = NodeId::from_ulid(Ulid(number as u128 + 1));
+            let identity = Identity::new(NodeId::from_ulid(Ulid(number as u128 + 1)), rng.u64(..));
             Node {
-                id,
                 ahead_ms: rng.u64(0..1_000_000_000),
-                purse: Purse::new(
-                    Borrower {
-                        node: id,
-                        start: rng.u64(..),
-                    },
-                    terms.period_ms,
-                ),
+                purse: Purse::new(identity.clone(), terms.period_ms),
+                identity,
                 cut_until: 0,
                 down_until: 0,
                 question: None,
@@ -106,14 +130,19 @@ impl World {
             spent: VecDeque::new(),
             total: 0,
             writes: 0,
+            most: 0,
+            has_old_borrowers: false,
+            has_old_owner: false,
         }
     }
 
-    fn run(&mut self, until: u64, faults: Faults) {
+    fn run(&mut self, until: u64, faults: Faults, events: &[Event]) {
         while self.now < until {
             self.now += STEP_MS;
             if faults.every_ms != u64::MAX && self.rng.u64(0..faults.every_ms / STEP_MS) == 0 {
-                self.disturb();
+                let event = events[self.rng.usize(0..events.len())];
+                let number = self.rng.usize(0..self.nodes.len());
+                self.disturb(event, number);
             }
             for number in 0..self.nodes.len() {
                 if self.nodes[number].down_until <= self.now {
@@ -122,26 +151,108 @@ impl World {
                 }
             }
         }
+        assert!(self.most <= self.terms.units_max, "{} within a period", self.most);
     }
 
-    /// Kills a node, or cuts it off. If it was the owner, another one follows.
-    fn disturb(&mut self) {
-        let number = self.rng.usize(0..self.nodes.len());
-        let lasts_ms = self.rng.u64(1_000..20_000);
-        let node = &mut self.nodes[number];
-        if self.rng.bool() {
-            node.cut_until = self.now + lasts_ms;
-        } else {
-            node.down_until = self.now + lasts_ms;
-            let start = self.rng.u64(..);
-            node.purse = Purse::new(Borrower { node: node.id, start }, self.terms.period_ms);
-            node.question = None;
+    fn disturb(&mut self, event: Event, number: usize) {
+        let until = self.now + self.rng.u64(1_000..20_000);
+        match event {
+            Event::Idle => {
+                for _ in 0..self.rng.u8(1..4) {
+                    self.now += MINUTE_MS;
+                    (0..self.nodes.len()).for_each(|number| self.rest(number));
+                }
+                return;
+            }
+            Event::KillAll => {
+                return (0..self.nodes.len()).for_each(|number| self.disturb(Event::Kill, number));
+            }
+            Event::Restart => {
+                let clock = self.clock(number);
+                self.nodes[number].purse.suspend(clock);
+                self.report(number);
+                return self.disturb(Event::Kill, number);
+            }
+            Event::Kill => {
+                let node = &mut self.nodes[number];
+                node.down_until = until;
+                node.identity = Identity::new(node.identity.borrower.node, self.rng.u64(..));
+                self.drop_purse(number);
+            }
+            Event::Partition => self.nodes[number].cut_until = until,
+            Event::Drain => {}
         }
         if number == self.owner {
             self.ledger = None;
             self.owner = (number + 1) % self.nodes.len();
             self.vacant_until = self.now + self.rng.u64(1_000..2_500);
         }
+    }
+
+    /// What a node does once a minute.
+    fn rest(&mut self, number: usize) {
+        let clock = self.clock(number);
+        let node = &mut self.nodes[number];
+        node.question = None;
+        if node.purse.is_idle(clock) {
+            self.drop_purse(number);
+        } else {
+            self.report(number);
+        }
+    }
+
+    fn drop_purse(&mut self, number: usize) {
+        let node = &mut self.nodes[number];
+        if self.has_old_borrowers {
+            node.identity = Identity::new(node.identity.borrower.node, node.identity.borrower.start);
+        }
+        node.purse = Purse::new(node.identity.clone(), self.terms.period_ms);
+        node.question = None;
+    }
+
+    fn report(&mut self, number: usize) {
+        let clock = self.clock(number);
+        if !self.has_old_borrowers && self.nodes[number].purse.has_reports(clock) {
+            self.ask_and_wait(number, 0);
+        }
+    }
+
+    /// One call, which waits for the owner if need be.
+    fn call_and_wait(&mut self, number: usize, units: u64) {
+        if self.nodes[number].down_until > self.now {
+            return;
+        }
+        let clock = self.clock(number);
+        if self.nodes[number].purse.look(clock, units) == Take::Empty {
+            self.ask_and_wait(number, units);
+        }
+        let clock = self.clock(number);
+        if let Take::Taken { .. } = self.nodes[number].purse.take(clock, units) {
+            self.spend(units);
+        }
+    }
+
+    fn ask(&mut self, number: usize, units: u64) {
+        let clock = self.clock(number);
+        let node = &mut self.nodes[number];
+        node.question = Some(Question {
+            request: node.purse.request(clock, units),
+            asked_at: clock,
+            arrives_at: self.now + self.rng.u64(0..30),
+            answer: None,
+        });
+    }
+
+    fn ask_and_wait(&mut self, number: usize, units: u64) {
+        self.ask(number, units);
+        while self.nodes[number].question.is_some() {
+            self.now += STEP_MS;
+            self.carry(number, 0);
+        }
+    }
+
+    fn clock(&self, number: usize) -> u64 {
+        self.now + self.nodes[number].ahead_ms
     }
 
     fn is_reachable(&self, number: usize) -> bool {
@@ -163,16 +274,10 @@ impl World {
                 Take::Empty => Some(1),
                 Take::Refused { .. } | Take::Unavailable { .. } => None,
             };
-            let node = &mut self.nodes[number];
             if let Some(units) = ask_for
-                && node.question.is_none()
+                && self.nodes[number].question.is_none()
             {
-                node.question = Some(Question {
-                    request: node.purse.request(clock, units),
-                    asked_at: clock,
-                    arrives_at: self.now + self.rng.u64(0..30),
-                    answer: None,
-                });
+                self.ask(number, units);
             }
         }
     }
@@ -188,11 +293,7 @@ impl World {
             self.spent.pop_front();
         }
         let spent: u64 = self.spent.iter().map(|(_, units)| units).sum();
-        assert!(
-            spent <= self.terms.units_max,
-            "{spent} within a period at {}",
-            self.now
-        );
+        self.most = self.most.max(spent);
     }
 
     /// Brings a question to the owner, or its answer back.
@@ -222,34 +323,50 @@ impl World {
         }
     }
 
-    /// What the owner does, as in `host`: recall from others before a refusal, write before lending.
+    /// What the owner does, as in `owner`: recall from others before a refusal, write before answering.
     fn answer(&mut self, request: &Borrow) -> Answer {
         let clock = self.now + self.nodes[self.owner].ahead_ms;
+        let distrusts = self.has_old_borrowers && !self.has_old_owner;
         let mut ledger = self.ledger.take().unwrap_or_else(|| match &self.written {
             None => Ledger::new(self.terms),
             Some(written) => {
                 // The next owner has applied the record some time after it was written.
                 let age_ms = (self.now - written.at).saturating_sub(self.rng.u64(0..300));
-                Ledger::restore(self.terms, &written.record, age_ms, clock)
+                let mut ledger = Ledger::restore(self.terms, &written.record, age_ms, clock);
+                ledger.write_off(|_, _| distrusts);
+                ledger
             }
         });
+        ledger.write_off(|borrower, number| {
+            distrusts && borrower == request.borrower && number >= request.number
+        });
         let mut answer = ledger.borrow(clock, request);
-        if matches!(answer, Answer::Refused { .. }) {
+        if request.units > 0 && matches!(answer, Answer::Refused { .. }) {
             for other in ledger.other_borrowers(request.borrower.node) {
-                let number = self.nodes.iter().position(|node| node.id == other).unwrap();
+                let is_other = |node: &Node| node.identity.borrower.node == other;
+                let number = self.nodes.iter().position(is_other).unwrap();
                 if self.is_reachable(number) {
                     let node = &mut self.nodes[number];
+                    if node.question.is_none() {
+                        node.purse.give_up(self.now + node.ahead_ms);
+                    }
                     let closed = node.purse.give_back(self.now + node.ahead_ms);
                     ledger.close(clock, node.purse.borrower(), &closed);
                 }
             }
             answer = ledger.borrow(clock, request);
         }
-        self.writes += 1;
-        self.written = Some(Written {
-            record: ledger.record(clock, self.writes, Timestamp::default()),
-            at: self.now,
-        });
+        let is_written = match self.has_old_owner {
+            true => matches!(answer, Answer::Lent { .. }),
+            false => request.must_be_recorded(answer),
+        };
+        if is_written {
+            self.writes += 1;
+            self.written = Some(Written {
+                record: ledger.record(clock, self.writes, Timestamp::default()),
+                at: self.now,
+            });
+        }
         self.ledger = Some(ledger);
         answer
     }
@@ -261,6 +378,14 @@ fn per_minute(units_max: u64) -> Terms {
     Terms {
         units_max,
         period_ms: MINUTE_MS,
+        unit: Unit::Calls,
+    }
+}
+
+fn per_day(units_max: u64) -> Terms {
+    Terms {
+        period_ms: 24 * 60 * MINUTE_MS,
+        ..per_minute(units_max)
     }
 }
 
@@ -279,7 +404,7 @@ fn a_limit_is_used_up_and_never_exceeded() {
     ] {
         for seed in 0..4 {
             let mut world = World::new(seed, per_minute(units_max), &demands);
-            world.run(20 * MINUTE_MS, CALM);
+            world.run(20 * MINUTE_MS, CALM, &[]);
             let used = used(&world, 20);
             assert!(used >= 0.95, "{used} of {units_max} for {demands:?}, seed {seed}");
         }
@@ -287,7 +412,7 @@ fn a_limit_is_used_up_and_never_exceeded() {
 }
 
 #[test]
-fn kills_partitions_and_losses_never_raise_a_limit() {
+fn events_and_losses_never_raise_a_limit() {
     let faults = Faults {
         every_ms: 15_000,
         lost: 10,
@@ -295,7 +420,7 @@ fn kills_partitions_and_losses_never_raise_a_limit() {
     for seed in 0..40 {
         let units_max = [3, 50, 1_000][seed as usize % 3];
         let mut world = World::new(seed, per_minute(units_max), &[0.5, 2.0, 0.1, 0.5]);
-        world.run(20 * MINUTE_MS, faults);
+        world.run(20 * MINUTE_MS, faults, &EVENTS);
         assert!(world.total > 0);
     }
 }
@@ -308,7 +433,7 @@ fn a_kill_now_and_then_leaves_little_unused() {
     };
     for seed in 0..10 {
         let mut world = World::new(seed, per_minute(1_000), &[1.0, 1.0, 1.0]);
-        world.run(30 * MINUTE_MS, faults);
+        world.run(30 * MINUTE_MS, faults, &[Event::Kill, Event::Partition]);
         let used = used(&world, 30);
         assert!(used >= 0.95, "{used}, seed {seed}");
     }
@@ -318,8 +443,97 @@ fn a_kill_now_and_then_leaves_little_unused() {
 fn light_use_costs_few_writes() {
     // Three nodes with a call every two seconds each, of a thousand a minute.
     let mut world = World::new(1, per_minute(1_000), &[0.005, 0.005, 0.005]);
-    world.run(60 * MINUTE_MS, CALM);
+    world.run(60 * MINUTE_MS, CALM, &[]);
     assert!(world.total > 5_000, "{}", world.total);
     let writes_per_minute = world.writes / 60;
     assert!(writes_per_minute <= 12, "{writes_per_minute} writes a minute");
+}
+
+/// The calls that each of eight users gets of one a day. All see the same events, and call at different nodes. `releases` says
+/// which nodes are old.
+fn daily_calls(seed: u64, releases: impl Fn(&mut World)) -> Vec<u64> {
+    let mut rng = Rng::with_seed(seed);
+    let mut events = [EVENTS, EVENTS, [Event::Idle; 6]].concat();
+    rng.shuffle(&mut events);
+    let events: Vec<(Event, usize)> = events.into_iter().map(|event| (event, rng.usize(0..3))).collect();
+    let calls_of = |user: usize| {
+        let mut world = World::new(rng.u64(..), per_day(1), &[0.0; 3]);
+        world.owner = user % 3;
+        releases(&mut world);
+        for (event, number) in &events {
+            world.disturb(*event, *number);
+            for _ in 0..rng.u8(0..4) {
+                world.now += rng.u64(0..10_000);
+                world.call_and_wait(rng.usize(0..3), 1);
+            }
+        }
+        // All nodes are back, and the day is far from over.
+        world.disturb(Event::Idle, 0);
+        (0..3).for_each(|number| world.call_and_wait(number, 1));
+        world.total
+    };
+    (0..8).map(calls_of).collect()
+}
+
+#[test]
+fn eight_users_with_one_call_a_day_get_eight_calls() {
+    for seed in 0..200 {
+        assert_eq!(daily_calls(seed, |_| {}), [1; 8], "seed {seed}");
+    }
+}
+
+#[test]
+fn a_daily_limit_is_exact_if_either_the_owner_or_the_borrowers_are_upgraded() {
+    for seed in 0..200 {
+        let old_owner = daily_calls(seed, |world| world.has_old_owner = true);
+        let old_borrowers = daily_calls(seed, |world| world.has_old_borrowers = true);
+        assert_eq!([old_owner, old_borrowers], [[1; 8]; 2], "seed {seed}");
+    }
+}
+
+#[test]
+fn a_loan_of_an_old_owner_is_not_lent_again_by_an_upgraded_one() {
+    // Without the upgrade, the model shows the fault of release 0.2.
+    for (is_upgraded, is_request_lost, calls) in [(false, false, 2), (true, false, 1), (true, true, 1)] {
+        let mut world = World::new(0, per_day(1), &[0.0; 3]);
+        (world.has_old_owner, world.has_old_borrowers) = (true, true);
+        world.call_and_wait(2, 1);
+        world.call_and_wait(2, 1);
+        world.disturb(Event::Idle, 0);
+        world.disturb(Event::Drain, 0);
+        world.has_old_owner = !is_upgraded;
+        if is_request_lost {
+            world.call_and_wait(2, 1);
+        }
+        world.now += 5_000;
+        world.call_and_wait(2, 1);
+        assert_eq!(world.total, calls);
+    }
+}
+
+#[test]
+fn a_daily_budget_is_spent_to_the_last_call_if_no_node_is_killed() {
+    for seed in 0..200 {
+        let mut world = World::new(seed, per_day(1_000), &[0.0; 3]);
+        for _ in 0..20 {
+            let number = world.rng.usize(0..3);
+            world.call_and_wait(number, 10);
+            let event = [Event::Idle, Event::Restart, Event::Drain, Event::Partition][world.rng.usize(0..4)];
+            let number = world.rng.usize(0..3);
+            world.disturb(event, number);
+            world.now += 30_000;
+        }
+        (0..100).for_each(|_| world.call_and_wait(0, 10));
+        assert_eq!(world.total, 1_000, "seed {seed}");
+    }
+}
+
+#[test]
+fn a_unit_whose_answer_was_lost_can_be_spent_at_another_node() {
+    let mut world = World::new(0, per_day(1), &[0.0; 3]);
+    let clock = world.clock(1);
+    let request = world.nodes[1].purse.request(clock, 1);
+    assert!(matches!(world.answer(&request), Answer::Lent { .. }));
+    world.call_and_wait(2, 1);
+    assert_eq!(world.total, 1);
 }
