@@ -43,10 +43,10 @@ pub struct LimitDefinition {
     /// Count only calls with the API key of this name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// Count only calls to this server; `*` stands for any characters.
+    /// Count only calls to this server, or through this virtual server; `*` stands for any characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server: Option<String>,
-    /// Count only calls of this tool, by its name at the server; `*` stands for any characters: `delete_*`.
+    /// Count only calls of this tool, by its name at the server or virtual server; `*` stands for any characters: `delete_*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tool: Option<String>,
     /// Whether all matching calls count together, or the calls of each user or API key count separately.

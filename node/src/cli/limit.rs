@@ -73,7 +73,7 @@ pub struct SetArgs {
     // `key` is the caller's API key, which every command takes.
     #[arg(long, value_name = "NAME")]
     key_name: Option<String>,
-    /// Count only calls to this server; * stands for any characters; '' removes the restriction.
+    /// Count only calls to this server, or through this virtual server; * stands for any characters; '' removes the restriction.
     #[arg(long)]
     server: Option<String>,
     /// Count only calls to this tool; * stands for any characters; '' removes the restriction.

@@ -247,3 +247,32 @@ async fn a_restart_keeps_what_is_left_of_a_limit() {
     let listed = node.api.get("/api/v1/limits").await.ok();
     assert_eq!(listed["items"][0]["usage"]["amount"], 1.0, "{listed}");
 }
+
+#[tokio::test]
+async fn a_limit_on_a_virtual_server_counts_the_calls_through_it() {
+    let (node, upstream) = shop().await;
+    node.wait_tools("shop").await;
+    let desk = json!({ "items": [{ "server": "shop", "name": "echo", "as": "say" }] });
+    node.api.put("/api/v1/virtual/desk", &desk).await.ok();
+    for limit in [
+        "a-desk --calls 2/day --server desk",
+        "b-renamed --calls 9/day --server desk --tool say",
+        "c-money --cost 9/day --price desk__say=2 --price shop__*=1",
+        "d-shop --calls 9/day --server shop",
+    ] {
+        let line: Vec<&str> = ["limit", "set"].into_iter().chain(limit.split(' ')).collect();
+        node.cli(&line).await.ok();
+    }
+    let before = upstream.calls();
+    for era in Era::BOTH.into_iter().chain(Era::BOTH) {
+        let client = node.mcp("/mcp/virtual/desk", era).await;
+        client.call_tool(CallToolRequestParams::new("say")).await.unwrap();
+    }
+    assert_eq!(upstream.calls(), before + 2);
+    let hello = json!({ "arguments": { "text": "hello" } });
+    node.api.post(CALL, &hello).await.ok();
+    let listed = node.api.get("/api/v1/limits").await.ok();
+    let items = listed["items"].as_array().unwrap().iter();
+    let used: Value = items.map(|item| item["usage"]["amount"].clone()).collect();
+    assert_eq!(used, json!([2.0, 2.0, 5.0, 3.0]));
+}

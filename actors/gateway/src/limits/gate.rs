@@ -60,6 +60,7 @@ fn with_limited_call<T>(
         is_member: &|group| caller.is_member_of(group),
         server: server.as_str(),
         tool: tool.unwrap_or_default(),
+        via: caller.principal.via.as_deref(),
         is_further_search: *source == CallSource::ChatSearch,
     })
 }

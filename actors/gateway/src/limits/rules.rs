@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use sha2::{Digest, Sha256};
+use troupe_protocol::access::Via;
 use troupe_protocol::limits::{Limit, LimitShare};
 
 use super::LIMITS_MAX;
@@ -29,8 +30,21 @@ pub struct LimitedCall<'a> {
     pub server: &'a str,
     /// The tool's name at the server.
     pub tool: &'a str,
+    /// The virtual server through which the call comes.
+    pub via: Option<&'a Via>,
     /// Whether Troupe makes the call as a further search for one question.
     pub is_further_search: bool,
+}
+
+impl<'a> LimitedCall<'a> {
+    /// Each server and tool by which a limit can name the call: at a virtual server, a tool has its own name and the new one.
+    fn names(self) -> impl Iterator<Item = (&'a str, &'a str)> {
+        let at_virtual_server = self.via.into_iter().flat_map(move |via| {
+            let tools = via.names_of(self.server, self.tool).chain([self.tool]);
+            tools.map(move |tool| (via.name.as_str(), tool))
+        });
+        std::iter::once((self.server, self.tool)).chain(at_virtual_server)
+    }
 }
 
 /// A limit with the counts that this node takes part in.
@@ -51,8 +65,9 @@ impl Rule {
             let pattern = pattern.as_ref();
             pattern.is_none_or(|pattern| matches(pattern, name))
         };
-        let is_about = fits(&definition.server, call.server)
-            && fits(&definition.tool, call.tool)
+        let is_about = call
+            .names()
+            .any(|(server, tool)| fits(&definition.server, server) && fits(&definition.tool, tool))
             && self.is_about_caller(call.user, call.key, call.is_member);
         // The caller does not decide how many searches Troupe makes, but each search uses its server and costs money.
         let is_about_callers =
@@ -60,7 +75,11 @@ impl Rule {
         match &self.prices {
             _ if !is_about || (call.is_further_search && is_about_callers) => 0,
             None => 1,
-            Some(prices) => prices.of(call.server, call.tool),
+            Some(prices) => call
+                .names()
+                .map(|(server, tool)| prices.of(server, tool))
+                .max()
+                .unwrap_or(0),
         }
     }
 
@@ -171,7 +190,15 @@ impl Rules {
         let of_user = self.of_user.get(call.user);
         let of_key = call.key.and_then(|key| self.of_key.get(key));
         let of_server = self.of_server.get(call.server);
-        let named = [of_user, of_key, of_server].into_iter().flatten().flatten();
+        let via = call
+            .via
+            .map(|via| via.name.as_str())
+            .filter(|name| *name != call.server);
+        let of_virtual_server = via.and_then(|name| self.of_server.get(name));
+        let named = [of_user, of_key, of_server, of_virtual_server]
+            .into_iter()
+            .flatten()
+            .flatten();
         self.general.iter().chain(named).filter_map(move |rule| {
             let units = rule.units(call);
             (units > 0).then(|| {
@@ -265,6 +292,7 @@ mod tests {
             is_member: &|group| user == "ana" && group == "agents",
             server,
             tool,
+            via: None,
             is_further_search: false,
         };
         charged_for(rules, &call)
@@ -404,6 +432,7 @@ mod tests {
                 is_member: &|_| false,
                 server: "files",
                 tool: "read_file",
+                via: None,
                 is_further_search,
             };
             let charged = charged_for(&rules, &call).into_iter();

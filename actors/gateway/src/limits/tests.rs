@@ -80,6 +80,7 @@ impl Bed {
             is_member: &|_| false,
             server: "shop",
             tool: "order",
+            via: None,
             is_further_search: false,
         };
         match self.nodes[number].0.admission(&call) {

@@ -43,11 +43,11 @@ group?: string,
  */
 key?: string, 
 /**
- * Count only calls to this server; `*` stands for any characters.
+ * Count only calls to this server, or through this virtual server; `*` stands for any characters.
  */
 server?: string, 
 /**
- * Count only calls of this tool, by its name at the server; `*` stands for any characters: `delete_*`.
+ * Count only calls of this tool, by its name at the server or virtual server; `*` stands for any characters: `delete_*`.
  */
 tool?: string, 
 /**
