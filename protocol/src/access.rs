@@ -19,6 +19,7 @@ use crate::server::ServerName;
 use crate::time::Timestamp;
 
 mod audit;
+mod changes;
 mod rules;
 mod secret;
 mod secret_source;
@@ -26,6 +27,7 @@ mod users;
 mod via;
 
 pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery};
+pub use changes::{AccessChange, AccessDefault, AccessImpact, AffectedCalls, NewAccessDefault};
 pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
     RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,

@@ -192,6 +192,9 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/access/rules", ADMIN),
     rule("DELETE", "/api/v1/access/rules/{id}", ADMIN),
     rule("POST", "/api/v1/access/explain", ADMIN),
+    rule("POST", "/api/v1/access/preview", ADMIN),
+    rule("GET", "/api/v1/access/default", ADMIN),
+    rule("PUT", "/api/v1/access/default", ADMIN),
     // the official registry API
     rule("GET", "/v0.1/servers", Access::Registry),
     rule("GET", "/v0.1/servers/{name}/versions", Access::Registry),

@@ -2,14 +2,15 @@
 
 use std::{process::ExitCode, str::FromStr};
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 use serde_json::Value;
 use troupe_protocol::{
     access::{
-        AccessExplanation, AccessQuestion, AccessRule, InvalidCaller, NewAccessRule, RuleApprover,
-        RuleCaller, RuleEffect, ToolAnnotation,
+        AccessChange, AccessDefault, AccessExplanation, AccessQuestion, AccessRule, InvalidCaller,
+        NewAccessDefault, NewAccessRule, RuleApprover, RuleCaller, RuleEffect, ToolAnnotation,
     },
     api::{PAGE_ITEMS_MAX, Page},
+    error::{Code, Problem},
 };
 
 use super::{
@@ -20,11 +21,17 @@ use super::{
     unknown_names::{self, Names},
 };
 
+mod impact;
+
+use impact::Preview;
+pub use impact::note_closed;
+
 const EXAMPLES: &str = "Examples:
   troupe access allow group:sales crm  # only sales may use the server crm
   troupe access deny everyone shop --tool 'delete_*'
   troupe access allow group:interns '*' --annotation read_only
   troupe access deny user:bot shop --tool refund --if 'arguments.amount > 100'
+  troupe access deny everyone files --tool write_file --if '!arguments.path.isWithin(\"/shared\")'
   troupe access ask group:sales crm --tool 'delete_*' --approver group:managers
 
 A deny rule overrides every other rule. If a server has an allow rule, calls that match no
@@ -35,8 +42,8 @@ call must match one of them, too.";
 pub enum AccessCommand {
     /// Add a rule that allows calls.
     ///
-    /// A server without allow rules is open to every user. Once a server has an allow rule, only calls that match an
-    /// allow rule are permitted.
+    /// A server without allow rules is open to every user, unless `troupe access default` closes it. Once a server has
+    /// an allow rule, only calls that match an allow rule are permitted.
     #[command(after_help = EXAMPLES)]
     Allow(RuleArgs),
     /// Add a rule that denies calls. A deny rule overrides every allow rule.
@@ -60,13 +67,24 @@ pub enum AccessCommand {
     Remove {
         /// ID of the rule; see `troupe access list`.
         id: String,
+        #[command(flatten)]
+        opening: OpeningArgs,
+    },
+    /// Show or set whether new servers are open to every user, or closed until an allow rule opens them.
+    ///
+    /// The setting applies to all nodes. Closing changes nothing for the servers that exist.
+    Default {
+        /// Access to new servers [default: show the setting].
+        access: Option<DefaultAccess>,
+        #[command(flatten)]
+        opening: OpeningArgs,
     },
     /// Show whether a user or key may call a tool, and which rule decides.
     Explain {
         /// Name of the user or key. If a user and a key have the same name, use user:NAME or key:NAME.
         name: String,
         /// Tool as SERVER__TOOL, such as crm__delete_order. To check access to resources and prompts, enter only the
-        /// name of the server.
+        /// name of the server. SERVER can be a virtual server.
         tool: String,
         /// Arguments of the call as a JSON object, such as '{"amount": 50}'. Needed if a rule has a condition (--if).
         #[arg(long, value_name = "JSON")]
@@ -74,15 +92,34 @@ pub enum AccessCommand {
     },
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum DefaultAccess {
+    /// Every user may call a server that has no allow rule.
+    Open,
+    /// No user may call a new server until it has an allow rule.
+    Closed,
+}
+
+/// Options of commands that can open a server to every user.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct OpeningArgs {
+    /// Show who would gain and lose access, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask before a server becomes open to every user.
+    #[arg(long, short)]
+    yes: bool,
+}
+
 #[derive(Debug, Args)]
 pub struct RuleArgs {
     /// Callers to which the rule applies: everyone, user:NAME, group:NAME, key:NAME, or role:ROLE (user, operator or
     /// admin); comma-separated.
     callers: CallerList,
-    /// Servers to which the rule applies, separated by spaces or commas; * stands for any characters.
+    /// Servers or virtual servers to which the rule applies, separated by spaces or commas; * stands for any characters.
     #[arg(required = true, num_args = 1.., value_delimiter = ',')]
     servers: Vec<String>,
-    /// Apply the rule only to this tool; * stands for any characters; can be repeated.
+    /// Apply the rule only to this tool, as TOOL or SERVER__TOOL; * stands for any characters; can be repeated.
     #[arg(long = "tool", value_name = "TOOL")]
     tools: Vec<String>,
     /// Apply the rule only to tools with this annotation: read_only, destructive, idempotent or open_world; can be
@@ -95,6 +132,9 @@ pub struct RuleArgs {
     /// Note on the rule. If a deny rule refuses a call, the caller sees the note.
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     note: String,
+    /// Show who would gain and lose access, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
 }
 
 /// Callers in one word. A `Vec` would appear as `<CALLERS>...` in the help, as if spaces separated the callers.
@@ -127,11 +167,47 @@ pub async fn run(client: &Client, command: AccessCommand, output: Output) -> Res
         AccessCommand::List => {
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
             let rules = client.get(&["access", "rules"], &[limit]).await?;
-            output.show(rules, |page: Page<AccessRule>| in_words(page.items))?;
+            let default = impact::read_default(client).await;
+            output.show(rules, |page: Page<AccessRule>| match page.items.is_empty() {
+                true if default.closed => "no access rules".to_owned(),
+                _ => in_words(page.items),
+            })?;
+            if default.closed {
+                output.note(&default_in_words(default));
+            }
         }
-        AccessCommand::Remove { id } => {
-            let answer = client.delete(&["access", "rules", &id]).await?;
-            output.show(answer, |_: Value| format!("removed access rule {id}"))?;
+        AccessCommand::Remove { id, opening } => {
+            let Ok(rule) = id.parse() else {
+                let detail = format!("access rule {id:?} does not exist; see `troupe access list`");
+                return Err(CliError::Problem(Box::new(Problem::new(
+                    Code::AccessRuleNotFound,
+                    detail,
+                ))));
+            };
+            let preview = Preview::of(client, &AccessChange::Remove(rule), opening.dry_run, output).await?;
+            if !opening.dry_run {
+                preview.confirm("Remove the last allow rule?", opening.yes)?;
+                let answer = client.delete(&["access", "rules", &id]).await?;
+                output.show(answer, |_: Value| format!("removed access rule {id}"))?;
+            }
+            preview.show(output)?;
+        }
+        AccessCommand::Default { access: None, .. } => {
+            output.show(client.get(&["access", "default"], &[]).await?, default_in_words)?;
+        }
+        AccessCommand::Default {
+            access: Some(access),
+            opening,
+        } => {
+            let new = NewAccessDefault {
+                closed: access == DefaultAccess::Closed,
+            };
+            let preview = Preview::of(client, &AccessChange::Default(new), opening.dry_run, output).await?;
+            if !opening.dry_run {
+                preview.confirm("Open these servers?", opening.yes)?;
+                output.show(client.put(&["access", "default"], &new).await?, default_in_words)?;
+            }
+            preview.show(output)?;
         }
         AccessCommand::Explain {
             name,
@@ -181,11 +257,32 @@ async fn add(
     };
     unknown_names::warn(client, &[names], output).await;
     tool_details::warn_of_condition(client, &rule, output).await;
-    let added = client.post(&["access", "rules"], &rule).await?;
-    output.show(added, |rule: AccessRule| {
-        let id = rule.id;
-        format!("{}\nadded access rule {id}", in_words(vec![rule]))
-    })
+    let preview = Preview::of(client, &AccessChange::Add(rule.clone()), args.dry_run, output).await?;
+    if !args.dry_run {
+        let added = client.post(&["access", "rules"], &rule).await?;
+        let done = if preview.has_existing_rule() {
+            "kept the existing"
+        } else {
+            "added"
+        };
+        output.show(added, |rule: AccessRule| {
+            let id = rule.id;
+            format!("{}\n{done} access rule {id}", in_words(vec![rule]))
+        })?;
+    }
+    preview.show(output)
+}
+
+fn default_in_words(default: AccessDefault) -> String {
+    let closed = "new servers are closed until an allow rule opens them";
+    match (default.closed, default.open_servers.is_empty()) {
+        (false, _) => "new servers are open to every user until they have an allow rule".to_owned(),
+        (true, true) => closed.to_owned(),
+        (true, false) => format!(
+            "{closed}\nthese earlier servers are open while they have no allow rule: {}",
+            impact::listed(&default.open_servers)
+        ),
+    }
 }
 
 fn explained(answer: AccessExplanation) -> String {
@@ -199,8 +296,11 @@ fn explained(answer: AccessExplanation) -> String {
         true => answer.reason, // says so
         false => format!("{decided}: {}", answer.reason),
     };
-    let rule = answer.rule.map(|rule| format!("\n{}", in_words(vec![rule])));
-    format!("{decided}{}", rule.unwrap_or_default())
+    let rules: Vec<AccessRule> = answer.rule.into_iter().chain(answer.closed_by).collect();
+    match rules.is_empty() {
+        true => decided,
+        false => format!("{decided}\n{}", in_words(rules)),
+    }
 }
 
 fn in_words(rules: Vec<AccessRule>) -> String {

@@ -165,7 +165,7 @@ async fn keeps_first_key(client: &Client, node: &str) -> bool {
 }
 
 /// Whether a person can answer a prompt. Scripts need no confirmation.
-fn has_terminal() -> bool {
+pub(super) fn has_terminal() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 

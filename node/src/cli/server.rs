@@ -327,6 +327,7 @@ async fn add(client: &Client, args: AddArgs, output: Output) -> Result<ExitCode,
     let ended = start::show_server(client, &name, "registered", detail, wait, output).await;
     let tools = server.tool_timeouts_ms.keys().cloned().collect();
     unknown_names::warn_of_tools(client, &name, tools, output).await;
+    super::access::note_closed(client, vec![name], output).await;
     ended
 }
 

@@ -23,7 +23,8 @@ pub async fn warn_of_read_only(client: &Client, scope: &KeyScope, output: Output
         servers: scope.servers.clone(),
         tools: scope.tools.clone(),
     };
-    let tools = unknown_names::listed_tools(client, &names).await;
+    let mut tools = unknown_names::listed_tools(client, &names).await;
+    tools.retain(is_described);
     for server in without_read_only(&tools) {
         output.note(&format!(
             "warning: the key can call no tool of {server}, because the server marks none of them as read-only"
@@ -44,6 +45,11 @@ fn without_read_only(tools: &[ListedTool]) -> Vec<&str> {
     servers
 }
 
+/// Of the tools of a virtual server, only the names are known.
+fn is_described(tool: &ListedTool) -> bool {
+    tool.description.get("inputSchema").is_some()
+}
+
 fn annotations_of(tool: &ListedTool) -> ToolAnnotations {
     to_raw_value(&tool.description).map_or(ToolAnnotations::UNKNOWN, |raw| ToolAnnotations::of_tool(&raw))
 }
@@ -60,6 +66,7 @@ pub async fn warn_of_condition(client: &Client, rule: &NewAccessRule, output: Ou
         tools: rule.tools.clone(),
     };
     let mut tools = unknown_names::listed_tools(client, &names).await;
+    tools.retain(is_described);
     tools.retain(|tool| {
         let has = annotations_of(tool);
         rule.annotations.is_empty() || rule.annotations.iter().any(|wanted| has.has(*wanted))

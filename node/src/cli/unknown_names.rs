@@ -3,7 +3,7 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use troupe_actors::policy::matches;
+use troupe_actors::policy::{matches, names_tool, without_server};
 use troupe_config::nearest;
 use troupe_protocol::{
     api::{PAGE_ITEMS_MAX, Page},
@@ -69,7 +69,12 @@ pub async fn listed_tools(client: &Client, names: &Names) -> Vec<ListedTool> {
         return Vec::new();
     };
     let mut tools = tools(client, names, &known).await;
-    let is_named = |tool: &ListedTool| names.tools.iter().any(|pattern| matches(pattern, tool.name()));
+    let is_named = |tool: &ListedTool| {
+        names
+            .tools
+            .iter()
+            .any(|pattern| names_tool(pattern, &tool.server, tool.name()))
+    };
     tools.retain(|tool| names.tools.is_empty() || is_named(tool));
     tools
 }
@@ -208,6 +213,7 @@ struct KnownServer {
     name: String,
     /// Whether its tools can be read without waiting.
     is_online: bool,
+    is_virtual: bool,
 }
 
 async fn servers(client: &Client) -> Option<Vec<KnownServer>> {
@@ -218,6 +224,7 @@ async fn servers(client: &Client) -> Option<Vec<KnownServer>> {
         known.extend(page.items.iter().map(|server| KnownServer {
             name: server.name.to_string(),
             is_online: matches!(server.status, HealthStatus::Online | HealthStatus::Degraded),
+            is_virtual: false,
         }));
         cursor = page.next_cursor;
         if cursor.is_none() {
@@ -227,6 +234,7 @@ async fn servers(client: &Client) -> Option<Vec<KnownServer>> {
                 Some(KnownServer {
                     name: server["name"].as_str()?.to_owned(),
                     is_online: false,
+                    is_virtual: true,
                 })
             }));
             return Some(known);
@@ -244,13 +252,20 @@ async fn page<T: DeserializeOwned>(client: &Client, list: &str, cursor: Option<S
 
 /// The tools of these servers. Empty if there are too many servers.
 async fn tools(client: &Client, names: &Names, known: &[KnownServer]) -> Vec<ListedTool> {
-    let is_meant = |server: &&KnownServer| server.is_online && names.is_about(&server.name);
+    let is_meant = |server: &&KnownServer| match server.is_virtual {
+        true => names.servers.contains(&server.name),
+        false => server.is_online && names.is_about(&server.name),
+    };
     let servers: Vec<&KnownServer> = known.iter().filter(is_meant).collect();
     let mut tools = Vec::new();
     if servers.len() > SERVERS_READ_MAX {
         return tools;
     }
     for server in servers {
+        if server.is_virtual {
+            tools.extend(tools_of_virtual(client, &server.name).await);
+            continue;
+        }
         let listed = client.get(&["servers", &server.name, "tools"], &[]).await;
         let listed = listed.unwrap_or_default();
         let listed = listed["items"].as_array().into_iter().flatten();
@@ -262,17 +277,45 @@ async fn tools(client: &Client, names: &Names, known: &[KnownServer]) -> Vec<Lis
     tools
 }
 
+/// The tools of a virtual server, without descriptions: under their names there, and at their servers.
+async fn tools_of_virtual(client: &Client, server: &str) -> Vec<ListedTool> {
+    let detail = client.get(&["virtual", server], &[]).await.unwrap_or_default();
+    let items = detail["definition"]["items"].as_array().into_iter().flatten();
+    let names = items
+        .flat_map(|item| [&item["as"], &item["name"]])
+        .filter(|name| name.is_string());
+    let tool = |name: &Value| ListedTool {
+        server: server.to_owned(),
+        description: serde_json::json!({ "name": name }),
+    };
+    names.map(tool).collect()
+}
+
 fn warnings(names: &Names, servers: &[String], tools: &[(String, String)]) -> Vec<String> {
     let known_servers: Vec<&str> = servers.iter().map(String::as_str).collect();
     let known_tools = tools.iter().filter(|(server, _)| names.is_about(server));
-    let known_tools: Vec<&str> = known_tools.map(|(_, tool)| tool.as_str()).collect();
+    let is_known = |name: &&String| {
+        known_tools
+            .clone()
+            .any(|(server, tool)| names_tool(name, server, tool))
+    };
+    let own_names: Vec<&str> = known_tools.clone().map(|(_, tool)| tool.as_str()).collect();
     let of_servers = names.servers.iter();
     let of_servers = of_servers.filter_map(|name| warning("server", name, &known_servers));
     let of_tools = names.tools.iter();
     // The tools of an offline server are unknown.
     let of_tools = of_tools
-        .filter(|_| !known_tools.is_empty())
-        .filter_map(|name| warning("tool", name, &known_tools));
+        .filter(|name| !own_names.is_empty() && !is_known(name))
+        .filter_map(|name| {
+            let own = known_tools
+                .clone()
+                .find_map(|(server, _)| without_server(name, server));
+            warning(
+                "tool",
+                own.filter(|own| !own_names.contains(own)).unwrap_or(name),
+                &own_names,
+            )
+        });
     of_servers.chain(of_tools).collect()
 }
 
@@ -342,6 +385,7 @@ mod tests {
     #[test]
     fn known_names_patterns_and_servers_without_tools_need_no_warning() {
         assert_eq!(of(&["shop", "c*"], &["delete_*", "find"]), Vec::<String>::new());
+        assert_eq!(of(&["shop"], &["shop__delete_order"]), Vec::<String>::new());
         assert_eq!(of(&["offline"], &["anything"]), Vec::<String>::new());
         assert_eq!(of(&[], &["find"]), Vec::<String>::new());
     }

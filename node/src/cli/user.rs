@@ -93,9 +93,12 @@ pub enum GroupCommand {
         /// Name of the group.
         name: String,
         /// Include people whose access token has this value in its groups claim (oauth.group_claim in cluster.toml);
-        /// can be repeated. The given values replace the group's current values [default: none].
+        /// can be repeated. The given values replace the group's current values [default: keep the current values].
         #[arg(long = "claim", value_name = "VALUE")]
         claims: Vec<String>,
+        /// Remove all values of --claim from the group.
+        #[arg(long, conflicts_with = "claims")]
+        no_claims: bool,
     },
     /// List the groups and their members.
     List,
@@ -200,9 +203,41 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
 
 pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
-        GroupCommand::Add { name, claims } => {
-            let put = client.post(&["groups"], &NewGroup { name, claims }).await?;
+        GroupCommand::Add {
+            name,
+            claims,
+            no_claims,
+        } => {
+            let groups = read::<Page<Group>>(
+                client
+                    .get(&["groups"], &[limit(), ("search", name.clone())])
+                    .await?,
+            )?;
+            let known = groups.items.into_iter().find(|group| group.name == name);
+            let mut before = known.map(|group| group.claims).unwrap_or_default();
+            // Nodes of earlier releases erase claims that a request lacks.
+            let claims = if no_claims || !claims.is_empty() {
+                claims
+            } else {
+                before.clone()
+            };
+            before.retain(|claim| !claims.contains(claim));
+            let put = client
+                .post(
+                    &["groups"],
+                    &NewGroup {
+                        name,
+                        claims: Some(claims),
+                    },
+                )
+                .await?;
             output.show(put, |group: Group| format!("saved group {}", group.name))?;
+            if !before.is_empty() {
+                output.note(&format!(
+                    "the group no longer has these claims: {}",
+                    before.join(", ")
+                ));
+            }
         }
         GroupCommand::List => {
             let groups = client.get(&["groups"], &[limit()]).await?;

@@ -75,7 +75,26 @@ pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Re
                         .into(),
                 )
             })?;
+            let before = client.get(&["virtual", &name], &[]).await.ok();
+            let before: Option<VirtualDetail> = before.and_then(|before| serde_json::from_value(before).ok());
             let kept = client.put(&["virtual", &name], &definition).await?;
+            let is_kept = |old: &VirtualItem| {
+                definition
+                    .items
+                    .iter()
+                    .any(|item| item.exposed_name() == old.exposed_name())
+            };
+            let before = before.iter().flat_map(|before| &before.definition.items);
+            let gone: Vec<&str> = before
+                .filter(|item| !is_kept(item))
+                .map(VirtualItem::exposed_name)
+                .collect();
+            if !gone.is_empty() {
+                output.note(&format!(
+                    "the file replaces the definition of {name}, which no longer offers: {}",
+                    gone.join(", ")
+                ));
+            }
             output.show(kept, |detail: VirtualDetail| {
                 format!(
                     "{name}: clients connect to {}\n{}",

@@ -212,6 +212,7 @@ pub fn conversations(config: &Config, access: PolicyHandle) -> ConversationSetti
             approval_expires_after: settings.approval_timeout_ms.millis(),
         },
         approval: ApprovalPolicy {
+            via: None,
             changing: settings.approval,
             rules: settings.approval_rules.clone(),
             access,

@@ -251,6 +251,11 @@ pub struct AccessRule {
     /// Definition of the rule.
     #[serde(flatten)]
     pub definition: NewAccessRule,
+    /// For an allow rule: those of `servers` that matched no registered server when the rule was added. At virtual
+    /// servers with these names, the rule allows calls even if the servers behind them are closed to the caller.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<String>>", optional)]
+    pub opens_virtual_servers: Vec<String>,
     /// Creation time.
     pub created_at: Timestamp,
     /// Principal that created the rule.
@@ -269,10 +274,10 @@ pub struct NewAccessRule {
     /// Callers to which the rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. One match
     /// is enough.
     pub callers: Vec<RuleCaller>,
-    /// Names of servers; `*` stands for any characters.
+    /// Names of servers or virtual servers; `*` stands for any characters.
     pub servers: Vec<String>,
-    /// Names of tools at these servers; `*` stands for any characters. Default: the whole server with its resources and
-    /// prompts.
+    /// Names of tools at these servers, as `TOOL` or `SERVER__TOOL`; `*` stands for any characters. Default: the whole
+    /// server with its resources and prompts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>", optional)]
     pub tools: Vec<String>,
@@ -310,6 +315,26 @@ impl NewAccessRule {
         }
     }
 
+    /// Whether the two rules differ only in their notes and in the order of names.
+    pub fn is_same_as(&self, other: &Self) -> bool {
+        fn as_set<T: PartialEq, K: Ord>(names: &mut Vec<T>, key: impl Fn(&T) -> K) {
+            names.sort_by_key(key);
+            names.dedup();
+        }
+        let normal = |rule: &Self| {
+            let mut rule = rule.clone();
+            as_set(&mut rule.callers, Clone::clone);
+            as_set(&mut rule.servers, Clone::clone);
+            as_set(&mut rule.tools, Clone::clone);
+            as_set(&mut rule.approvers, Clone::clone);
+            as_set(&mut rule.annotations, |annotation| *annotation as u8);
+            rule.condition = rule.condition.map(|condition| condition.trim().to_owned());
+            rule.note.clear();
+            rule
+        };
+        normal(self) == normal(other)
+    }
+
     /// Whether the rule lets users approve their own calls.
     pub fn lets_caller_approve(&self) -> bool {
         self.approvers.contains(&RuleApprover::Caller)
@@ -332,7 +357,7 @@ impl NewAccessRule {
 pub struct AccessQuestion {
     /// Name of a user or key; `user:NAME` or `key:NAME` if both exist.
     pub caller: String,
-    /// Name of the server.
+    /// Name of the server or virtual server; `virtual/NAME` for a virtual server that has the name of a server.
     pub server: String,
     /// Name of the tool. Without a tool, the answer is about the server's resources and prompts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -360,6 +385,10 @@ pub struct AccessExplanation {
     /// condition.
     #[serde(default)]
     pub depends_on_arguments: bool,
+    /// If no rule allows the call: the allow rules that close the server to all other calls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<AccessRule>>", optional)]
+    pub closed_by: Vec<AccessRule>,
 }
 
 #[cfg(test)]

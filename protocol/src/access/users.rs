@@ -178,10 +178,11 @@ pub struct UserInvitation {
 pub struct NewGroup {
     /// Unique name, at most 64 characters.
     pub name: String,
-    /// Accounts of the authorization server are members if their groups claim has one of these values.
-    #[serde(default)]
-    #[ts(as = "Option<Vec<String>>", optional)]
-    pub claims: Vec<String>,
+    /// Accounts of the authorization server are members if their groups claim has one of these values. Default:
+    /// the current values of an existing group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub claims: Option<Vec<String>>,
 }
 
 /// A group of users. Access rules name it as `group:NAME`.
@@ -204,7 +205,8 @@ pub struct Group {
 #[serde(default, deny_unknown_fields)]
 #[ts(export)]
 pub struct KeyScope {
-    /// Names of permitted servers; `*` stands for any characters. Default: all servers.
+    /// Names of permitted servers or virtual servers; `*` stands for any characters in the names of servers. Default:
+    /// all servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>", optional)]
     pub servers: Vec<String>,

@@ -19,6 +19,7 @@ mod matrix;
 mod oauth;
 mod openapi;
 mod resumption;
+mod rule_effects;
 mod servers;
 mod subscriptions;
 mod suspended;

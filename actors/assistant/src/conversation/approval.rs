@@ -2,9 +2,11 @@
 //!
 //! Only a message from the person approves a call, never the output of a tool or a language model.
 
+use std::sync::Arc;
+
 use serde_json::value::to_raw_value;
 use troupe_gateway::policy::{self, Action, PolicyHandle};
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::approval::{Approval, ApprovalRule};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
@@ -30,6 +32,8 @@ pub struct ApprovalPolicy {
     pub rules: Vec<ApprovalRule>,
     /// Access rules may require an approval as well. The conversation then asks for it.
     pub access: PolicyHandle,
+    /// The virtual server of the turn, if it has one.
+    pub via: Option<Arc<Via>>,
 }
 
 impl ApprovalPolicy {
@@ -58,6 +62,10 @@ impl ApprovalPolicy {
             annotations: tool.hints.annotations,
             arguments: policy::Arguments::Given(Some(&arguments)),
         };
+        let caller = &Principal {
+            via: self.via.clone(),
+            ..caller.clone()
+        };
         let is_asked = access.asks_caller_since(caller, &tool.server, &action, planned_at);
         is_asked.then(|| CallFailure::not_done(Code::ApprovalNeeded, ASKED_SINCE))
     }
@@ -66,7 +74,14 @@ impl ApprovalPolicy {
     pub fn of(&self, tool: &ToolDocument) -> Approval {
         let access = self.access.load();
         match self.set_for(tool) {
-            Approval::Auto if access.may_ask_callers(&tool.server, &tool.name, tool.hints.annotations) => {
+            Approval::Auto
+                if access.may_ask_callers(
+                    self.via.as_deref(),
+                    &tool.server,
+                    &tool.name,
+                    tool.hints.annotations,
+                ) =>
+            {
                 Approval::Ask
             }
             approval => approval,

@@ -110,11 +110,10 @@ impl ConversationsHandle {
         scope: &Scope,
         principal: &Principal,
     ) -> Vec<String> {
-        let services = &self.shared.services;
         let (router, _) = self.shared.within(scope);
         let around = Surroundings {
             router: &router,
-            policy: &services.settings.approval,
+            policy: &self.shared.approval_within(scope),
             principal,
             context: &PlanContext::default(),
             deadline: Deadline::within(EXAMPLES_WITHIN),

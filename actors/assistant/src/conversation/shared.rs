@@ -6,11 +6,12 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::broadcast;
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::conversation::{ConversationEvent, Scope};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::ConversationId;
 
+use super::approval::ApprovalPolicy;
 use super::awake::{AwakeActor, AwakeActors};
 use super::caller::ToolCaller;
 use super::handle::{ANSWER_WITHIN, ConversationServices};
@@ -69,6 +70,23 @@ impl ConversationContext {
             &services.router,
             &services.caller,
         )
+    }
+
+    /// Which calls need an approval in turns of this scope.
+    pub fn approval_within(&self, scope: &Scope) -> ApprovalPolicy {
+        let services = &self.services;
+        let server = match scope {
+            Scope::Virtual { name } => services.virtual_servers.get(name.as_str()),
+            _ => None,
+        };
+        let via = server.map(|server| {
+            let shares_name = services.router.is_registered(&server.name);
+            Arc::new(Via::new(&server.name, shares_name, &server.definition.items))
+        });
+        ApprovalPolicy {
+            via,
+            ..services.settings.approval.clone()
+        }
     }
 
     /// Begins to load the reranking model for a person with documents, who will ask soon.

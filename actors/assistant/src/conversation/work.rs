@@ -61,7 +61,7 @@ impl ConversationActor {
             (current.turn_id, current.principal.clone(), current.is_resumed);
         let (router, caller) = self.shared.within(&current.scope);
         let caller = CountedOnce::new(caller);
-        let policy = self.shared.services.settings.approval.clone();
+        let policy = self.shared.approval_within(&current.scope);
         let documents = self.shared.services.documents.clone();
         let reranker = self.shared.services.reranker.clone();
         let deadline = current.deadline.earlier(Deadline::within(ROUTE_WITHIN));
@@ -113,7 +113,7 @@ impl ConversationActor {
         };
         let (turn_id, principal) = (current.turn_id, current.principal.clone());
         let (router, caller) = self.shared.within(&current.scope);
-        let policy = self.shared.services.settings.approval.clone();
+        let policy = self.shared.approval_within(&current.scope);
         let reranker = self.shared.services.reranker.clone();
         let shown = Shown::of(self.state.earlier_turns());
         let made_ahead = Arc::clone(&current.made_ahead);
@@ -176,7 +176,7 @@ impl ConversationActor {
         };
         let (turn_id, principal) = (current.turn_id, current.principal.clone());
         let (router, _) = self.shared.within(&current.scope);
-        let policy = self.shared.services.settings.approval.clone();
+        let policy = self.shared.approval_within(&current.scope);
         let is_resumed = current.is_resumed;
         let work = async move {
             if is_resumed {
@@ -210,7 +210,7 @@ impl ConversationActor {
         let thinking = Thinking {
             model,
             router,
-            policy: services.settings.approval.clone(),
+            policy: self.shared.approval_within(&current.scope),
             principal: current.principal.clone(),
             question: turn.question.clone(),
             instructions: current.instructions.clone(),
@@ -257,7 +257,7 @@ impl ConversationActor {
         let turn = self.state.last_turn();
         let planned = turn.and_then(|turn| turn.calls.get(number as usize));
         let planned_at = planned.and_then(|call| call.started_at);
-        let approval = &services.settings.approval;
+        let approval = self.shared.approval_within(&current.scope);
         let made = {
             let mut made = current.made_ahead.lock();
             let place = made

@@ -101,6 +101,7 @@ mod tests {
             change(&mut definition);
             let id = RuleId::from_ulid(Ulid::generate());
             let rule = AccessRule {
+                opens_virtual_servers: Vec::new(),
                 id,
                 definition,
                 created_at: at(0),

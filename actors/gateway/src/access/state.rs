@@ -173,6 +173,7 @@ impl AccessState {
             users: self.directory.users.values().cloned().collect(),
             groups: self.directory.groups.values().cloned().collect(),
             keys: keys.collect(),
+            default: self.directory.default.clone(),
         })
     }
 

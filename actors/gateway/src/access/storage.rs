@@ -22,7 +22,7 @@ use troupe_runtime::store::{
 
 /// The replicated trees of this family.
 pub const TREES: &[&str] = &{
-    let [rules, users, user_names, groups, invitations] = DIRECTORY_TREES;
+    let [rules, users, user_names, groups, invitations, default] = DIRECTORY_TREES;
     [
         KEYS_TREE,
         NAMES_TREE,
@@ -33,6 +33,7 @@ pub const TREES: &[&str] = &{
         user_names,
         groups,
         invitations,
+        default,
     ]
 };
 const KEYS_TREE: &str = "keys";

@@ -311,6 +311,7 @@ async fn rules_go_on_applying_to_restored_keys_and_users_with_new_names() {
     let subject = |text: &str| text.parse::<RuleCaller>().unwrap();
     let callers = ["key:admin", "user:ada", "everyone"].map(subject);
     let rule = AccessRule {
+        opens_virtual_servers: Vec::new(),
         id: RuleId::from_ulid(ulid::Ulid(3)),
         definition: NewAccessRule::new(RuleEffect::Deny, callers.to_vec(), vec!["crm".to_owned()]),
         created_at: now(),

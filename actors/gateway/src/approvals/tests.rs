@@ -51,6 +51,7 @@ impl Bed {
         let policy = PolicyHandle::default();
         policy.publish(Policy::new(PolicyRecords {
             rules: vec![AccessRule {
+                opens_virtual_servers: Vec::new(),
                 id: RuleId::from_ulid(Ulid::generate()),
                 definition: NewAccessRule::new(
                     RuleEffect::Ask,

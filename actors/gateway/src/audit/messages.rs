@@ -52,12 +52,15 @@ pub struct NewAuditEvent {
 impl NewAuditEvent {
     /// A successful action of the principal on a subject.
     pub fn new(principal: &Principal, action: impl Into<Cow<'static, str>>, subject: impl Display) -> Self {
+        let subject = subject.to_string();
         Self {
             principal: principal.clone(),
             action: action.into(),
-            subject: shortened(&subject.to_string(), SUBJECT_CHARS_MAX),
+            subject: shortened(&subject, SUBJECT_CHARS_MAX),
             outcome: AuditOutcome::Succeeded,
-            detail: None,
+            // A long subject, such as a rule with its condition, stays readable.
+            detail: (subject.chars().count() > SUBJECT_CHARS_MAX)
+                .then(|| shortened(&subject, DETAIL_CHARS_MAX)),
         }
     }
 

@@ -1,11 +1,11 @@
 //! What a caller does at a server, and what rules and scopes cover of that. Pure.
 
 use serde_json::value::RawValue;
-use troupe_protocol::access::{AccessRule, RuleEffect, ToolAnnotation, ToolAnnotations};
+use troupe_protocol::access::{AccessRule, RuleEffect, ToolAnnotation, ToolAnnotations, Via};
 
 use super::caller::KeyFacts;
 use super::decision::Reason;
-use super::pattern::{matches, matches_any};
+use super::pattern::{matches_any, names_tool};
 
 /// Tools of the built-in server that every caller may use: they show and call only what the caller may use.
 const ROUTING_TOOLS: [&str; 3] = ["list_servers", "find_tools", "call_tool"];
@@ -36,7 +36,23 @@ pub enum Arguments<'a> {
     OfCall(Option<&'a RawValue>),
 }
 
-impl Action<'_> {
+impl<'a> Action<'a> {
+    /// The same action with another name for its tool.
+    pub(super) fn renamed(mut self, to: &'a str) -> Self {
+        if let Self::Tool { name, .. } = &mut self {
+            *name = to;
+        }
+        self
+    }
+
+    /// Whether the action is about an item of the virtual server, and not a call that such an item makes.
+    pub(super) fn is_offered(&self, via: &Via, server: &str) -> bool {
+        match self {
+            Self::Tool { name, .. } => via.names_of(server, name).next().is_some(),
+            Self::Read | Self::Anything => via.leads_to(server),
+        }
+    }
+
     pub(super) fn is_routing(&self) -> bool {
         match self {
             Self::Tool { name, .. } => ROUTING_TOOLS.contains(name),
@@ -47,7 +63,7 @@ impl Action<'_> {
 }
 
 /// Whether a rule about the server covers the action.
-pub(super) fn covers(rule: &AccessRule, action: &Action<'_>) -> bool {
+pub(super) fn covers(rule: &AccessRule, server: &str, action: &Action<'_>) -> bool {
     let definition = &rule.definition;
     // Only tool calls require approval.
     if definition.effect == RuleEffect::Ask && !matches!(action, Action::Tool { .. }) {
@@ -61,7 +77,7 @@ pub(super) fn covers(rule: &AccessRule, action: &Action<'_>) -> bool {
         Action::Tool {
             name, annotations, ..
         } => {
-            let is_named = definition.tools.is_empty() || matches_any(&definition.tools, name);
+            let is_named = includes_tool(&definition.tools, server, name);
             is_named && has_one(*annotations)
         }
         Action::Read => definition.tools.is_empty() && has_one(ToolAnnotations::READ),
@@ -80,23 +96,43 @@ pub(super) fn is_usable_at(key: &KeyFacts, virtual_server: Option<&str>) -> bool
 }
 
 /// Why the scope of a key does not include the action; `None` if it does.
-pub(super) fn beyond_scope(key: &KeyFacts, server: &str, action: &Action<'_>) -> Option<Reason> {
+pub(super) fn beyond_scope(
+    key: &KeyFacts,
+    via: Option<&Via>,
+    server: &str,
+    action: &Action<'_>,
+) -> Option<Reason> {
     let scope = &key.scope;
-    let fits = |patterns: &[String], name: &str| {
-        patterns.is_empty() || patterns.iter().any(|pattern| matches(pattern, name))
+    let via = via.filter(|via| action.is_offered(via, server));
+    // Patterns do not count here: those of older keys were written for servers.
+    let is_in_servers =
+        |via: &Via| !via.shares_name && scope.servers.iter().any(|name| name == via.name.as_str());
+    let is_renamed = |via: &Via, name: &str| {
+        let mut names = via.names_of(server, name);
+        (is_in_servers(via) || matches_any(&scope.virtual_servers, via.name.as_str()))
+            && names.any(|name| includes_tool(&scope.tools, via.name.as_str(), name))
     };
     let (is_named, is_read_only) = match action {
         Action::Tool {
             name, annotations, ..
         } => {
             let is_read_only = annotations.has(ToolAnnotation::ReadOnly);
-            (fits(&scope.tools, name), is_read_only)
+            let is_named =
+                includes_tool(&scope.tools, server, name) || via.is_some_and(|via| is_renamed(via, name));
+            (is_named, is_read_only)
         }
         Action::Read => (scope.tools.is_empty(), true),
         Action::Anything => (true, true),
     };
-    match fits(&scope.servers, server) && is_named {
+    let has_server =
+        scope.servers.is_empty() || matches_any(&scope.servers, server) || via.is_some_and(is_in_servers);
+    match has_server && is_named {
         false => Some(Reason::OutOfScope),
         true => (scope.read_only && !is_read_only).then_some(Reason::NotReadOnly),
     }
+}
+
+/// Whether the tools of a rule or scope include this tool. An empty list includes all.
+fn includes_tool(patterns: &[String], server: &str, tool: &str) -> bool {
+    patterns.is_empty() || patterns.iter().any(|pattern| names_tool(pattern, server, tool))
 }

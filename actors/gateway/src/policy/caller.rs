@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use troupe_protocol::access::{Group, KeyId, KeyScope, Principal, RuleCaller, User, UserId};
+use troupe_protocol::access::{Group, KeyId, KeyScope, Principal, RuleCaller, User, UserId, Via};
 use troupe_protocol::time::Timestamp;
 
 /// What decisions need to know of a key.
@@ -35,6 +35,11 @@ impl<'a> Caller<'a> {
     /// The person or program behind the principal, if it is known.
     pub fn user(&self) -> Option<&'a User> {
         self.user
+    }
+
+    /// The virtual server through which the caller makes this request.
+    pub fn via(&self) -> Option<&'a Via> {
+        self.principal.via.as_deref()
     }
 
     /// Whether a rule that names this caller applies.

@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::{Arc, LazyLock};
 
-use cel::common::ast::{EntryExpr, Expr, IdedExpr};
+use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr};
 use cel::objects::{Key, Map};
 use cel::parser::PrattParser;
 use cel::{Context, Env, ExecutionError, Value};
@@ -15,6 +15,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::access::NewAccessRule;
 
 use super::caller::Caller;
+use super::condition_paths::{IS_WITHIN, is_within};
 use crate::registry::virtual_servers::members::folded;
 
 /// The longest arguments that a condition reads.
@@ -38,6 +39,8 @@ pub(super) struct Condition {
     pub is_about_tools: bool,
     /// Whether it looks at the caller.
     pub is_about_callers: bool,
+    /// Whether it calls the function for paths.
+    pub uses_paths: bool,
 }
 
 impl fmt::Debug for Condition {
@@ -59,9 +62,24 @@ pub(super) struct Facts<'a> {
 /// # Errors
 /// The mistake, in words.
 pub fn check_condition(rule: &NewAccessRule) -> Result<(), String> {
-    rule.condition
-        .as_deref()
-        .map_or(Ok(()), |text| Condition::compile(text).map(drop))
+    let Some(text) = &rule.condition else {
+        return Ok(());
+    };
+    let condition = Condition::compile(text)?;
+    for call in calls_in(&condition.expression) {
+        if is_unknown(call) {
+            return Err(format!(
+                "invalid condition: unknown function {:?}; use a function of standard CEL, or `{IS_WITHIN}` for paths",
+                call.func_name
+            ));
+        }
+        if call.func_name == IS_WITHIN && call.args.len() + usize::from(call.target.is_some()) != 2 {
+            return Err(format!(
+                "invalid condition: `{IS_WITHIN}` needs one folder or one list of folders, as in arguments.path.{IS_WITHIN}(\"/shared\")"
+            ));
+        }
+    }
+    Ok(())
 }
 
 impl Condition {
@@ -79,8 +97,11 @@ impl Condition {
         let needs_arguments = references.has_variable(ARGUMENTS);
         let is_about_tools = needs_arguments || references.has_variable(TOOL);
         let is_about_callers = references.has_variable(CALLER);
+        let uses_paths = calls_in(&expression)
+            .iter()
+            .any(|call| call.func_name == IS_WITHIN);
         // A misspelt name shows at the first evaluation, whatever the values.
-        let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
+        let mut context = context(uses_paths);
         let empty = || Value::Map(Map::from(HashMap::<String, Value>::new()));
         for (name, value) in [
             (ARGUMENTS, empty()),
@@ -100,6 +121,7 @@ impl Condition {
             needs_arguments,
             is_about_tools,
             is_about_callers,
+            uses_paths,
         })
     }
 
@@ -108,7 +130,7 @@ impl Condition {
     /// # Errors
     /// Why the condition cannot be evaluated.
     pub fn holds(&self, facts: &Facts<'_>) -> Result<bool, String> {
-        let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
+        let mut context = context(self.uses_paths);
         if self.is_about_callers {
             context.add_variable_from_value(CALLER, described(facts.caller)?);
         }
@@ -238,37 +260,83 @@ impl<'de> Visitor<'de> for Strict {
 
 /// How deeply loops are nested.
 fn loops_nested(expression: &IdedExpr) -> usize {
-    let deepest = |parts: &mut dyn Iterator<Item = &IdedExpr>| parts.map(loops_nested).max().unwrap_or(0);
-    match &expression.expr {
-        Expr::Call(call) => deepest(&mut call.args.iter().chain(call.target.as_deref())),
-        Expr::Comprehension(each) => {
-            let outside = loops_nested(&each.iter_range);
-            let inside = [&each.accu_init, &each.loop_cond, &each.loop_step, &each.result];
-            outside.max(1 + deepest(&mut inside.into_iter()))
-        }
-        Expr::List(list) => deepest(&mut list.elements.iter()),
-        Expr::Select(select) => loops_nested(&select.operand),
-        Expr::Map(map) => map
-            .entries
-            .iter()
-            .map(|entry| of_entry(&entry.expr))
-            .max()
-            .unwrap_or(0),
-        Expr::Struct(object) => object
-            .entries
-            .iter()
-            .map(|entry| of_entry(&entry.expr))
-            .max()
-            .unwrap_or(0),
-        Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => 0,
+    let deepest = |parts: &[&IdedExpr]| parts.iter().copied().map(loops_nested).max().unwrap_or(0);
+    match (&expression.expr, parts_of(expression).as_slice()) {
+        (Expr::Comprehension(_), [range, inside @ ..]) => loops_nested(range).max(1 + deepest(inside)),
+        (_, parts) => deepest(parts),
     }
 }
 
-fn of_entry(entry: &EntryExpr) -> usize {
-    match entry {
-        EntryExpr::StructField(field) => loops_nested(&field.value),
-        EntryExpr::MapEntry(entry) => loops_nested(&entry.key).max(loops_nested(&entry.value)),
+/// The expressions directly inside an expression; for a loop, its range first.
+pub(super) fn parts_of(expression: &IdedExpr) -> Vec<&IdedExpr> {
+    fn of_entry(entry: &EntryExpr) -> Vec<&IdedExpr> {
+        match entry {
+            EntryExpr::StructField(field) => vec![&field.value],
+            EntryExpr::MapEntry(entry) => vec![&entry.key, &entry.value],
+        }
     }
+    match &expression.expr {
+        Expr::Call(call) => call.args.iter().chain(call.target.as_deref()).collect(),
+        Expr::Comprehension(each) => vec![
+            &each.iter_range,
+            &each.accu_init,
+            &each.loop_cond,
+            &each.loop_step,
+            &each.result,
+        ],
+        Expr::List(list) => list.elements.iter().collect(),
+        Expr::Select(select) => vec![&*select.operand],
+        Expr::Map(map) => map
+            .entries
+            .iter()
+            .flat_map(|entry| of_entry(&entry.expr))
+            .collect(),
+        Expr::Struct(object) => object
+            .entries
+            .iter()
+            .flat_map(|entry| of_entry(&entry.expr))
+            .collect(),
+        Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => Vec::new(),
+    }
+}
+
+/// All calls of functions and operators in an expression.
+pub(super) fn calls_in(expression: &IdedExpr) -> Vec<&CallExpr> {
+    let mut calls: Vec<&CallExpr> = parts_of(expression).into_iter().flat_map(calls_in).collect();
+    if let Expr::Call(call) = &expression.expr {
+        calls.push(call);
+    }
+    calls
+}
+
+/// Whether a call names a function that does not exist. The evaluation of a condition fails earlier, at a missing argument.
+fn is_unknown(call: &CallExpr) -> bool {
+    let target = match call.target.as_deref().map(|target| &target.expr) {
+        Some(Expr::Ident(namespace)) if namespace == "optional" => "optional.",
+        Some(_) => "''.",
+        None => "",
+    };
+    let probe = format!(
+        "{target}{}({})",
+        call.func_name,
+        vec!["''"; call.args.len()].join(",")
+    );
+    let is_undeclared = |probe: IdedExpr| {
+        let resolved = Value::resolve(&probe, &context(true));
+        matches!(resolved, Err(ExecutionError::UndeclaredReference(name)) if *name == call.func_name)
+    };
+    call.func_name.starts_with(char::is_alphabetic)
+        && PrattParser::new().parse(&probe).is_ok_and(is_undeclared)
+}
+
+/// A context without variables.
+fn context<'a, 'b>(with_paths: bool) -> Context<'a, 'b> {
+    let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
+    if with_paths {
+        // Fails only for a name of the standard library.
+        let _ = context.add_function(IS_WITHIN, is_within);
+    }
+    context
 }
 
 #[cfg(test)]
@@ -336,6 +404,45 @@ mod tests {
         let long = format!(r#"{{"amount":1,"text":"{}"}}"#, "a".repeat(ARGUMENTS_BYTES_MAX));
         assert!(holds(limit, &long).is_err());
         assert!(holds("arguments.amount", r#"{"amount":1}"#).is_err());
+    }
+
+    #[test]
+    fn paths_are_compared_in_every_form_of_the_function() {
+        let arguments = r#"{"path":"/a/../b/x","all":["/a/x","/b/y"],"number":1,"none":[]}"#;
+        for (condition, expected) in [
+            ("arguments.path.isWithin('/a')", Some(false)),
+            ("isWithin(arguments.path, '/b')", Some(true)),
+            ("arguments.all.isWithin(['/a', '/b'])", Some(true)),
+            ("arguments.all.isWithin('/c')", Some(false)),
+            ("arguments.all.exists(path, path.isWithin('/a'))", Some(true)),
+            // Neither answer is safe for both allow and deny rules.
+            ("arguments.all.isWithin('/a')", None),
+            ("!arguments.all.isWithin('/a')", None),
+            ("arguments.number.isWithin('/a')", None),
+            ("arguments.none.isWithin('/a')", None),
+        ] {
+            assert_eq!(holds(condition, arguments).ok(), expected, "{condition}");
+        }
+    }
+
+    #[test]
+    fn unknown_functions_are_refused() {
+        let check = |condition: &str| {
+            check_condition(&NewAccessRule {
+                condition: Some(condition.to_owned()),
+                ..NewAccessRule::new(troupe_protocol::access::RuleEffect::Deny, Vec::new(), Vec::new())
+            })
+        };
+        for wrong in [
+            "arguments.path.within('/a')",
+            "clean(arguments.path) == 'a'",
+            "arguments.path.isWithin()",
+        ] {
+            assert!(check(wrong).is_err(), "{wrong}");
+        }
+        let right = "has(arguments.a) && size(arguments.a) > int(arguments.b) && type(dyn(arguments.c)) == string \
+            && arguments.d.all(d, d.matches('x') || d.contains('y') || d.size() == 1 || d.isWithin('/a'))";
+        assert_eq!(check(right), Ok(()));
     }
 
     #[test]

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use cel::common::ast::{EntryExpr, Expr, IdedExpr, LiteralValue, operators};
+use cel::common::ast::{Expr, IdedExpr, LiteralValue, operators};
 use serde_json::Value;
 
-use super::condition::{ARGUMENTS, Condition};
+use super::condition::{ARGUMENTS, Condition, parts_of};
 
 /// An argument that a condition reads.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,41 +45,15 @@ fn gather(expression: &IdedExpr, found: &mut BTreeMap<String, bool>) {
         Expr::Select(select) if are_arguments(&select.operand) => {
             *found.entry(select.field.clone()).or_default() |= select.test;
         }
-        Expr::Select(select) => gather(&select.operand, found),
-        Expr::Call(call) => {
-            match (call.func_name.as_str(), call.args.as_slice()) {
-                (operators::INDEX, [object, name]) if are_arguments(object) => note(name, false, found),
-                (operators::IN, [name, object]) if are_arguments(object) => note(name, true, found),
-                _ => {}
-            }
-            let parts = call.args.iter().chain(call.target.as_deref());
-            parts.for_each(|part| gather(part, found));
-        }
-        Expr::Comprehension(each) => {
-            let inside = [&each.accu_init, &each.loop_cond, &each.loop_step, &each.result];
-            gather(&each.iter_range, found);
-            inside.into_iter().for_each(|part| gather(part, found));
-        }
-        Expr::List(list) => list.elements.iter().for_each(|part| gather(part, found)),
-        Expr::Map(map) => {
-            let entries = map.entries.iter();
-            entries.for_each(|entry| gather_entry(&entry.expr, found));
-        }
-        Expr::Struct(object) => {
-            let entries = object.entries.iter();
-            entries.for_each(|entry| gather_entry(&entry.expr, found));
-        }
-        Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => {}
+        Expr::Call(call) => match (call.func_name.as_str(), call.args.as_slice()) {
+            (operators::INDEX, [object, name]) if are_arguments(object) => note(name, false, found),
+            (operators::IN, [name, object]) if are_arguments(object) => note(name, true, found),
+            _ => {}
+        },
+        _ => {}
     }
-}
-
-fn gather_entry(entry: &EntryExpr, found: &mut BTreeMap<String, bool>) {
-    match entry {
-        EntryExpr::StructField(field) => gather(&field.value, found),
-        EntryExpr::MapEntry(entry) => {
-            gather(&entry.key, found);
-            gather(&entry.value, found);
-        }
+    for part in parts_of(expression) {
+        gather(part, found);
     }
 }
 

@@ -4,17 +4,16 @@ use std::collections::{HashMap, HashSet};
 use std::fmt;
 
 use troupe_protocol::access::{
-    AccessRule, Group, KeyId, Principal, RuleEffect, RuleId, ToolAnnotations, User, UserId,
+    AccessDefault, AccessRule, Group, KeyId, Principal, RuleEffect, RuleId, ToolAnnotations, User, UserId,
+    Via,
 };
-use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::time::Timestamp;
 
 use super::action::{Action, Arguments, beyond_scope, covers};
 use super::asking;
 use super::caller::{Caller, KeyFacts};
-use super::condition::{Condition, Facts};
-use super::pattern::matches_any;
+use super::rule::{Allowing, Applies, CompiledRule};
 
 /// The records from which a [`Policy`] is made.
 #[derive(Debug, Clone, Default)]
@@ -23,6 +22,7 @@ pub struct PolicyRecords {
     pub users: Vec<User>,
     pub groups: Vec<Group>,
     pub keys: Vec<KeyFacts>,
+    pub default: AccessDefault,
 }
 
 /// Who may call what, at one moment. The default permits everything.
@@ -43,24 +43,8 @@ pub struct Policy {
     keys: Option<HashMap<KeyId, KeyFacts>>,
     /// Whether a rule or the scope of a key looks at annotations.
     looks_at_annotations: bool,
-}
-
-#[derive(Debug)]
-pub(super) struct CompiledRule {
-    pub rule: AccessRule,
-    /// The condition, if there is one. A later release may have written one that cannot be read here.
-    condition: Option<Result<Condition, String>>,
-}
-
-/// Whether a rule applies to an action.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Applies {
-    Yes,
-    No,
-    /// It depends on the arguments, which are not known yet.
-    Perhaps,
-    /// Its condition cannot be checked.
-    Unclear,
+    /// Its `open_servers` are sorted.
+    default: AccessDefault,
 }
 
 /// Whether a caller may do something, and why.
@@ -87,6 +71,8 @@ pub enum Reason {
     Unclear,
     /// The server has allow rules, and none covers it.
     NotAllowed,
+    /// The server has no allow rule, and such servers are closed.
+    ClosedByDefault,
     /// The key's scope does not cover it.
     OutOfScope,
     /// The key is for read-only tools, and the server does not mark this one so.
@@ -105,6 +91,7 @@ impl fmt::Display for Reason {
             Self::Denied => "an access rule denies the call",
             Self::Unclear => "the condition of an access rule cannot be checked for these arguments",
             Self::NotAllowed => "no access rule allows the call",
+            Self::ClosedByDefault => "no access rule allows the call, and new servers are closed by default",
             Self::OutOfScope => "the scope of the API key does not include the call",
             Self::NotReadOnly => {
                 "the API key permits only read-only tools, and the server does not mark this tool as read-only"
@@ -134,12 +121,10 @@ impl Policy {
             users,
             groups,
             keys,
+            mut default,
         } = records;
-        let compile = |rule: AccessRule| CompiledRule {
-            condition: rule.definition.condition.as_deref().map(Condition::compile),
-            rule,
-        };
-        let rules: Vec<CompiledRule> = rules.into_iter().map(compile).collect();
+        default.open_servers.sort();
+        let rules: Vec<CompiledRule> = rules.into_iter().map(CompiledRule::new).collect();
         let patterns = rules.iter().flat_map(|rule| &rule.rule.definition.servers);
         let named: HashSet<&String> = patterns.filter(|pattern| !pattern.contains('*')).collect();
         let about = |server: &str| {
@@ -166,6 +151,7 @@ impl Policy {
             has_asking_rules: rules
                 .iter()
                 .any(|rule| rule.rule.definition.effect == RuleEffect::Ask),
+            default,
             of_server,
             general,
             rules,
@@ -179,9 +165,35 @@ impl Policy {
         }
     }
 
+    /// The records from which the policy was made.
+    pub fn records(&self) -> PolicyRecords {
+        PolicyRecords {
+            rules: self.rules().cloned().collect(),
+            users: self.users().cloned().collect(),
+            groups: self.groups().cloned().collect(),
+            keys: self.keys().cloned().collect(),
+            default: self.default.clone(),
+        }
+    }
+
+    /// Access to servers without allow rules.
+    pub fn access_default(&self) -> &AccessDefault {
+        &self.default
+    }
+
+    /// Whether the server is closed even without an allow rule.
+    pub(super) fn is_closed_by_default(&self, server: &str) -> bool {
+        let open = &self.default.open_servers;
+        self.default.closed
+            && server != BUILTIN_SERVER
+            && open.binary_search_by(|open| open.as_str().cmp(server)).is_err()
+    }
+
     /// Whether a decision about this caller can depend on the called tool.
     pub(super) fn is_selective(&self, caller: &Caller<'_>) -> bool {
-        !self.rules.is_empty() || caller.key.is_some_and(|key| !key.scope.is_everything())
+        !self.rules.is_empty()
+            || self.default.closed
+            || caller.key.is_some_and(|key| !key.scope.is_everything())
     }
 
     /// Whether some call needs the approval of a person.
@@ -190,17 +202,30 @@ impl Policy {
     }
 
     /// Whether a rule may ask the callers of this tool themselves.
-    pub fn may_ask_callers(&self, server: &str, tool: &str, annotations: ToolAnnotations) -> bool {
+    pub fn may_ask_callers(
+        &self,
+        via: Option<&Via>,
+        server: &str,
+        tool: &str,
+        annotations: ToolAnnotations,
+    ) -> bool {
         let action = Action::Tool {
             name: tool,
             annotations,
             arguments: Arguments::Any,
         };
-        let asks = |rule: &AccessRule| {
-            let definition = &rule.definition;
-            definition.effect == RuleEffect::Ask && definition.lets_caller_approve() && covers(rule, &action)
+        let asks = |compiled: &CompiledRule| {
+            let definition = &compiled.rule.definition;
+            let is_at_server = || compiled.is_about(server) && covers(&compiled.rule, server, &action);
+            let is_through = |via: &Via| {
+                compiled.is_about_virtual(via, server)
+                    && compiled.covered_through(via, server, action).next().is_some()
+            };
+            definition.effect == RuleEffect::Ask
+                && definition.lets_caller_approve()
+                && (is_at_server() || via.is_some_and(is_through))
         };
-        self.has_asking_rules && self.rules_about(server).any(|compiled| asks(&compiled.rule))
+        self.has_asking_rules && self.rules_about(via, server).any(asks)
     }
 
     /// The principal with its key, user and groups.
@@ -225,10 +250,8 @@ impl Policy {
         if let Some(reason) = self.lost_right(caller) {
             return Decision::of(reason, None);
         }
-        if server == BUILTIN_SERVER && action.is_routing() {
-            return Decision::of(Reason::Unrestricted, None);
-        }
-        if let Some(reason) = caller.key.and_then(|key| beyond_scope(key, server, action)) {
+        let key = caller.key.filter(|_| !is_routing(server, action));
+        if let Some(reason) = key.and_then(|key| beyond_scope(key, caller.via(), server, action)) {
             return Decision::of(reason, None);
         }
         self.decide_by_rules(caller, server, action)
@@ -236,6 +259,9 @@ impl Policy {
 
     /// Whether callers are shown the same servers and tools as before.
     pub(super) fn shows_the_same(&self, before: &Self) -> bool {
+        if self.default != before.default {
+            return false;
+        }
         // Without rules, nothing depends on users and groups.
         if self.rules.is_empty() && before.rules.is_empty() {
             return true;
@@ -254,13 +280,12 @@ impl Policy {
         let is_about_some = |rule: &CompiledRule| {
             let definition = &rule.rule.definition;
             let is_whole = definition.tools.is_empty() && definition.annotations.is_empty();
-            let mut callers = definition.callers.iter();
             let hides_some =
                 definition.effect != RuleEffect::Ask && (!is_whole || definition.condition.is_some());
-            hides_some && callers.any(|named| caller.is(named))
+            hides_some && rule.is_for(caller)
         };
         let is_scoped = |key: &KeyFacts| key.scope.read_only || !key.scope.tools.is_empty();
-        !caller.key.is_some_and(is_scoped) && !self.rules_about(server).any(is_about_some)
+        !caller.key.is_some_and(is_scoped) && !self.rules_about(caller.via(), server).any(is_about_some)
     }
 
     /// The rule with this id.
@@ -338,7 +363,8 @@ impl Policy {
             let key = self.caller(principal).key;
             key.is_some_and(|key| key.scope.read_only)
         };
-        self.looks_at_annotations && (is_read_only() || self.rules_about(server).any(of_rule))
+        self.looks_at_annotations
+            && (is_read_only() || self.rules_about(principal.via.as_deref(), server).any(of_rule))
     }
 
     /// Whether no caller can have lost a right since `before`: there are new keys, users and groups at most.
@@ -349,6 +375,7 @@ impl Policy {
         };
         let keeps_group = |(name, group): (&String, &Group)| self.groups.get(name) == Some(group);
         self.rules().eq(before.rules())
+            && self.default == before.default
             && before.groups.iter().all(keeps_group)
             && before.users().all(|user| self.user(user.id) == Some(user))
             && before.keys().all(keeps_key)
@@ -373,83 +400,62 @@ impl Policy {
         (!is_active).then_some(Reason::UserDeactivated)
     }
 
-    pub(super) fn rules_about<'a>(&'a self, server: &'a str) -> impl Iterator<Item = &'a CompiledRule> {
+    /// The rules about a server, and about the virtual server through which a request reaches it.
+    pub(super) fn rules_about<'a>(
+        &'a self,
+        via: Option<&'a Via>,
+        server: &'a str,
+    ) -> impl Iterator<Item = &'a CompiledRule> {
+        let of_virtual = via.into_iter().flat_map(move |via| {
+            let rules = self.rules_naming(via.name.as_str());
+            rules.filter(move |rule| !rule.is_about(server) && rule.is_about_virtual(via, server))
+        });
+        self.rules_naming(server).chain(of_virtual)
+    }
+
+    fn rules_naming<'a>(&'a self, server: &'a str) -> impl Iterator<Item = &'a CompiledRule> {
         let named = self.of_server.get(server);
         let rules = named.unwrap_or(&self.general).iter().map(|at| &self.rules[*at]);
         rules.filter(move |rule| named.is_some() || rule.is_about(server))
     }
 
     fn decide_by_rules(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Decision {
-        let (mut allowed_by, mut asked_by, mut is_restricted) = (None, None, false);
-        for compiled in self.rules_about(server) {
+        let (via, is_routing) = (caller.via(), is_routing(server, action));
+        let (mut allowing, mut asked_by) = (Allowing::default(), None);
+        for compiled in self.rules_about(via, server) {
             let rule = &compiled.rule;
-            is_restricted |= rule.definition.effect == RuleEffect::Allow;
+            if is_routing && !via.is_some_and(|via| compiled.is_about_virtual(via, server)) {
+                continue;
+            }
+            if rule.definition.effect == RuleEffect::Allow {
+                allowing.take(compiled, caller, server, action);
+                continue;
+            }
             match (rule.definition.effect, compiled.applies(caller, server, action)) {
                 (RuleEffect::Deny, Applies::Yes) => return Decision::of(Reason::Denied, Some(rule)),
                 (RuleEffect::Deny | RuleEffect::Ask, Applies::Unclear) => {
                     return Decision::of(Reason::Unclear, Some(rule));
                 }
-                (RuleEffect::Allow, Applies::Yes | Applies::Perhaps) => {
-                    allowed_by = allowed_by.or(Some(rule))
-                }
                 (RuleEffect::Ask, Applies::Yes) => {
                     asked_by = Some(asked_by.map_or(rule, |other| asking::stricter(other, rule)));
                 }
-                (RuleEffect::Deny | RuleEffect::Ask, Applies::No | Applies::Perhaps)
-                | (RuleEffect::Allow, Applies::No | Applies::Unclear) => {}
+                (_, Applies::No | Applies::Perhaps) | (RuleEffect::Allow, _) => {}
             }
         }
-        let is_permitted = allowed_by.is_some() || !is_restricted;
-        match allowed_by {
-            _ if is_permitted && asked_by.is_some() => Decision::of(Reason::Asks, asked_by),
-            Some(rule) => Decision::of(Reason::Allowed, Some(rule)),
-            None if is_restricted => Decision::of(Reason::NotAllowed, None),
-            None => Decision::of(Reason::Unrestricted, None),
+        match allowing.outcome(self.is_closed_by_default(server)) {
+            Err(reason) => Decision::of(reason, None),
+            Ok(_) if asked_by.is_some() => Decision::of(Reason::Asks, asked_by),
+            Ok(Some(rule)) => Decision::of(Reason::Allowed, Some(rule)),
+            Ok(None) => Decision::of(Reason::Unrestricted, None),
         }
     }
+}
+
+/// Whether the action only finds or calls other tools. Only rules about a virtual server restrict it.
+pub(super) fn is_routing(server: &str, action: &Action<'_>) -> bool {
+    server == BUILTIN_SERVER && action.is_routing()
 }
 
 fn links_of(user: &User) -> impl Iterator<Item = (UserId, UserId)> {
     user.accounts.iter().map(|account| (account.id, user.id))
-}
-
-impl CompiledRule {
-    fn is_about(&self, server: &str) -> bool {
-        matches_any(&self.rule.definition.servers, server)
-    }
-
-    pub fn applies(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {
-        let mut callers = self.rule.definition.callers.iter();
-        if !callers.any(|named| caller.is(named)) || !covers(&self.rule, action) {
-            return Applies::No;
-        }
-        let condition = match &self.condition {
-            None => return Applies::Yes,
-            Some(Ok(condition)) => condition,
-            Some(Err(_)) => return Applies::Unclear,
-        };
-        let (tool, arguments) = match *action {
-            Action::Tool { name, arguments, .. } => (Some(name), arguments),
-            Action::Read if condition.is_about_tools => return Applies::No,
-            Action::Anything if condition.is_about_tools => return Applies::Perhaps,
-            Action::Read | Action::Anything => (None, Arguments::Given(None)),
-        };
-        let arguments = match arguments {
-            _ if !condition.needs_arguments => None,
-            Arguments::Any => return Applies::Perhaps,
-            Arguments::Given(arguments) => arguments,
-            Arguments::OfCall(params) => params.and_then(|params| edit::member(params, "arguments")),
-        };
-        let facts = Facts {
-            caller,
-            server,
-            tool,
-            arguments,
-        };
-        match condition.holds(&facts) {
-            Ok(true) => Applies::Yes,
-            Ok(false) => Applies::No,
-            Err(_) => Applies::Unclear,
-        }
-    }
 }

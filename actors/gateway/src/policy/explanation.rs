@@ -1,13 +1,12 @@
 //! Explanations of decisions beyond [`Policy::decide`]: rules for single tools of a server, and rules that depend on the
 //! arguments of a call. Pure.
 
-use troupe_protocol::access::{AccessRule, RuleEffect, RuleId};
-use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_protocol::access::{AccessRule, RuleEffect, RuleId, Via};
 
-use super::action::{Action, covers};
+use super::action::{Action, Arguments, covers};
 use super::caller::Caller;
-use super::decision::{Applies, Policy};
-use super::pattern::matches_any;
+use super::decision::{Policy, is_routing};
+use super::rule::Applies;
 
 /// The most rules that an explanation names.
 const RULES_SHOWN_MAX: usize = 10;
@@ -16,13 +15,10 @@ impl Policy {
     /// The rules that cover tools of the server for this caller, but not its resources and prompts, in words; nothing if there are
     /// none.
     pub fn rules_for_tools(&self, caller: &Caller<'_>, server: &str) -> Option<String> {
-        let is_for_tools = |rule: &&AccessRule| {
-            let definition = &rule.definition;
-            matches_any(&definition.servers, server)
-                && !covers(rule, &Action::Read)
-                && definition.callers.iter().any(|named| caller.is(named))
-        };
-        let rules: Vec<String> = self.rules().filter(is_for_tools).map(in_words).collect();
+        let rules = self.rules_about(caller.via(), server);
+        let rules = rules
+            .filter(|compiled| compiled.is_for(caller) && !covers(&compiled.rule, server, &Action::Read));
+        let rules: Vec<String> = rules.map(|compiled| in_words(&compiled.rule)).collect();
         let shown = rules.iter().take(RULES_SHOWN_MAX).cloned().collect::<Vec<_>>();
         match rules.len().saturating_sub(RULES_SHOWN_MAX) {
             _ if rules.is_empty() => None,
@@ -32,16 +28,29 @@ impl Policy {
     }
 
     /// The conditions of the rules that cover the action for this caller.
-    pub fn conditions_on(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Vec<&str> {
-        let rules = self.rules().filter(|rule| {
-            let definition = &rule.definition;
-            matches_any(&definition.servers, server)
-                && covers(rule, action)
-                && definition.callers.iter().any(|named| caller.is(named))
-        });
+    pub fn conditions_on<'a>(
+        &'a self,
+        caller: &Caller<'a>,
+        server: &'a str,
+        action: &Action<'_>,
+    ) -> Vec<&'a str> {
+        // Without arguments, every condition that reads them is open.
+        let mut action = *action;
+        if let Action::Tool { arguments, .. } = &mut action {
+            *arguments = Arguments::Any;
+        }
+        let rules = self.rules_about(caller.via(), server);
+        let rules = rules.filter(|compiled| compiled.applies(caller, server, &action) != Applies::No);
         rules
-            .filter_map(|rule| rule.definition.condition.as_deref())
+            .filter_map(|compiled| compiled.rule.definition.condition.as_deref())
             .collect()
+    }
+
+    /// The first allow rules that close the server, or the virtual server in front of it, to all other calls.
+    pub fn closing_rules(&self, via: Option<&Via>, server: &str) -> Vec<AccessRule> {
+        let rules = self.rules_about(via, server).map(|compiled| &compiled.rule);
+        let allowing = rules.filter(|rule| rule.definition.effect == RuleEffect::Allow);
+        allowing.take(RULES_SHOWN_MAX).cloned().collect()
     }
 
     /// The rule whose condition decides about a permitted call once its arguments are known. `None` if the decision is the same for
@@ -52,11 +61,11 @@ impl Policy {
         server: &str,
         action: &Action<'_>,
     ) -> Option<(RuleEffect, RuleId)> {
-        if server == BUILTIN_SERVER && action.is_routing() {
+        if is_routing(server, action) {
             return None;
         }
         let (mut conditional, mut certain) = (Vec::new(), Vec::new());
-        for compiled in self.rules_about(server) {
+        for compiled in self.rules_about(caller.via(), server) {
             let effect = compiled.rule.definition.effect;
             match compiled.applies(caller, server, action) {
                 Applies::Perhaps => conditional.push((effect, compiled.rule.id)),

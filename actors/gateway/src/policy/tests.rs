@@ -17,6 +17,7 @@ use super::*;
 mod asking;
 mod explanation;
 mod gate;
+mod virtual_servers;
 
 /// Long ago.
 fn then() -> Timestamp {
@@ -33,6 +34,7 @@ fn rule(
     let mut definition = NewAccessRule::new(effect, callers, vec![server.to_owned()]);
     change(&mut definition);
     AccessRule {
+        opens_virtual_servers: Vec::new(),
         id: RuleId::from_ulid(Ulid::generate()),
         definition,
         created_at: then(),
@@ -91,6 +93,7 @@ fn team(rules: Vec<AccessRule>) -> Team {
             scope: KeyScope::default(),
             expires_at: None,
         }],
+        ..PolicyRecords::default()
     };
     let ada = Principal::of_key("laptop", Role::User, key);
     Team { records, ada }

@@ -21,7 +21,7 @@ use troupe_protocol::{
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::server_accounts;
+use super::{access_changes, server_accounts};
 use crate::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState, address::login_url};
 
 pub fn routes() -> OpenApiRouter<EdgeState> {
@@ -215,8 +215,8 @@ async fn list_groups(
     page(state.access.groups(), |group| group.name.as_str(), &query)
 }
 
-/// Creates a group, or replaces the claims of an existing group. To add a user to the group, use `PATCH
-/// /api/v1/users/{name}`.
+/// Creates a group, or replaces the claims of an existing group. Without `claims`, an existing group keeps its claims.
+/// To add a user to the group, use `PATCH /api/v1/users/{name}`.
 #[utoipa::path(
     post, path = "/api/v1/groups", tag = "access", request_body = NewGroup, responses((status = 200, body = Group))
 )]
@@ -280,7 +280,8 @@ async fn list_rules(
     ))
 }
 
-/// Adds an access rule. All nodes apply the rule when the response arrives.
+/// Adds an access rule. All nodes apply the rule when the response arrives. If the same rule exists, the response is
+/// that rule.
 #[utoipa::path(
     post, path = "/api/v1/access/rules", tag = "access", request_body = NewAccessRule,
     responses((status = 201, body = AccessRule))
@@ -290,27 +291,32 @@ async fn add_rule(
     caller: Caller,
     ApiJson(KnownFields(new)): ApiJson<KnownFields<NewAccessRule>>,
 ) -> ApiResult<impl IntoResponse> {
-    check_release(&state)?;
+    let opens = access_changes::virtual_names(&state, &new)?;
     let audited = state.auditing(&caller, "access.add", &subject_of(&new));
-    let added = state.access.add_rule(new, &caller.principal).await;
+    let added = state.access.add_rule(new, opens, false, &caller.principal).await;
     audited.ended(&added);
     Ok((StatusCode::CREATED, Json(added?)))
 }
 
-/// A short description of a rule, for the audit log.
+/// A rule in one line, for the audit log.
 fn subject_of(rule: &NewAccessRule) -> String {
-    let callers: Vec<String> = rule.callers.iter().map(ToString::to_string).collect();
-    let tools = if rule.tools.is_empty() {
-        String::new()
-    } else {
-        format!(" ({})", rule.tools.join(", "))
-    };
-    format!(
-        "{} {}: {}{tools}",
-        rule.effect,
-        callers.join(", "),
-        rule.servers.join(", ")
-    )
+    fn listed<T: ToString>(before: &str, items: &[T], after: &str) -> String {
+        let items: Vec<String> = items.iter().map(ToString::to_string).collect();
+        match items.is_empty() {
+            true => String::new(),
+            false => format!("{before}{}{after}", items.join(", ")),
+        }
+    }
+    [
+        rule.effect.to_string(),
+        listed(" ", &rule.callers, ""),
+        listed(": ", &rule.servers, ""),
+        listed(" (", &rule.tools, ")"),
+        listed(" [", &rule.annotations, "]"),
+        listed(", approved by ", &rule.approvers, ""),
+        listed(", if ", rule.condition.as_slice(), ""),
+    ]
+    .concat()
 }
 
 /// Removes an access rule.

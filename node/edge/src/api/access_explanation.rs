@@ -5,15 +5,17 @@ use std::time::Duration;
 use axum::{Json, extract::State};
 use serde_json::{Value, value::to_raw_value};
 use troupe_actors::{
-    policy::{Action, Arguments, arguments_read_by, may_have_argument},
+    policy::{Action, Arguments, Reason, arguments_read_by, may_have_argument},
+    registry::VirtualServer,
     runtime::Deadline,
 };
 use troupe_config::nearest;
 use troupe_protocol::{
-    access::{AccessExplanation, AccessQuestion, Principal, RuleCaller, RuleEffect, ToolAnnotations},
+    access::{AccessExplanation, AccessQuestion, Principal, RuleCaller, RuleEffect, ToolAnnotations, Via},
     error::Code,
     jsonrpc::edit,
-    server::ServerName,
+    server::{ServerName, name::BUILTIN_SERVER},
+    virtual_server::{VirtualItem, VirtualKind},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -39,11 +41,60 @@ async fn explain(
     ApiJson(question): ApiJson<AccessQuestion>,
 ) -> ApiResult<Json<AccessExplanation>> {
     let principal = named(&state, &question.caller)?;
-    let server = reachable(&state, &question.server).await?;
+    let name = question.server.as_str();
+    let is_server = name == BUILTIN_SERVER || state.registry.load().entry(name).is_some();
+    let virtual_server = state.virtual_servers.get(name.trim_start_matches("virtual/"));
+    if let Some(server) = virtual_server.filter(|_| !is_server) {
+        return Ok(Json(
+            through_virtual(&state, &principal, &server, question).await?,
+        ));
+    }
+    let server = reachable(&state, name).await?;
+    Ok(Json(explained(&state, &principal, &server, question).await?))
+}
+
+/// The explanation for the tool of a virtual server, or for the first item that the caller may use.
+async fn through_virtual(
+    state: &EdgeState,
+    principal: &Principal,
+    server: &VirtualServer,
+    mut question: AccessQuestion,
+) -> ApiResult<AccessExplanation> {
+    let (name, items) = (&server.name, &server.definition.items);
+    let shares_name = state.registry.load().entry(name.as_str()).is_some();
+    let through = |item: &VirtualItem| principal.through(Via::new(name, shares_name, [item]));
+    let is_usable = |item: &&VirtualItem| {
+        state
+            .upstreams
+            .gate()
+            .allows(&through(item), item.server.as_str(), &Action::Anything)
+    };
+    let item = match &question.tool {
+        Some(tool) => server.find(VirtualKind::Tool, tool),
+        None => items.iter().find(is_usable).or(items.first()),
+    };
+    let Some(item) = item else {
+        let tool = question.tool.unwrap_or_default();
+        let detail = format!("virtual server {name} has no tool {tool:?}; see `troupe virtual show {name}`");
+        return Err(ApiError::new(Code::ToolNotFound, detail));
+    };
+    question.tool = question.tool.map(|_| item.name.clone());
+    if let Some(Value::Object(arguments)) = &mut question.arguments {
+        arguments.extend(item.fixed.clone());
+    }
+    explained(state, &through(item), &item.server, question).await
+}
+
+async fn explained(
+    state: &EdgeState,
+    principal: &Principal,
+    server: &ServerName,
+    question: AccessQuestion,
+) -> ApiResult<AccessExplanation> {
     let arguments = question.arguments.as_ref().map(to_raw_value).transpose();
     let arguments = arguments.map_err(|error| ApiError::new(Code::InvalidField, error.to_string()))?;
     let listed = match &question.tool {
-        Some(tool) => ListedTool::find(&state, &server, tool).await,
+        Some(tool) => ListedTool::find(state, server, tool).await,
         None => ListedTool::default(),
     };
     let action = match &question.tool {
@@ -54,10 +105,11 @@ async fn explain(
                 .as_deref()
                 .map_or(Arguments::Any, |arguments| Arguments::Given(Some(arguments))),
         },
+        None if principal.via.is_some() => Action::Anything,
         None => Action::Read,
     };
     let policy = state.access.policy().load();
-    let caller = policy.caller(&principal);
+    let caller = policy.caller(principal);
     let decision = policy.decide(&caller, server.as_str(), &action);
     let (mut rule, mut reason) = (decision.rule, decision.reason.to_string());
     let conditional = match decision.allowed {
@@ -72,9 +124,32 @@ async fn explain(
         && let Some(rules) = policy.rules_for_tools(&caller, server.as_str())
     {
         let is_unrestricted = decision.allowed && rule.is_none();
-        reason = about_the_server(&reason, is_unrestricted, &rules);
+        reason = match caller.via() {
+            Some(_) => format!("{reason}. Rules for single tools: {rules}"),
+            None => about_the_server(&reason, is_unrestricted, &rules),
+        };
     }
-    if !state.access.policy().admits_at(&principal, None) {
+    let mut closed_by = Vec::new();
+    match decision.reason {
+        Reason::NotAllowed => {
+            closed_by = policy.closing_rules(caller.via(), server.as_str());
+            let ids: Vec<String> = closed_by.iter().map(|rule| rule.id.to_string()).collect();
+            reason = format!(
+                "{reason}. These allow rules close the server to all other calls: {}",
+                ids.join(", ")
+            );
+        }
+        Reason::ClosedByDefault => {
+            let name = principal.virtual_server().unwrap_or(server);
+            reason = format!(
+                "{reason} (`troupe access default`). To open the server, run `troupe access allow CALLERS {name}`"
+            );
+        }
+        _ => {}
+    }
+    let address = principal.virtual_server().map(ServerName::as_str);
+    let is_admitted = state.access.policy().admits_at(principal, address);
+    if !is_admitted {
         reason.push_str(". The API key works only at the addresses of certain virtual servers");
     }
     let conditions = policy.conditions_on(&caller, server.as_str(), &action);
@@ -82,12 +157,13 @@ async fn explain(
     for warning in listed.warning.iter().chain(&missing) {
         reason = format!("{reason}. {warning}");
     }
-    Ok(Json(AccessExplanation {
-        allowed: decision.allowed,
+    Ok(AccessExplanation {
+        allowed: decision.allowed && is_admitted,
+        closed_by,
         reason,
         rule: rule.and_then(|rule| policy.rule(rule)).cloned(),
         depends_on_arguments: conditional.is_some(),
-    }))
+    })
 }
 
 /// The reason for a decision on the resources and prompts of a server, and the rules for its tools.

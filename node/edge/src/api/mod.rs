@@ -4,6 +4,7 @@
 //! have the same routes.
 
 mod access;
+mod access_changes;
 mod access_explanation;
 pub mod accounts;
 mod approvals;
@@ -78,6 +79,7 @@ fn documented() -> OpenApiRouter<EdgeState> {
         .merge(keys::routes())
         .merge(key_rotation::routes())
         .merge(access::routes())
+        .merge(access_changes::routes())
         .merge(access_explanation::routes())
         .merge(openapi::routes())
 }

@@ -251,6 +251,7 @@ async fn remove_server(
     let removed = state.registry.remove(&name).await;
     audited.ended(&removed);
     removed?;
+    state.access.forget_server(name.as_str()).await?;
     if let Err(error) = state.guards.forget_server(&name).await {
         tracing::debug!(server = %name, %error, "cannot delete the accepted tool definitions of a removed server");
     }

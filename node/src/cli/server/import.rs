@@ -90,7 +90,9 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
     if args.dry_run {
         output.note("dry run, nothing is changed:");
     }
+    let names = serde_json::from_value(answer["names"].clone()).unwrap_or_default();
     output.show(answer, |report| import_in_words(report, args.dry_run))?;
+    crate::cli::access::note_closed(client, names, output).await;
     Ok(if has_failed {
         ExitCode::FAILURE
     } else {

@@ -21,4 +21,8 @@ rule?: AccessRule,
  * Whether the decision depends on arguments that are missing in the question. If so, `rule` contains the
  * condition.
  */
-depends_on_arguments: boolean, };
+depends_on_arguments: boolean, 
+/**
+ * If no rule allows the call: the allow rules that close the server to all other calls.
+ */
+closed_by?: Array<AccessRule>, };

@@ -9,7 +9,7 @@ export type AccessQuestion = {
  */
 caller: string, 
 /**
- * Name of the server.
+ * Name of the server or virtual server; `virtual/NAME` for a virtual server that has the name of a server.
  */
 server: string, 
 /**

@@ -11,6 +11,11 @@ export type AccessRule = {
  */
 id: string, 
 /**
+ * For an allow rule: those of `servers` that matched no registered server when the rule was added. At virtual
+ * servers with these names, the rule allows calls even if the servers behind them are closed to the caller.
+ */
+opens_virtual_servers?: Array<string>, 
+/**
  * Creation time.
  */
 created_at: string, 
@@ -28,12 +33,12 @@ effect: RuleEffect,
  */
 callers: Array<string>, 
 /**
- * Names of servers; `*` stands for any characters.
+ * Names of servers or virtual servers; `*` stands for any characters.
  */
 servers: Array<string>, 
 /**
- * Names of tools at these servers; `*` stands for any characters. Default: the whole server with its resources and
- * prompts.
+ * Names of tools at these servers, as `TOOL` or `SERVER__TOOL`; `*` stands for any characters. Default: the whole
+ * server with its resources and prompts.
  */
 tools?: Array<string>, 
 /**

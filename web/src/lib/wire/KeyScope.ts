@@ -5,7 +5,8 @@
  */
 export type KeyScope = { 
 /**
- * Names of permitted servers; `*` stands for any characters. Default: all servers.
+ * Names of permitted servers or virtual servers; `*` stands for any characters in the names of servers. Default:
+ * all servers.
  */
 servers?: Array<string>, 
 /**

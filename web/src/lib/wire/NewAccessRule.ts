@@ -19,12 +19,12 @@ effect: RuleEffect,
  */
 callers: Array<string>, 
 /**
- * Names of servers; `*` stands for any characters.
+ * Names of servers or virtual servers; `*` stands for any characters.
  */
 servers: Array<string>, 
 /**
- * Names of tools at these servers; `*` stands for any characters. Default: the whole server with its resources and
- * prompts.
+ * Names of tools at these servers, as `TOOL` or `SERVER__TOOL`; `*` stands for any characters. Default: the whole
+ * server with its resources and prompts.
  */
 tools?: Array<string>, 
 /**

@@ -9,6 +9,7 @@ export type NewGroup = {
  */
 name: string, 
 /**
- * Accounts of the authorization server are members if their groups claim has one of these values.
+ * Accounts of the authorization server are members if their groups claim has one of these values. Default:
+ * the current values of an existing group.
  */
 claims?: Array<string>, };

@@ -2,7 +2,8 @@
 
 use secrecy::SecretString;
 use troupe_protocol::access::{
-    AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, RuleCaller, RuleId, User, UserPatch,
+    AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, RuleCaller, RuleId, User,
+    UserPatch,
 };
 
 use super::state::rules_naming;
@@ -56,12 +57,25 @@ pub enum DirectoryMessage {
     },
     AddRule {
         new: NewAccessRule,
+        /// See [`AccessRule::opens_virtual_servers`].
+        opens: Vec<String>,
+        is_dry_run: bool,
         by: Principal,
         reply: Changed<AccessRule>,
     },
     RemoveRule {
         id: RuleId,
         reply: Changed<AccessRule>,
+    },
+    /// Replace the default, unless its `closed` stays the same.
+    SetDefault {
+        new: AccessDefault,
+        reply: Changed<AccessDefault>,
+    },
+    /// Remove a server from those that the default leaves open.
+    ForgetServer {
+        name: String,
+        reply: Changed<()>,
     },
     /// Store an account of an authorization server as a user.
     Meet {
@@ -176,14 +190,27 @@ impl AccessHandle {
             .await
     }
 
-    /// Adds an access rule. All nodes apply the rule when this returns.
+    /// Adds an access rule, unless the same rule exists. All nodes apply the rule when this returns. `opens` are those of its
+    /// servers that can only be virtual servers. A dry run stores nothing.
     ///
     /// # Errors
     /// When the rule is invalid or names an unknown user, group or key, or the store fails.
-    pub async fn add_rule(&self, new: NewAccessRule, by: &Principal) -> Result<AccessRule, AccessError> {
+    pub async fn add_rule(
+        &self,
+        new: NewAccessRule,
+        opens: Vec<String>,
+        is_dry_run: bool,
+        by: &Principal,
+    ) -> Result<AccessRule, AccessError> {
         let by = by.clone();
-        self.change_directory(|reply| DirectoryMessage::AddRule { new, by, reply })
-            .await
+        self.change_directory(|reply| DirectoryMessage::AddRule {
+            new,
+            opens,
+            is_dry_run,
+            by,
+            reply,
+        })
+        .await
     }
 
     /// Removes an access rule.
@@ -192,6 +219,28 @@ impl AccessHandle {
     /// When the rule does not exist, or the store fails.
     pub async fn remove_rule(&self, id: RuleId) -> Result<AccessRule, AccessError> {
         self.change_directory(|reply| DirectoryMessage::RemoveRule { id, reply })
+            .await
+    }
+
+    /// Closes or opens servers without allow rules. Repeating the request leaves the open servers as they are.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn set_default(&self, new: AccessDefault) -> Result<AccessDefault, AccessError> {
+        self.change_directory(|reply| DirectoryMessage::SetDefault { new, reply })
+            .await
+    }
+
+    /// Lets a later server with the name of a removed one count as new.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn forget_server(&self, name: &str) -> Result<(), AccessError> {
+        if !self.policy().load().access_default().closed {
+            return Ok(());
+        }
+        let name = name.to_owned();
+        self.change_directory(|reply| DirectoryMessage::ForgetServer { name, reply })
             .await
     }
 

@@ -14,7 +14,8 @@ mod tests;
 
 use secrecy::SecretString;
 use troupe_protocol::access::{
-    AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId, User, UserPatch,
+    AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId,
+    User, UserPatch,
 };
 
 pub use messages::DirectoryMessage;
@@ -42,7 +43,15 @@ impl Access {
             }
             DirectoryMessage::PutGroup { new, by, reply } => reply.send(self.put_group(new, &by).await),
             DirectoryMessage::RemoveGroup { name, reply } => reply.send(self.remove_group(&name).await),
-            DirectoryMessage::AddRule { new, by, reply } => reply.send(self.add_rule(new, &by).await),
+            DirectoryMessage::AddRule {
+                new,
+                opens,
+                is_dry_run,
+                by,
+                reply,
+            } => reply.send(self.add_rule(new, &opens, is_dry_run, &by).await),
+            DirectoryMessage::SetDefault { new, reply } => reply.send(self.set_default(new).await),
+            DirectoryMessage::ForgetServer { name, reply } => reply.send(self.forget_server(&name).await),
             DirectoryMessage::RemoveRule { id, reply } => reply.send(self.remove_rule(id).await),
             DirectoryMessage::Meet { principal } => self.meet(&principal).await,
         }
@@ -170,14 +179,23 @@ impl Access {
         .await
     }
 
-    async fn add_rule(&mut self, new: NewAccessRule, by: &Principal) -> Result<AccessRule, AccessError> {
+    async fn add_rule(
+        &mut self,
+        new: NewAccessRule,
+        opens: &[String],
+        is_dry_run: bool,
+        by: &Principal,
+    ) -> Result<AccessRule, AccessError> {
         self.change(|access, batch| {
             let key_names = access.state.key_names();
             let rule = access
                 .state
                 .directory()
                 .new_rule(&new, &key_names, &by.name, now())?;
-            access.kept.directory.put_rule(batch, &rule)?;
+            let rule = state::opening(rule, opens);
+            if !is_dry_run {
+                access.kept.directory.put_rule(batch, &rule)?;
+            }
             Ok(rule)
         })
         .await
@@ -188,6 +206,30 @@ impl Access {
             let rule = access.state.directory().rule(id)?.clone();
             access.kept.directory.remove_rule(batch, id);
             Ok(rule)
+        })
+        .await
+    }
+
+    async fn set_default(&mut self, new: AccessDefault) -> Result<AccessDefault, AccessError> {
+        self.change(|access, batch| {
+            let current = &access.state.directory().default;
+            if current.closed == new.closed {
+                return Ok(current.clone());
+            }
+            access.kept.directory.put_default(batch, &new)?;
+            Ok(new.clone())
+        })
+        .await
+    }
+
+    async fn forget_server(&mut self, name: &str) -> Result<(), AccessError> {
+        self.change(|access, batch| {
+            let mut default = access.state.directory().default.clone();
+            if let Some(at) = default.open_servers.iter().position(|open| open == name) {
+                default.open_servers.remove(at);
+                access.kept.directory.put_default(batch, &default)?;
+            }
+            Ok(())
         })
         .await
     }

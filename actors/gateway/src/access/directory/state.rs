@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{
-    AccessRule, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser, Principal, RuleCaller, RuleId, User,
-    UserId, UserKind, UserPatch,
+    AccessDefault, AccessRule, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser, Principal, RuleCaller,
+    RuleEffect, RuleId, User, UserId, UserKind, UserPatch,
 };
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
@@ -53,6 +53,7 @@ pub(in crate::access) struct Directory {
     linked: HashMap<UserId, UserId>,
     pub groups: BTreeMap<String, Group>,
     pub invitations: HashMap<TokenHash, InvitationRecord>,
+    pub default: AccessDefault,
 }
 
 impl Directory {
@@ -171,11 +172,13 @@ impl Directory {
         Ok(user)
     }
 
-    /// The new record of a group. An existing group keeps its creator.
+    /// The new record of a group. An existing group keeps its creator, and its claims unless the request has some.
     pub fn group(&self, new: &NewGroup, by: &str, now: Timestamp) -> Result<Group, AccessError> {
         check_name(&new.name)?;
-        check_names("claims", &new.claims)?;
         let known = self.groups.get(&new.name);
+        let claims = new.claims.as_ref().or(known.map(|group| &group.claims));
+        let claims = claims.cloned().unwrap_or_default();
+        check_names("claims", &claims)?;
         if known.is_none() && self.groups.len() >= GROUPS_MAX {
             return Err(AccessError::DirectoryFull {
                 entries: "groups",
@@ -184,7 +187,7 @@ impl Directory {
         }
         Ok(Group {
             name: new.name.clone(),
-            claims: new.claims.clone(),
+            claims,
             created_at: known.map_or(now, |group| group.created_at),
             created_by: known.map_or_else(|| by.to_owned(), |group| group.created_by.clone()),
         })
@@ -218,7 +221,7 @@ impl Directory {
     }
 
     /// The record of a new rule. Users, groups and keys that the rule names must exist: a misspelt name would open or close a server to
-    /// the wrong callers.
+    /// the wrong callers. If the same rule exists, the record is that rule's.
     pub fn new_rule(
         &self,
         new: &NewAccessRule,
@@ -256,6 +259,13 @@ impl Directory {
         }
         crate::policy::check_condition(new).map_err(AccessError::Rule)?;
         crate::policy::check_approvers(new).map_err(AccessError::Rule)?;
+        if let Some(known) = self.rules.values().find(|known| known.definition.is_same_as(new)) {
+            let mut known = known.clone();
+            if !new.note.is_empty() {
+                known.definition.note.clone_from(&new.note);
+            }
+            return Ok(known);
+        }
         if self.rules.len() >= RULES_MAX {
             return Err(AccessError::DirectoryFull {
                 entries: "access rules",
@@ -265,6 +275,7 @@ impl Directory {
         Ok(AccessRule {
             id: RuleId::from_ulid(Ulid::generate()),
             definition: new.clone(),
+            opens_virtual_servers: Vec::new(),
             created_at: now,
             created_by: by.to_owned(),
         })
@@ -324,6 +335,16 @@ impl Directory {
             None => Ok(()),
         }
     }
+}
+
+/// An allow rule that also opens the virtual servers with these names.
+pub(super) fn opening(mut rule: AccessRule, names: &[String]) -> AccessRule {
+    if rule.definition.effect == RuleEffect::Allow {
+        rule.opens_virtual_servers.extend_from_slice(names);
+        rule.opens_virtual_servers.sort();
+        rule.opens_virtual_servers.dedup();
+    }
+    rule
 }
 
 /// The rules that name this user or group as caller, approver or in a condition, in words.

@@ -1,6 +1,8 @@
 //! The replicated records of users, groups, rules and invitations, and the batches that change them.
 
-use troupe_protocol::access::{AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId};
+use troupe_protocol::access::{
+    AccessDefault, AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId,
+};
 
 use super::state::{Directory, InvitationRecord};
 use crate::access::AccessError;
@@ -8,12 +10,13 @@ use crate::access::token::TokenHash;
 use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError};
 
 /// The trees of this family.
-pub(in crate::access) const DIRECTORY_TREES: [&str; 5] = [
+pub(in crate::access) const DIRECTORY_TREES: [&str; 6] = [
     RULES_TREE,
     USERS_TREE,
     USER_NAMES_TREE,
     GROUPS_TREE,
     INVITATIONS_TREE,
+    DEFAULT_TREE,
 ];
 const RULES_TREE: &str = "access_rules";
 const USERS_TREE: &str = "users";
@@ -21,6 +24,9 @@ const USERS_TREE: &str = "users";
 const USER_NAMES_TREE: &str = "user_names";
 const GROUPS_TREE: &str = "groups";
 const INVITATIONS_TREE: &str = "user_invitations";
+const DEFAULT_TREE: &str = "access_default";
+/// The key of the only record in that tree.
+const DEFAULT_KEY: &str = "servers";
 const SCHEMA: u16 = 1;
 
 #[derive(Clone)]
@@ -30,6 +36,7 @@ pub(in crate::access) struct DirectoryTrees {
     names: ReplicatedTree<UserId>,
     groups: ReplicatedTree<Group>,
     invitations: ReplicatedTree<InvitationRecord>,
+    default: ReplicatedTree<AccessDefault>,
 }
 
 impl DirectoryTrees {
@@ -40,6 +47,7 @@ impl DirectoryTrees {
             names: store.replicated(USER_NAMES_TREE, SCHEMA),
             groups: store.replicated(GROUPS_TREE, SCHEMA),
             invitations: store.replicated(INVITATIONS_TREE, SCHEMA),
+            default: store.replicated(DEFAULT_TREE, SCHEMA),
         }
     }
 
@@ -60,6 +68,7 @@ impl DirectoryTrees {
             let invitation = record?.1;
             directory.invitations.insert(invitation.hash, invitation);
         }
+        self.take(DEFAULT_TREE, DEFAULT_KEY, &mut directory)?;
         Ok(directory)
     }
 
@@ -85,6 +94,7 @@ impl DirectoryTrees {
                 (None, Some(hash)) => drop(directory.invitations.remove(&hash)),
                 (None, None) => {}
             },
+            DEFAULT_TREE => directory.default = self.default.get(DEFAULT_KEY)?.unwrap_or_default(),
             _ => {}
         }
         Ok(())
@@ -173,6 +183,14 @@ impl DirectoryTrees {
 
     pub fn remove_rule(&self, batch: &mut RecordBatch, id: RuleId) {
         self.rules.remove_into(batch, &id.to_string());
+    }
+
+    /// Replaces the default, unless another node does so at the same time.
+    pub fn put_default(&self, batch: &mut RecordBatch, default: &AccessDefault) -> Result<(), StoreError> {
+        let known = self.default.get_versioned(DEFAULT_KEY)?;
+        self.default
+            .guard_into(batch, DEFAULT_KEY, known.map(|known| known.version));
+        self.default.put_into(batch, DEFAULT_KEY, default)
     }
 
     /// Lets the rules for one caller apply to another instead: a batch for each rule.

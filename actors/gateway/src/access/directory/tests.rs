@@ -31,7 +31,7 @@ fn directory() -> Directory {
     let mut directory = Directory::default();
     let sales = NewGroup {
         name: "sales".to_owned(),
-        claims: Vec::new(),
+        claims: None,
     };
     let sales = directory.group(&sales, "node", then()).unwrap();
     directory.groups.insert(sales.name.clone(), sales);

@@ -58,6 +58,7 @@ impl CallRecorder for Recorded {
 
 fn denial_of_large_refunds() -> AccessRule {
     AccessRule {
+        opens_virtual_servers: Vec::new(),
         id: RuleId::from_ulid(Ulid::generate()),
         definition: NewAccessRule {
             condition: Some("arguments.amount > 100".to_owned()),

@@ -64,6 +64,7 @@ async fn a_short_name_starts_no_server_that_is_hidden_from_the_caller() {
     let bed = Bed::with(&[("a.b", "sh", &args)]).await;
     let (callers, servers) = (vec![RuleCaller::Everyone], vec!["a.b".to_owned()]);
     let rule = AccessRule {
+        opens_virtual_servers: Vec::new(),
         id: RuleId::from_ulid(Ulid::generate()),
         definition: NewAccessRule::new(RuleEffect::Deny, callers, servers),
         created_at: Timestamp::from_unix_ms(0),

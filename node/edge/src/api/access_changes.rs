@@ -1,0 +1,219 @@
+//! The preview of changes to access rules, and the default for new servers.
+
+use std::sync::Arc;
+
+use axum::{Json, extract::State};
+use troupe_actors::{
+    access::AccessError,
+    policy::{Known, Policy, compares_paths_as_text, impact_of, matches, uses_paths, without_server},
+};
+use troupe_protocol::{
+    access::{
+        AccessChange, AccessDefault, AccessImpact, AccessRule, NewAccessDefault, NewAccessRule, Principal,
+        RuleEffect,
+    },
+    cluster::ClusterFormat,
+    error::Code,
+    known_fields::KnownFields,
+    server::name::BUILTIN_SERVER,
+    virtual_server::VirtualKind,
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use super::access::check_release;
+use crate::{ApiError, ApiJson, ApiResult, Caller, EdgeState};
+
+pub fn routes() -> OpenApiRouter<EdgeState> {
+    OpenApiRouter::new()
+        .routes(routes!(preview_access))
+        .routes(routes!(show_access_default, set_access_default))
+}
+
+/// Returns who would gain and who would lose access by a change of the access rules. Nothing is changed.
+#[utoipa::path(
+    post, path = "/api/v1/access/preview", tag = "access", request_body = AccessChange,
+    responses((status = 200, body = AccessImpact))
+)]
+async fn preview_access(
+    State(state): State<EdgeState>,
+    caller: Caller,
+    ApiJson(KnownFields(change)): ApiJson<KnownFields<AccessChange>>,
+) -> ApiResult<Json<AccessImpact>> {
+    let before = state.access.policy().load_full();
+    let mut records = before.records();
+    let (mut warnings, mut existing_rule, mut named) = (Vec::new(), None, Vec::new());
+    match change {
+        AccessChange::Add(new) => {
+            let opens = virtual_names(&state, &new)?;
+            let rule = state.access.add_rule(new, opens, true, &caller.principal).await?;
+            (warnings, named) = (warnings_of(&state, &rule), rule.definition.servers.clone());
+            existing_rule = before.rule(rule.id).map(|known| known.id);
+            records.rules.retain(|known| known.id != rule.id);
+            records.rules.push(rule);
+        }
+        AccessChange::Remove(id) => {
+            let rule = before.rule(id).ok_or(AccessError::RuleNotFound { id })?;
+            named.clone_from(&rule.definition.servers);
+            records.rules.retain(|known| known.id != id);
+        }
+        AccessChange::Default(new) => records.default = default_after(&state, &before, new)?,
+    }
+    let known = known(&state, &before, named);
+    let compared = tokio::task::spawn_blocking(move || impact_of(&before, &Policy::new(records), &known));
+    let mut impact = compared
+        .await
+        .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
+    impact.warnings.extend(warnings);
+    Ok(Json(AccessImpact {
+        existing_rule,
+        ..impact
+    }))
+}
+
+/// The callers and servers that exist, and the servers that a rule names before they are added.
+fn known(state: &EdgeState, policy: &Policy, mut named: Vec<String>) -> Known {
+    let (registry, virtual_servers) = (state.registry.view(), state.virtual_servers.view());
+    let users = policy
+        .users()
+        .map(|user| Principal::of_user(user.name.clone(), user.role, user.id));
+    let keys = state.access.list().into_iter().map(|key| {
+        let mut principal = Principal::of_key(key.name, key.role, key.id);
+        let user = policy.caller(&principal).user();
+        principal.role = user.map_or(key.role, |user| user.role.min(key.role));
+        principal
+    });
+    named.retain(|name| !name.contains('*') && !virtual_servers.keys().any(|known| known.as_str() == name));
+    let enabled = registry.enabled().map(|entry| entry.name.to_string());
+    let virtual_servers = virtual_servers.values();
+    Known {
+        principals: users.chain(keys).collect(),
+        servers: enabled.chain(named).chain([BUILTIN_SERVER.to_owned()]).collect(),
+        virtual_servers: virtual_servers
+            .map(|server| (Arc::clone(server), registry.entry(server.name.as_str()).is_some()))
+            .collect(),
+    }
+}
+
+/// Those servers of a new rule that can only mean virtual servers, because they match no registered server.
+///
+/// # Errors
+/// While some nodes would misread the rule.
+pub fn virtual_names(state: &EdgeState, rule: &NewAccessRule) -> ApiResult<Vec<String>> {
+    check_release(state)?;
+    let registry = state.registry.view();
+    let servers = || {
+        registry
+            .entries()
+            .map(|entry| entry.name.as_str())
+            .chain([BUILTIN_SERVER])
+    };
+    let mut names = rule.servers.clone();
+    names.retain(|pattern| !servers().any(|server| matches(pattern, server)));
+    if state.cluster.membership().format() >= ClusterFormat::V3 {
+        return Ok(names);
+    }
+    let virtual_servers = state.virtual_servers.view();
+    let is_virtual = |pattern: &String| virtual_servers.keys().any(|name| matches(pattern, name.as_str()));
+    let is_full_name = |tool: &String| servers().any(|server| without_server(tool, server).is_some());
+    if names.iter().any(is_virtual) {
+        Err(needs_upgrade("virtual servers in access rules"))
+    } else if rule.tools.iter().any(is_full_name) {
+        Err(needs_upgrade("SERVER__TOOL in access rules"))
+    } else if rule.condition.as_deref().is_some_and(uses_paths) {
+        Err(needs_upgrade("`isWithin` in conditions"))
+    } else {
+        Ok(Vec::new())
+    }
+}
+
+fn needs_upgrade(feature: &str) -> ApiError {
+    let detail =
+        format!("some nodes run an earlier release, which does not support {feature}; upgrade all nodes");
+    ApiError::new(Code::WireVersionUnsupported, detail)
+}
+
+/// Probable mistakes in a new rule.
+fn warnings_of(state: &EdgeState, rule: &AccessRule) -> Vec<String> {
+    let (rule, mut warnings) = (&rule.definition, Vec::new());
+    if rule.condition.as_deref().is_some_and(compares_paths_as_text) {
+        let warning = "`startsWith` compares text, so \"/shared/../private\" starts with \"/shared/\"; to compare paths, use \
+                       arguments.path.isWithin(\"/shared\")";
+        warnings.push(warning.to_owned());
+    }
+    let allowed = rule.servers.iter().filter(|_| rule.effect == RuleEffect::Allow);
+    for server in allowed.filter_map(|name| state.virtual_servers.get(name)) {
+        let name = &server.name;
+        if state.registry.load().entry(name.as_str()).is_some() {
+            warnings.push(format!(
+                "a server and a virtual server are named {name}; the rule allows calls to the server"
+            ));
+            continue;
+        }
+        let is_hidden =
+            |tool: &String| rule.tools.contains(tool) && server.find(VirtualKind::Tool, tool).is_none();
+        for item in server
+            .definition
+            .items
+            .iter()
+            .filter(|item| is_hidden(&item.name))
+        {
+            warnings.push(format!(
+                "the tool {} is named {} at {name}; an allow rule needs this name",
+                item.name,
+                item.exposed_name()
+            ));
+        }
+    }
+    warnings
+}
+
+/// Returns whether new servers are closed until an allow rule opens them.
+#[utoipa::path(
+    get, path = "/api/v1/access/default", tag = "access", responses((status = 200, body = AccessDefault))
+)]
+async fn show_access_default(State(state): State<EdgeState>) -> Json<AccessDefault> {
+    Json(state.access.policy().load().access_default().clone())
+}
+
+/// Closes or opens new servers by default, on all nodes. Closing changes nothing for the servers that exist.
+#[utoipa::path(
+    put, path = "/api/v1/access/default", tag = "access", request_body = NewAccessDefault,
+    responses((status = 200, body = AccessDefault))
+)]
+async fn set_access_default(
+    State(state): State<EdgeState>,
+    caller: Caller,
+    ApiJson(new): ApiJson<NewAccessDefault>,
+) -> ApiResult<Json<AccessDefault>> {
+    let default = default_after(&state, &state.access.policy().load(), new)?;
+    let audited = state.auditing(
+        &caller,
+        "access.default",
+        if new.closed { "closed" } else { "open" },
+    );
+    let set = state.access.set_default(default).await;
+    audited.ended(&set);
+    Ok(Json(set?))
+}
+
+fn default_after(state: &EdgeState, policy: &Policy, new: NewAccessDefault) -> ApiResult<AccessDefault> {
+    if !new.closed {
+        return Ok(AccessDefault::default());
+    }
+    if state.cluster.membership().format() < ClusterFormat::V3 {
+        return Err(needs_upgrade("servers that are closed by default"));
+    }
+    let registry = state.registry.view();
+    // An entry of a catalogue is not a server yet.
+    let servers = registry
+        .entries()
+        .filter(|entry| entry.operation.transport.is_some());
+    let open = servers.map(|entry| entry.name.to_string());
+    Ok(match policy.access_default() {
+        current if current.closed => current.clone(),
+        _ => AccessDefault {
+            closed: true,
+            open_servers: open.filter(|name| !policy.is_closed(name)).collect(),
+        },
+    })
+}
