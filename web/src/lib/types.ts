@@ -1,6 +1,9 @@
 // The wire as TypeScript. `wire/` is generated from protocol/ (`cargo test -p troupe-protocol export_bindings`);
 // what the UI uses of it is named here, so that pages import from one place.
+export type { AccessChange } from "./wire/AccessChange";
+export type { AccessDefault } from "./wire/AccessDefault";
 export type { AccessExplanation } from "./wire/AccessExplanation";
+export type { AccessImpact } from "./wire/AccessImpact";
 export type { AccessQuestion } from "./wire/AccessQuestion";
 export type { AccessRule } from "./wire/AccessRule";
 export type { AccountLogin } from "./wire/AccountLogin";

@@ -2,7 +2,10 @@
 import { here } from "../address";
 import { type CallOptions, del, get, patch, path, post, put, withQuery } from "../api";
 import type {
+  AccessChange,
+  AccessDefault,
   AccessExplanation,
+  AccessImpact,
   AccessQuestion,
   AccessRule,
   CallerLimit,
@@ -70,6 +73,10 @@ export const accessRules = {
   add: (rule: NewAccessRule) => post<AccessRule>("/access/rules", rule),
   remove: (id: string) => del<void>(path`/access/rules/${id}`),
   explain: (question: AccessQuestion) => post<AccessExplanation>("/access/explain", question),
+  /** Who would gain and who would lose access. Changes nothing. */
+  preview: (change: AccessChange, options?: CallOptions) => post<AccessImpact>("/access/preview", change, options),
+  readDefault: (options?: CallOptions) => get<AccessDefault>("/access/default", {}, options),
+  setDefault: (closed: boolean) => put<AccessDefault>("/access/default", { closed }),
 };
 
 export const limits = {

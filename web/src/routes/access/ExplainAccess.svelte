@@ -85,6 +85,7 @@
           <div><RuleText rule={answer.rule} /></div>
           <p class="text-muted text-xs">Rule <code class="font-mono">{answer.rule.id}</code>{answer.rule.note ? `: ${answer.rule.note}` : ""}</p>
         {/if}
+        {#each answer.closed_by ?? [] as rule (rule.id)}<div><RuleText {rule} /></div>{/each}
       </div>
     {/if}
   </div>

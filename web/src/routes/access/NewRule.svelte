@@ -1,12 +1,13 @@
 <script lang="ts">
   // Adds an access rule.
   import { accessRules } from "$lib/access/api";
-  import { type Known, toolsOfServers } from "$lib/access/known";
+  import { type Known, knownVirtualServers, toolsOfServers } from "$lib/access/known";
   import { ANNOTATIONS, callersOf } from "$lib/access/rules";
-  import type { RuleEffect, ToolAnnotation } from "$lib/types";
+  import type { AccessImpact, NewAccessRule, RuleEffect, ToolAnnotation } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import ListField from "../../components/ListField.svelte";
   import Problem from "../../components/Problem.svelte";
+  import Impact from "./Impact.svelte";
 
   let { known, onclose, onadded }: { known: Known; onclose: () => void; onadded: () => void } = $props();
 
@@ -27,7 +28,22 @@
   let knownTools = $state.raw<string[]>([]);
   let adding = $state(false);
   let error = $state.raw<Error | null>(null);
+  let knownVirtual = $state.raw<string[]>([]);
+  let previewed = $state.raw<{ rule: string; impact: AccessImpact } | null>(null);
+  const rule: NewAccessRule = $derived({
+    effect: chosenEffect,
+    callers,
+    servers,
+    ...(tools.length > 0 && { tools }),
+    ...(annotations.length > 0 && { annotations }),
+    ...(chosenEffect === "ask" && approvers.length > 0 && { approvers }),
+    ...(condition.trim() && { condition: condition.trim() }),
+    ...(note.trim() && { note: note.trim() }),
+  });
+  const impact = $derived(previewed?.rule === JSON.stringify(rule) ? previewed.impact : null);
+  const needsReading = (impact: AccessImpact) => impact.closed.length + impact.warnings.length > 0;
 
+  void knownVirtualServers().then((found) => (knownVirtual = found));
   $effect(() => void toolsOfServers(servers).then((found) => (knownTools = found)));
 
   async function add(event: SubmitEvent) {
@@ -35,16 +51,12 @@
     adding = true;
     error = null;
     try {
-      await accessRules.add({
-        effect: chosenEffect,
-        callers,
-        servers,
-        ...(tools.length > 0 && { tools }),
-        ...(annotations.length > 0 && { annotations }),
-        ...(chosenEffect === "ask" && approvers.length > 0 && { approvers }),
-        ...(condition.trim() && { condition: condition.trim() }),
-        ...(note.trim() && { note: note.trim() }),
-      });
+      const isPreview = event.submitter?.getAttribute("name") === "preview";
+      if (isPreview || !impact) {
+        previewed = { rule: JSON.stringify(rule), impact: await accessRules.preview({ add: rule }) };
+        if (isPreview || needsReading(previewed.impact)) return;
+      }
+      await accessRules.add(rule);
       onadded();
       onclose();
     } catch (reason) {
@@ -67,7 +79,7 @@
       <p id="{id}-effect-hint" class="hint">{EFFECTS[chosenEffect].hint}</p>
     </fieldset>
     <ListField label="Callers" bind:values={callers} known={callersOf(known)} required placeholder="Add a caller" hint="Enter “everyone”, user:NAME, group:NAME, key:NAME or role:ROLE." />
-    <ListField label="Servers" bind:values={servers} known={["*", ...known.servers]} required placeholder="Add a server" hint="An asterisk (*) matches any characters." />
+    <ListField label="Servers" bind:values={servers} known={["*", ...new Set([...known.servers, ...knownVirtual])]} required placeholder="Add a server" hint="Servers or virtual servers. An asterisk (*) matches any characters." />
     <ListField label="Tools" bind:values={tools} known={knownTools} placeholder={chosenEffect === "ask" ? "all tools" : "all tools, resources and prompts"} />
     {#if chosenEffect === "ask"}
       <ListField
@@ -90,17 +102,19 @@
     <div>
       <label class="label" for="{id}-condition">Condition</label>
       <input id="{id}-condition" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="arguments.amount > 100" aria-describedby="{id}-condition-hint" bind:value={condition} />
-      <p id="{id}-condition-hint" class="hint">Optional. An expression in the Common Expression Language (CEL) with the variables <code>arguments</code>, <code>caller</code>, <code>server</code> and <code>tool</code>.</p>
+      <p id="{id}-condition-hint" class="hint">Optional. An expression in the Common Expression Language (CEL) with the variables <code>arguments</code>, <code>caller</code>, <code>server</code> and <code>tool</code>. To compare paths, use <code>arguments.path.isWithin("/shared")</code>.</p>
     </div>
     <div>
       <label class="label" for="{id}-note">Note</label>
       <input id="{id}-note" class="field" autocomplete="off" placeholder="Ask Grace for access" aria-describedby="{id}-note-hint" bind:value={note} />
       <p id="{id}-note-hint" class="hint">{chosenEffect === "deny" ? "Callers see this note when the rule denies their call." : "Only administrators see this note."}</p>
     </div>
+    {#if impact}<Impact {impact} />{/if}
     {#if error}<Problem {error} />{/if}
   </form>
   {#snippet footer()}
     <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={adding}>{adding ? "Adding …" : "Add"}</button>
+    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={adding}>{adding ? "Adding …" : impact && needsReading(impact) ? "Add anyway" : "Add"}</button>
+    <button type="submit" form="{id}-form" class="btn" name="preview" disabled={adding}>Preview</button>
   {/snippet}
 </Dialog>

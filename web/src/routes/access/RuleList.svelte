@@ -9,7 +9,7 @@
   import { ago } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
-  import type { AccessRule, RuleEffect } from "$lib/types";
+  import type { AccessDefault, AccessRule } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
@@ -17,15 +17,13 @@
   import StatusBadge from "../../components/StatusBadge.svelte";
   import ExplainAccess from "./ExplainAccess.svelte";
   import NewRule from "./NewRule.svelte";
+  import PreviewedChange from "./PreviewedChange.svelte";
   import RuleText from "./RuleText.svelte";
 
-  /** What follows from the removal of a rule. */
-  const REMOVED: Record<RuleEffect, string> = {
-    deny: "After removal, the other rules decide whether these calls are allowed.",
-    allow: "If no other allow rule applies to these servers, every user can call their tools.",
-    ask: "After removal, these calls need approval only if another rule requires approval.",
-  };
   const rules = new Resource<AccessRule[]>();
+  const accessDefault = new Resource<AccessDefault>();
+  const isClosed = $derived(accessDefault.data?.closed ?? false);
+  let changingDefault = $state(false);
   let known = $state.raw(NOTHING_KNOWN);
   let adding = $state(false);
   let removing = $state.raw<AccessRule | null>(null);
@@ -37,6 +35,7 @@
 
   function read() {
     void rules.load((signal) => accessRules.list({ signal }));
+    void accessDefault.load((signal) => accessRules.readDefault({ signal }));
   }
   function comeIntoView(row: HTMLElement) {
     row.scrollIntoView({ block: "center" });
@@ -47,15 +46,16 @@
   <section class="panel" aria-label="Access rules" aria-busy={rules.loading}>
     <div class="panel-head">
       <h2>Access rules</h2>
-      <p class="text-muted text-xs">A deny rule overrides every allow rule. A server without rules is open to every user.</p>
-      <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add rule</button>
+      <p class="text-muted text-xs">A deny rule overrides every allow rule. {isClosed ? "New servers are closed until an allow rule opens them." : "A server without allow rules is open to every user."}</p>
+      <button type="button" class="btn ml-auto" disabled={!accessDefault.data} onclick={() => (changingDefault = true)}>{isClosed ? "Open" : "Close"} new servers</button>
+      <button type="button" class="btn btn-primary" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add rule</button>
     </div>
     {#if rules.error && !rules.data}
       <div class="p-4"><Problem error={rules.error} what="The access rules could not be loaded" again={read} /></div>
     {:else if !rules.data}
       <Loading label="Loading access rules" />
     {:else if rules.data.length === 0}
-      <Empty title="No access rules yet" icon={ShieldCheck}>Every user may call every tool. Add a rule to deny tools, to require approval for their calls, or to allow a server only for certain users and groups.</Empty>
+      <Empty title="No access rules yet" icon={ShieldCheck}>{isClosed ? "" : "Every user may call every tool. "}Add a rule to deny tools, to require approval for their calls, or to allow a server only for certain users and groups.</Empty>
     {:else}
       <div class="scroll-x" {@attach scrollable("Access rules")}>
         <table class="table">
@@ -102,6 +102,25 @@
     }}
   >
     <div><StatusBadge status={rule.effect} /><RuleText {rule} /></div>
-    <p>{REMOVED[rule.effect]}</p>
+    {#if rule.effect === "ask"}
+      <p>After removal, these calls need approval only if another rule requires approval.</p>
+    {:else}
+      <PreviewedChange change={{ remove: rule.id }} />
+    {/if}
+  </Confirm>
+{/if}
+{#if changingDefault}
+  <Confirm
+    title="{isClosed ? 'Open' : 'Close'} new servers by default"
+    action={isClosed ? "Open servers" : "Close new servers"}
+    danger={isClosed}
+    onclose={() => (changingDefault = false)}
+    onconfirm={async () => {
+      await accessRules.setDefault(!isClosed);
+      read();
+    }}
+  >
+    <p>{isClosed ? "Every user can then call the servers that have no allow rule." : "No user can then call a new server until it has an allow rule. Existing servers keep their access."}</p>
+    <PreviewedChange change={{ default: { closed: !isClosed } }} />
   </Confirm>
 {/if}
