@@ -23,6 +23,8 @@ pub use conversation::{
 pub const PAGE_ITEMS_DEFAULT: u32 = 50;
 /// Maximum number of items per page.
 pub const PAGE_ITEMS_MAX: u32 = 500;
+/// Response header with the comma-separated names of the nodes that have not confirmed a change.
+pub const UNCONFIRMED_NODES_HEADER: &str = "troupe-unconfirmed-nodes";
 
 /// One page of a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]

@@ -443,6 +443,11 @@ codes! {
     ClusterSettingsDiffer = 8013, 409, "cluster settings differ",
         "All nodes need the same cluster.lease_ms and cluster.election_timeout_ms, but these values differ.",
         "Set the same values on this node as on the running nodes. To change the values of the whole cluster, stop all nodes first.";
+    NodeOutOfDate = 8014, 503, "node out of date",
+        "This node has been cut off from the majority of its cluster for longer than cluster.isolation_ms_max. Access may \
+         have been withdrawn meanwhile, so the node refuses keys, sessions and tokens until it has caught up.",
+        "Use another node. Administrators find the missing nodes with `troupe status`, and restart these nodes. If the nodes \
+         are lost, continue with `troupe node recover`.";
 
     SoundUnreadable = 9001, 422, "audio unreadable",
         "The file is damaged, or its audio format is not supported.",

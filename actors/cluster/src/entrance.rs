@@ -14,6 +14,7 @@ use troupe_protocol::id::{ActorPath, NodeId};
 use super::handle::ClusterContext;
 use super::link::{Gate, LinksHandle, Peer, ServiceError};
 use super::log::{LogHandle, MemberCommand};
+use super::trust::Trust;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, Message, System};
 
 /// How long one attempt to say that this node has started may take.
@@ -43,6 +44,7 @@ impl Message for EntranceMessage {
 pub(super) struct EntranceParts {
     pub log: LogHandle,
     pub links: LinksHandle,
+    pub trust: Trust,
     /// This node as it is now.
     pub own: Member,
     /// Whether this node has founded the cluster.
@@ -117,6 +119,7 @@ impl Actor for Entrance {
                 own.tell_surely(applied).await;
             }
         });
+        ctx.spawn_untraced("catch up with the majority", self.parts.trust.clone().renew());
         let parts = self.parts.clone();
         ctx.spawn_to_self("announce", async move {
             announce(&parts).await;

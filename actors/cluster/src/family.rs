@@ -28,6 +28,7 @@ use super::membership::{self, DetectionTiming, MembershipHandle};
 use super::placement;
 use super::propagation::{self, Replication};
 use super::reception::Reception;
+use super::trust::Trust;
 use troupe_runtime::store::{Store, StoreError, TypedTree};
 use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System};
 
@@ -54,6 +55,8 @@ pub struct ClusterParts {
     pub join: Option<JoinString>,
     /// With which secrets other nodes join by themselves, if they may.
     pub join_secrets: Option<JoinSecretSource>,
+    /// How long this node trusts its keys and rules without a majority.
+    pub isolation_max: Duration,
     /// How the parts behave.
     pub settings: ClusterSettings,
 }
@@ -209,6 +212,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
     let entrance_parts = EntranceParts {
         log: log.clone(),
         links: links.clone(),
+        trust: Trust::restore(handle.clone(), &parts.store, parts.isolation_max).await?,
         own: own_member(&parts),
         is_founder: entry == Entry::Founded,
         first_peers: match entry {

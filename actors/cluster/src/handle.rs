@@ -1,6 +1,7 @@
 //! What the rest of the node uses of the cluster.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicI64;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -51,6 +52,8 @@ pub(super) struct ClusterContext {
     pub reach: OnceLock<Reach>,
     pub before_removal: RwLock<Vec<BeforeRemoval>>,
     pub refreshes: RwLock<Vec<RefreshView>>,
+    /// Until when keys and rules are trusted, by the clock that runs on during a suspend.
+    pub trusted_until_ns: AtomicI64,
 }
 
 /// Removes what belongs to a member alone. Called with the member's name before its removal.
@@ -308,6 +311,7 @@ impl ClusterContext {
             reach: OnceLock::new(),
             before_removal: RwLock::default(),
             refreshes: RwLock::default(),
+            trusted_until_ns: AtomicI64::new(i64::MAX),
             view: ArcSwap::from_pointee(view),
         }
     }

@@ -13,6 +13,7 @@
 //! - [`placement`]: which addresses this node may act for, and telling the hosts of placed actors
 //! - [`lease`]: who may act at all, and when a former owner surely does no more
 //! - `propagation`: a change is answered once all nodes show it
+//! - `trust`: how long a node without a majority trusts its keys and rules
 //! - [`pieces`]: texts that are too long for one message
 //! - [`shared_status`]: what each node lets all others know
 //! - [`membership`]: who is silent, who is back
@@ -49,6 +50,7 @@ mod status;
 pub mod testkit;
 #[cfg(test)]
 mod tests;
+mod trust;
 
 pub use admission::Invited;
 pub use dispatcher::{EntityContext, EntityHost, EntityStream, ObserveHost, ObserveTopic, Parts, Streamed};
@@ -57,7 +59,7 @@ pub use family::{ClusterParts, ClusterSettings, ClusterStartError, StartedCluste
 pub use handle::{BeforeRemoval, ClusterHandle};
 pub use link::ServiceError;
 pub use placement::{ActorLocation, Nowhere};
-pub use propagation::RefreshView;
+pub use propagation::{RefreshView, with_unconfirmed_nodes};
 
 use troupe_runtime::store::{Store, StoreError};
 
@@ -65,5 +67,6 @@ use troupe_runtime::store::{Store, StoreError};
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     admission::invitations(store);
     log::open_trees(store);
+    trust::tree(store)?;
     family::entry(store).map(drop)
 }

@@ -234,6 +234,21 @@ impl ClusterHandle {
         self.remove_while(|| self.is_down(node), node, deadline).await
     }
 
+    /// Waits until the cluster needs the vote of a member no more. The first step of a removal, because members refuse the
+    /// connections of a removed node.
+    ///
+    /// # Errors
+    /// When no voter would be left, or too few that are up.
+    pub async fn end_vote(&self, node: NodeId, deadline: Deadline) -> Result<(), ClusterError> {
+        let membership = self.membership();
+        let member = membership.members.get(&node);
+        if member.is_some_and(|member| member.role == Role::Voter) {
+            self.demote(node, deadline).await?;
+        }
+        let unneeded = self.reach()?.log.is_done_without(node, deadline).await;
+        unneeded.map_err(|error| self.refused(&error))
+    }
+
     /// Removes a member in steps. Returns false, and takes no further step, once the condition does not hold.
     async fn remove_while(
         &self,
@@ -243,13 +258,8 @@ impl ClusterHandle {
     ) -> Result<bool, ClusterError> {
         let membership = self.membership();
         let member = membership.members.get(&node);
-        if member.is_some_and(|member| member.role == Role::Voter) {
-            self.demote(node, deadline).await?;
-        }
+        self.end_vote(node, deadline).await?;
         let reach = self.reach()?;
-        // Members refuse the connections of a removed node. Its vote must not be needed by then.
-        let unneeded = reach.log.is_done_without(node, deadline).await;
-        unneeded.map_err(|error| self.refused(&error))?;
         if !condition() {
             return Ok(false);
         }

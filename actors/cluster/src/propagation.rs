@@ -6,13 +6,17 @@
 //!
 //! The change pays for that, with one round trip, and reads pay nothing. In particular, a request with an unknown key is
 //! refused at once: strangers cannot make a node ask others.
+//!
+//! A member that is down or does not answer delays no change. [`with_unconfirmed_nodes`] names such members.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
-use troupe_protocol::cluster::MemberState;
+use troupe_protocol::cluster::{MemberState, NodeName};
 use troupe_protocol::error::Code;
 
 use super::dispatcher::{EntityContext, ObserveTopic, decode, encode};
@@ -28,6 +32,17 @@ const SHOWN_WITHIN: Duration = Duration::from_millis(500);
 
 /// Brings what a family of actors shows up to date with the records that this node has applied.
 pub type RefreshView = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
+
+tokio::task_local! {
+    /// The members that do not show the latest change of the current task.
+    static UNCONFIRMED: RefCell<BTreeSet<NodeName>>;
+}
+
+/// Runs work that may make changes. Also returns the members that have not confirmed all of these changes.
+pub async fn with_unconfirmed_nodes<T>(work: impl Future<Output = T>) -> (T, BTreeSet<NodeName>) {
+    let noted = async { (work.await, UNCONFIRMED.with(RefCell::take)) };
+    UNCONFIRMED.scope(RefCell::default(), noted).await
+}
 
 /// The log as the store writes to it. Holds the cluster weakly, as that holds the store.
 pub(super) struct Replication {
@@ -66,13 +81,24 @@ impl ClusterHandle {
         let applied = *log.applied().borrow();
         let membership = self.membership();
         let others = membership.members.values();
-        let others = others.filter(|member| member.id != self.node_id() && member.state != MemberState::Down);
+        let others = others.filter(|member| member.id != self.node_id());
         let deadline = Deadline::within(SHOWN_WITHIN);
-        let shown =
-            others.map(|member| self.ask_node::<u64, ()>(member.id, ObserveTopic::SHOWN, &applied, deadline));
-        for error in join_all(shown).await.into_iter().filter_map(Result::err) {
-            tracing::debug!(%error, "a change may not be visible on all nodes yet");
-        }
+        let asked = others.map(|member| async move {
+            let shown = self.ask_node::<u64, ()>(member.id, ObserveTopic::SHOWN, &applied, deadline);
+            let has_confirmed = member.state != MemberState::Down && shown.await.is_ok();
+            (!has_confirmed).then(|| member.name.clone())
+        });
+        let unconfirmed: BTreeSet<NodeName> = join_all(asked).await.into_iter().flatten().collect();
+        // A member that shows this change shows the earlier ones, too. Work of the node itself has no caller to tell.
+        let _ = UNCONFIRMED.try_with(|noted| noted.replace(unconfirmed));
+    }
+}
+
+impl ClusterContext {
+    /// Brings all views up to date with the records that this node has applied.
+    pub(super) async fn refresh_views(&self) {
+        let refreshes = self.refreshes.read().clone();
+        join_all(refreshes.iter().map(|refresh| refresh())).await;
     }
 }
 
@@ -95,8 +121,8 @@ pub(super) fn serve(handle: &ClusterHandle, log: &LogHandle) {
                     ));
                 }
             }
-            let refreshes = shared.upgrade().ok_or_else(is_stopping)?.refreshes.read().clone();
-            join_all(refreshes.iter().map(|refresh| refresh())).await;
+            let shared = shared.upgrade().ok_or_else(is_stopping)?;
+            shared.refresh_views().await;
             encode(&())
         })
     };

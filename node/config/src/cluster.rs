@@ -46,6 +46,8 @@ pub struct ClusterConfig {
     pub snapshot_entries: Bounded<100, 1_000_000>,
     /// Maximum time for a stopping node to hand over its work.
     pub drain_timeout_ms: Bounded<0, HOUR_MS>,
+    /// How long a node without a majority trusts its keys and rules.
+    pub isolation_ms_max: Bounded<{ 5 * SECOND_MS }, { 365 * 24 * HOUR_MS }>,
 }
 
 impl Default for ClusterConfig {
@@ -67,6 +69,7 @@ impl Default for ClusterConfig {
             link_window_bytes: const { Bounded::new(MIB) },
             snapshot_entries: const { Bounded::new(5_000) },
             drain_timeout_ms: const { Bounded::new(10 * SECOND_MS) },
+            isolation_ms_max: const { Bounded::new(24 * HOUR_MS) },
         }
     }
 }

@@ -85,6 +85,8 @@ impl Actor for Edge {
             EdgeMessage::ListenerEnded
         });
         ctx.spawn("end sessions without an owner", end_sessions(self.state.clone()));
+        let streams = super::withdrawals::end_streams(self.state.clone());
+        ctx.spawn("end streams when out of date", streams);
         Ok(())
     }
 

@@ -14,12 +14,14 @@ use troupe_protocol::{
 
 use super::{
     address::CookieScope,
+    api::cluster::MEMBERS_PATH,
     cors,
     peer::{FromNode, asserted_principal},
     problem::{ApiError, ApiResult},
     resource,
     rules::Access,
     state::EdgeState,
+    withdrawals,
 };
 
 /// The cookie that holds a browser's session.
@@ -128,6 +130,7 @@ fn admit(
     if access == Access::Public {
         return Ok(None);
     }
+    check_node(state, request, vouched.is_some())?;
     let caller = match vouched {
         Some(vouched) => Caller {
             principal: vouched?,
@@ -140,6 +143,24 @@ fn admit(
     }
     check_address(state, request.uri().path(), &caller.principal)?;
     check_role(access, caller).map(Some)
+}
+
+/// Refuses callers of a node that is out of date or about to be removed. Operators can still inspect the node with a key.
+fn check_node(state: &EdgeState, request: &Request, has_token: bool) -> ApiResult<()> {
+    if state.cluster.is_out_of_date() {
+        let has_key = !has_token && presented(request.headers()).is_some();
+        if !has_key || !withdrawals::is_diagnostic(request) {
+            return Err(withdrawals::refusal());
+        }
+    }
+    if state.is_closed()
+        && !withdrawals::is_diagnostic(request)
+        && !request.uri().path().starts_with(MEMBERS_PATH)
+    {
+        let detail = "the node is being removed from its cluster; use another node";
+        return Err(ApiError::new(Code::ShuttingDown, detail));
+    }
+    Ok(())
 }
 
 /// Refuses a key that is restricted to virtual servers at all other addresses.

@@ -9,8 +9,9 @@ use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use super::{origin::Neighbourhood, rules::Access};
 
 /// Answer headers that a page may read besides the basic ones.
-const EXPOSED: HeaderValue =
-    HeaderValue::from_static("Mcp-Session-Id, WWW-Authenticate, Retry-After, X-Correlation-Id");
+const EXPOSED: HeaderValue = HeaderValue::from_static(
+    "Mcp-Session-Id, WWW-Authenticate, Retry-After, X-Correlation-Id, Troupe-Unconfirmed-Nodes",
+);
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PUT, PATCH, DELETE, OPTIONS");
 const REGISTRY_METHODS: HeaderValue = HeaderValue::from_static("GET, OPTIONS");
 const REGISTRY_HEADERS: HeaderValue = HeaderValue::from_static("Authorization, Content-Type");

@@ -5,6 +5,7 @@
 //! - `actor`, `listener`, `head_limit`, `stall`, `alarm`: connections and their limits; `tls`: encryption;
 //! - `address`, `lan`: the addresses at which people and clients reach the node; `client_address`: the addresses of clients;
 //! - `origin`, `cors`, `auth`, `rules`, `audited`: access checks and the audit log; `resource`: OAuth metadata;
+//! - `withdrawals`: nodes that have not confirmed a change, and nodes that are out of date;
 //! - `trace`, `headers`, `problem`, `body`, `extract`: common parts of all requests and responses;
 //! - `pages`: the router, built on first use;
 //! - `api`: `/api/v1`, with its OpenAPI document; `live`: its WebSocket; `everywhere`: merged responses of all nodes; `owners`: users of
@@ -55,6 +56,7 @@ mod stall;
 pub mod state;
 pub mod tls;
 pub mod trace;
+mod withdrawals;
 
 use std::{net::SocketAddr, pin::Pin};
 
@@ -85,6 +87,7 @@ pub fn router(state: EdgeState) -> Router {
     let timed = Router::new()
         .merge(api::routes())
         .merge(official::routes())
+        .route_layer(middleware::from_fn(withdrawals::name_unconfirmed))
         .route_layer(middleware::from_fn_with_state(state.clone(), everywhere::direct))
         .route_layer(middleware::from_fn_with_state(state.clone(), limit_time));
     let compressed = Router::new()
@@ -167,7 +170,11 @@ async fn limit_time(State(state): State<EdgeState>, request: Request, next: Next
     let route = request.extensions().get::<MatchedPath>();
     // These requests have timeouts of their own.
     let unbounded = [api::backup::RESTORE_PATH, api::documents::UPLOAD_PATH];
-    let is_unbounded = |route: &str| unbounded.contains(&route) || api::offers::CALL_PATHS.contains(&route);
+    let is_unbounded = |route: &str| {
+        unbounded.contains(&route)
+            || api::offers::CALL_PATHS.contains(&route)
+            || route.starts_with(api::cluster::MEMBERS_PATH)
+    };
     if route.is_some_and(|route| is_unbounded(route.as_str())) {
         return next.run(request).await;
     }

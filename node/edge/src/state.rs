@@ -52,11 +52,13 @@ use super::{
     address::NodeAddress,
     audited::{Audited, FailedSignIns, LoggedReads},
     body::BodyBudget,
+    everywhere::{Closed, serve_closing},
     listener::ConnectionCounts,
     live::LiveChannels,
     origin::Neighbourhood,
     peer::{ForwardedRequests, PeerConnections},
     tls::CertificateStore,
+    withdrawals::OUT_OF_DATE,
 };
 use troupe_config::Config;
 
@@ -176,6 +178,8 @@ pub struct EdgeContext {
     pub sound: BodyBudget,
     /// For the time at which a response to an MCP call becomes a stream.
     pub timers: Timers,
+    /// See [`is_closed`](Self::is_closed).
+    pub closed: Closed,
     /// Cancelled when the node begins to leave: it still responds while other nodes take over its work.
     pub leaving: CancellationToken,
     /// Cancelled when the node begins to stop; streams then end.
@@ -212,7 +216,7 @@ impl EdgeState {
         handles.upstreams.set_ui_url(address.url());
         let forwarded_requests = ForwardedRequests::default();
         forwarded_requests.register(&handles.cluster);
-        Self(OpaqueArc::new(EdgeContext {
+        let state = Self(OpaqueArc::new(EdgeContext {
             config,
             handles,
             edge_path,
@@ -233,9 +237,12 @@ impl EdgeState {
             bodies: BodyBudget::default(),
             sound: BodyBudget::new(SOUND_BYTES_MAX),
             timers: Timers::default(),
+            closed: Closed::default(),
             leaving: CancellationToken::new(),
             stopping: CancellationToken::new(),
-        }))
+        }));
+        serve_closing(&state);
+        state
     }
 
     /// A weak reference, for parts that the state itself refers to.
@@ -243,15 +250,18 @@ impl EdgeState {
         WeakEdgeState(self.0.downgrade())
     }
 
-    /// Whether the node can receive requests: it has started, is not stopping, and accepts writes.
+    /// Whether the node can receive requests: it has started, is not stopping or out of date, and accepts writes.
     pub fn is_ready(&self) -> bool {
         self.unready_reason().is_none() && self.has_started()
     }
 
     /// Why a started node is not ready. The text is public, so it contains no path.
     pub fn unready_reason(&self) -> Option<&'static str> {
-        if self.leaving.is_cancelled() || self.stopping.is_cancelled() {
+        if self.leaving.is_cancelled() || self.stopping.is_cancelled() || self.is_closed() {
             return Some("the node is stopping");
+        }
+        if self.cluster.is_out_of_date() {
+            return Some(OUT_OF_DATE);
         }
         self.store_failure.borrow().as_ref().map(|error| match error {
             StoreError::DiskFull { .. } => "the disk is full; the node restarts after space is freed",
@@ -346,8 +356,9 @@ impl EdgeState {
     }
 
     /// Whether the credentials of a caller are still valid: a key may have been revoked, a user deactivated, or a token expired.
+    /// A node that is out of date knows no caller.
     pub fn still_knows(&self, principal: &Principal) -> bool {
-        self.access.still_knows(principal)
+        self.access.still_knows(principal) && !self.cluster.is_out_of_date()
     }
 
     /// Whether a caller still has its role: its credentials are valid, and the role of its user was not lowered.

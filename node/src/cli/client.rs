@@ -1,23 +1,29 @@
 //! Requests to a running node.
 
 use std::{
+    collections::BTreeSet,
     error::Error as _,
-    fs, io,
+    fs,
+    io::{self, Write as _},
     path::{Path, PathBuf},
     time::Duration,
 };
 
 use futures::StreamExt;
 use http::HeaderMap;
+use parking_lot::Mutex;
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio_util::io::ReaderStream;
-use troupe_protocol::error::{Code, Problem};
+use troupe_protocol::{
+    api::UNCONFIRMED_NODES_HEADER,
+    error::{Code, Problem},
+};
 use url::Url;
 
-use super::{Target, error::CliError};
+use super::{Target, error::CliError, output::Output};
 use troupe_config::data_dir_default;
 
 /// Timeout for connecting to a node.
@@ -67,6 +73,8 @@ pub struct Client {
     base: Url,
     key: Option<String>,
     http: reqwest::Client,
+    /// Names of the nodes that have not confirmed a change of this client.
+    unconfirmed: Mutex<BTreeSet<String>>,
 }
 
 impl Client {
@@ -100,12 +108,37 @@ impl Client {
             .no_proxy()
             .build()
             .map_err(|error| CliError::Failed(format!("cannot create an HTTP client: {error}")))?;
-        Ok(Self { base, key, http })
+        Ok(Self {
+            base,
+            key,
+            http,
+            unconfirmed: Mutex::default(),
+        })
     }
 
     /// The node's address.
     pub fn base(&self) -> &Url {
         &self.base
+    }
+
+    /// Prints a warning if nodes have not confirmed the changes of this client. With `--json`, the warning is a line of JSON.
+    pub fn warn_of_unconfirmed_nodes(&self, output: Output) {
+        let nodes = Vec::from_iter(self.unconfirmed.lock().iter().cloned());
+        let subject = match nodes.as_slice() {
+            [] => return,
+            [node] => format!("node {node} has"),
+            nodes => format!("nodes {} have", nodes.join(", ")),
+        };
+        let warning = format!(
+            "{subject} not confirmed the change. A node that is cut off follows its earlier keys and rules until it \
+             reconnects, at most for cluster.isolation_ms_max; see `troupe status`"
+        );
+        if output.json {
+            let warning = json!({ "warning": warning, "unconfirmed_nodes": nodes });
+            let _ = writeln!(io::stderr(), "{warning}");
+        } else {
+            output.note(&format!("warning: {warning}"));
+        }
     }
 
     /// GET.
@@ -290,6 +323,11 @@ impl Client {
     async fn answer_to(&self, request: RequestBuilder) -> Result<Value, CliError> {
         let answer = request.send().await.map_err(|error| self.unreachable(&error))?;
         let (status, path) = (answer.status(), answer.url().path().to_owned());
+        let unconfirmed = answer.headers().get(UNCONFIRMED_NODES_HEADER);
+        if let Some(names) = unconfirmed.and_then(|names| names.to_str().ok()) {
+            let names = names.split(',').map(|name| name.trim().to_owned());
+            self.unconfirmed.lock().extend(names);
+        }
         let bytes = answer.bytes().await.map_err(|error| self.unreachable(&error))?;
         if status.is_success() {
             return if bytes.is_empty() {

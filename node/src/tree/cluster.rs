@@ -107,6 +107,7 @@ pub async fn enter(entrance: Entrance<'_>) -> Result<Entered, StartError> {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         join: join.clone().filter(|_| !was_member),
         join_secrets: secrets,
+        isolation_max: config.cluster.isolation_ms_max.millis(),
         settings: settings::cluster(&config.cluster),
     };
     let started = cluster::start(parts).await?;

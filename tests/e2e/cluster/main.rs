@@ -1,5 +1,6 @@
 //! Several nodes: joining, operation, monitoring, and every fault that a cluster must survive.
 
+mod departures;
 mod discovery;
 mod disks;
 mod faults;
@@ -10,6 +11,7 @@ mod machines;
 mod monitoring;
 mod moves;
 mod operation;
+mod withdrawals;
 
 /// Held by tests that load a whole cluster: two of them at once would time out.
 static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());

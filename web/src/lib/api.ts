@@ -34,6 +34,13 @@ export function whenUnauthorized(listener: Listener): void {
   onUnauthorized = listener;
 }
 
+let onUnconfirmed: (nodes: string) => void = () => {};
+
+/** Sets what runs when nodes have not confirmed a change. */
+export function whenUnconfirmed(listener: (nodes: string) => void): void {
+  onUnconfirmed = listener;
+}
+
 export function get<T>(path: string, query?: Query, options?: CallOptions): Promise<T> {
   return call<T>("GET", withQuery(path, query), undefined, options);
 }
@@ -92,6 +99,9 @@ async function request(method: string, path: string, body: unknown, options?: Ca
     if (response.status === 401 && path !== "/api/v1/login") onUnauthorized();
     throw await problemOf(response);
   }
+  const unconfirmed = response.headers.get("troupe-unconfirmed-nodes");
+  // The header also follows a sign-in, which withdraws nothing.
+  if (unconfirmed && path !== "/api/v1/login") onUnconfirmed(unconfirmed);
   return response;
 }
 

@@ -1,5 +1,5 @@
 // Short notices that disappear by themselves.
-import { ProblemError } from "./api";
+import { ProblemError, whenUnconfirmed } from "./api";
 
 export type Toast = { id: number; tone: "ok" | "bad"; text: string; code?: string };
 
@@ -32,3 +32,6 @@ class Toasts {
 }
 
 export const toasts = new Toasts();
+whenUnconfirmed((nodes) =>
+  toasts.failed(`Not confirmed by ${nodes}`, "the change is saved, and applies there after the next connection to the cluster."),
+);

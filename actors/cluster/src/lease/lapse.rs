@@ -58,7 +58,7 @@ impl fmt::Display for Lapse {
 }
 
 /// Whether this node is the only voter.
-pub(super) fn is_sole_voter(node: NodeId, membership: &Membership) -> bool {
+pub(crate) fn is_sole_voter(node: NodeId, membership: &Membership) -> bool {
     let mut members = membership.members.values();
     members.all(|member| member.id == node || member.role != Role::Voter)
 }

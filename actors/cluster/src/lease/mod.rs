@@ -48,8 +48,10 @@ use std::time::Duration;
 pub(crate) use actor::{LeaseParts, child};
 pub(crate) use clock::LeaseClock;
 pub(crate) use holder::LeaseHolder;
+pub(crate) use lapse::is_sole_voter;
 pub(crate) use messages::LeaseHandle;
 pub(crate) use service::LeaseService;
+pub(crate) use suspend::running_ns;
 
 /// How long leases last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

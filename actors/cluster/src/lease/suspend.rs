@@ -49,7 +49,7 @@ fn standing_ns() -> i64 {
 }
 
 #[cfg(target_os = "linux")]
-fn running_ns() -> i64 {
+pub(crate) fn running_ns() -> i64 {
     clock_ns(rustix::time::ClockId::Boottime)
 }
 
@@ -68,7 +68,7 @@ fn standing_ns() -> i64 {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn running_ns() -> i64 {
+pub(crate) fn running_ns() -> i64 {
     let since_epoch = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
     i64::try_from(since_epoch.unwrap_or_default().as_nanos()).unwrap_or(i64::MAX)
 }

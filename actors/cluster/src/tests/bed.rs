@@ -158,6 +158,7 @@ impl Bed {
         let port = NodePort::bind(any).await.unwrap();
         let join: Option<JoinString> = join.map(|join| join.parse().unwrap());
         let parts = ClusterParts {
+            isolation_max: Duration::from_secs(3_600),
             system: system.clone(),
             path: ActorPath::new("node/cluster"),
             data: data.path().to_owned(),

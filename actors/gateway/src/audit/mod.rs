@@ -4,8 +4,8 @@
 //! and the loss is logged. The actor writes events in batches, one at a time. Beyond [`AuditSettings::events_max`], the oldest events are
 //! removed.
 //!
-//! State: owned by the node's store (tree `audit`, by ULID, so in the order of time). Before a node leaves the cluster, another
-//! one [adopts](AuditHandle::adopt) its events.
+//! State: owned by the node's store (tree `audit`, by ULID, so in the order of time). Before a node leaves the cluster, two
+//! others [adopt](AuditHandle::adopt) its events.
 
 use std::sync::Arc;
 

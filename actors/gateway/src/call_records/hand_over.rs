@@ -1,12 +1,13 @@
-//! Copies call records that only a leaving node has, such as those from before a second node joined.
+//! Copies the call records of a leaving node, so that each is on two nodes that stay.
 //!
 //! The copies get files of their own under a new node ID, because search expects each node's files in the order of time. The
 //! records in them name the node through which the calls went.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::Arc;
 
+use futures::future::join_all;
 use troupe_protocol::call_record::{CallRecord, CallRecordId, CallRecordPage, CallRecordQuery};
 use troupe_protocol::id::NodeId;
 use ulid::Ulid;
@@ -16,15 +17,21 @@ use super::{CallRecordError, LIMIT_MAX};
 
 /// Records that are written into one file.
 const FILE_RECORDS: usize = 2_000;
+/// Nodes that have each record.
+const COPIES: usize = 2;
 
 impl RecordsContext {
-    /// Copies the records of which no node but `leaving` has a copy, and returns their number. Further calls copy only new records.
-    pub async fn copy_history_of(self: &Arc<Self>, leaving: NodeId) -> Result<u64, CallRecordError> {
+    /// Copies the records of `leaving` that fewer than two of the `staying` nodes have, and returns their number. Further calls with
+    /// the same nodes look only at new records.
+    pub async fn copy_history_of(
+        self: &Arc<Self>,
+        leaving: NodeId,
+        staying: &BTreeSet<NodeId>,
+    ) -> Result<u64, CallRecordError> {
         let own = self.cluster.node_id();
-        let members = self.cluster.membership();
-        let staying = members.members.keys().copied();
-        let staying: Vec<NodeId> = staying.filter(|node| *node != own && *node != leaving).collect();
-        let copied_before = self.copied_histories.lock().get(&leaving).copied();
+        let others: Vec<NodeId> = staying.iter().copied().filter(|node| *node != own).collect();
+        let copied_before = self.copied_histories.lock().get(&leaving).cloned();
+        let copied_before = copied_before.and_then(|(nodes, newest)| (nodes == *staying).then_some(newest));
         let folder = NodeId::from_ulid(Ulid::generate());
         let mut query = CallRecordQuery {
             limit: Some(LIMIT_MAX),
@@ -32,13 +39,17 @@ impl RecordsContext {
         };
         let (mut newest, mut copied, mut gathered) = (None, 0, Vec::new());
         loop {
-            let pages = tokio::join!(self.page_of(leaving, &query), self.find_at(&staying, &query));
+            let of_others = join_all(others.iter().map(|node| self.page_of(*node, &query)));
+            let (theirs, here, of_others) =
+                tokio::join!(self.page_of(leaving, &query), self.find_here(&query), of_others);
             let unanswered = || CallRecordError::Unanswered {
                 node: self.cluster.name_of(leaving),
             };
-            let theirs = pages.0.ok_or_else(unanswered)?;
+            let theirs = theirs.ok_or_else(unanswered)?;
             newest = newest.or_else(|| theirs.items.first().map(|record| record.id));
-            let (missing, next) = missing(theirs, &pages.1?);
+            // The copies of a node that does not respond do not count.
+            let of_others: Vec<CallRecordPage> = of_others.into_iter().flatten().collect();
+            let (missing, next) = missing(theirs, &here?, &of_others);
             copied += missing.len() as u64;
             gathered.extend(missing);
             let next = next.filter(|next| copied_before.is_none_or(|before| *next > before));
@@ -51,7 +62,9 @@ impl RecordsContext {
             }
         }
         if let Some(newest) = newest {
-            self.copied_histories.lock().insert(leaving, newest);
+            self.copied_histories
+                .lock()
+                .insert(leaving, (staying.clone(), newest));
         }
         Ok(copied)
     }
@@ -79,15 +92,26 @@ impl RecordsContext {
     }
 }
 
-/// The records in the page of the leaving node that the page of the other nodes lacks, and the cursor for the next pages. Both
-/// pages answer the same query, and can be compared down to where the first of them ends.
-fn missing(leaving: CallRecordPage, staying: &CallRecordPage) -> (Vec<CallRecord>, Option<CallRecordId>) {
-    let oldest = leaving.next_cursor.max(staying.next_cursor);
+/// The records in the page of the leaving node that this node has to copy, and the cursor for the next pages. All pages answer the
+/// same query, and can be compared down to where the first of them ends.
+fn missing(
+    leaving: CallRecordPage,
+    here: &CallRecordPage,
+    others: &[CallRecordPage],
+) -> (Vec<CallRecord>, Option<CallRecordId>) {
+    let pages = [&leaving, here].into_iter().chain(others);
+    let oldest = pages.filter_map(|page| page.next_cursor).max();
     let is_compared = |record: &CallRecord| oldest.is_none_or(|oldest| record.id >= oldest);
     let has_more = leaving.next_cursor.is_some() || !leaving.items.iter().all(is_compared);
-    let known: BTreeSet<CallRecordId> = staying.items.iter().map(|record| record.id).collect();
+    let mut copies: BTreeMap<CallRecordId, usize> = BTreeMap::new();
+    for record in others.iter().flat_map(|page| &page.items) {
+        *copies.entry(record.id).or_default() += 1;
+    }
+    // This node cannot add another copy of what it has.
+    copies.extend(here.items.iter().map(|record| (record.id, COPIES)));
     let mut missing = leaving.items;
-    missing.retain(|record| is_compared(record) && !known.contains(&record.id));
+    missing
+        .retain(|record| is_compared(record) && copies.get(&record.id).is_none_or(|count| *count < COPIES));
     (missing, oldest.filter(|_| has_more))
 }
 
@@ -114,8 +138,8 @@ mod tests {
         }
     }
 
-    fn missing_ids(leaving: CallRecordPage, staying: &CallRecordPage) -> (Vec<u128>, Option<u128>) {
-        let (records, next) = missing(leaving, staying);
+    fn missing_ids(leaving: CallRecordPage, here: &CallRecordPage) -> (Vec<u128>, Option<u128>) {
+        let (records, next) = missing(leaving, here, &[]);
         let number = |id: CallRecordId| id.as_ulid().0;
         (
             records.iter().map(|record| number(record.id)).collect(),
@@ -124,9 +148,10 @@ mod tests {
     }
 
     #[test]
-    fn only_records_without_another_copy_are_missing() {
-        let found = missing_ids(page(&[9, 8, 7], None), &page(&[9, 7, 3], None));
-        assert_eq!(found, (vec![8], None));
+    fn records_with_fewer_than_two_copies_are_copied_unless_they_are_here() {
+        let others = [page(&[9, 8], None), page(&[9, 3], None)];
+        let (records, next) = missing(page(&[9, 8, 7, 6], None), &page(&[7], None), &others);
+        assert_eq!((records, next), (page(&[8, 6], None).items, None));
     }
 
     #[test]

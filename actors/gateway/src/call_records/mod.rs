@@ -27,6 +27,7 @@ mod shared;
 mod tests;
 mod wire;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -139,12 +140,16 @@ impl CallRecordsHandle {
         self.context.find(query).await
     }
 
-    /// Copies the records that only this member has to this node, before the member leaves. Returns their number.
+    /// Copies the records of a leaving member to this node, unless two of the `staying` nodes have them. Returns their number.
     ///
     /// # Errors
     /// When the member does not answer, or this node cannot write.
-    pub async fn copy_history_of(&self, leaving: NodeId) -> Result<u64, CallRecordError> {
-        self.context.copy_history_of(leaving).await
+    pub async fn copy_history_of(
+        &self,
+        leaving: NodeId,
+        staying: &BTreeSet<NodeId>,
+    ) -> Result<u64, CallRecordError> {
+        self.context.copy_history_of(leaving, staying).await
     }
 
     /// Calls that could not be recorded since the node started.

@@ -1,6 +1,6 @@
 //! Writing, copying and finding records: what the actor, the handle and other nodes have in common.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,7 +11,7 @@ use futures::future::{BoxFuture, join_all};
 use parking_lot::Mutex;
 use tokio::sync::OwnedMutexGuard;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
@@ -48,8 +48,8 @@ pub(super) struct RecordsContext {
     uncopied: Mutex<Uncopied>,
     /// Calls that could not be written.
     pub lost: AtomicU64,
-    /// The newest record of each node whose history was copied here.
-    pub copied_histories: Mutex<BTreeMap<NodeId, CallRecordId>>,
+    /// For each node whose history was copied here: the nodes whose copies counted, and its newest record.
+    pub copied_histories: Mutex<BTreeMap<NodeId, (BTreeSet<NodeId>, CallRecordId)>>,
 }
 
 /// Lines of which no other node has a copy yet.
@@ -277,23 +277,10 @@ impl RecordsContext {
         let own = self.cluster.node_id();
         let membership = self.cluster.membership();
         let others = membership.members.keys().copied();
-        let others: Vec<NodeId> = others.filter(|node| *node != own).collect();
-        self.find_at(&others, query).await
-    }
-
-    /// A page of the records on this node and on these nodes.
-    pub async fn find_at(
-        self: &Arc<Self>,
-        others: &[NodeId],
-        query: &CallRecordQuery,
-    ) -> Result<CallRecordPage, CallRecordError> {
         let limit = super::limit_of(query)?;
-        let asked = others.iter().copied().map(|node| async move {
+        let asked = others.filter(|node| *node != own).map(|node| async move {
             let page = self.page_of(node, query).await;
-            page.unwrap_or_else(|| CallRecordPage {
-                unanswered: vec![node],
-                ..CallRecordPage::default()
-            })
+            page.unwrap_or_else(|| unanswered(node))
         });
         let (here, mut pages) = tokio::join!(self.find_here(query), join_all(asked));
         pages.push(here?);
@@ -308,12 +295,17 @@ impl RecordsContext {
         let deadline = Deadline::within(FOUND_WITHIN);
         match self.cluster.ask_node(node, TOPIC, &question, deadline).await {
             Ok(Answer::Found { page }) => serde_json::from_str(&page).ok(),
+            // The node records no calls, so it has none to hand over.
+            Err(ClusterError::Refused(error)) if error.code == Code::NotFound => Some(unanswered(node)),
             _ => None,
         }
     }
 
     /// A page of the records on this node, with copies from other nodes.
-    async fn find_here(self: &Arc<Self>, query: &CallRecordQuery) -> Result<CallRecordPage, CallRecordError> {
+    pub async fn find_here(
+        self: &Arc<Self>,
+        query: &CallRecordQuery,
+    ) -> Result<CallRecordPage, CallRecordError> {
         self.write().await;
         let limit = super::limit_of(query)?;
         let (segments, query) = (Arc::clone(&self.segments), query.clone());
@@ -329,6 +321,13 @@ impl RecordsContext {
 
     pub fn bytes(&self) -> u64 {
         self.segments.lock().bytes()
+    }
+}
+
+fn unanswered(node: NodeId) -> CallRecordPage {
+    CallRecordPage {
+        unanswered: vec![node],
+        ..CallRecordPage::default()
     }
 }
 

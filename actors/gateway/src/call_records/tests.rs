@@ -206,8 +206,9 @@ async fn a_leaving_node_hands_over_the_records_that_only_it_has() {
         .join(leaving.to_string());
     std::fs::remove_dir_all(copies).unwrap();
     let staying = &bed.nodes[1].0;
-    assert_eq!(staying.copy_history_of(leaving).await.unwrap(), 700);
-    assert_eq!(staying.copy_history_of(leaving).await.unwrap(), 0);
+    let nodes = [bed.net.node(1).node_id()].into();
+    assert_eq!(staying.copy_history_of(leaving, &nodes).await.unwrap(), 700);
+    assert_eq!(staying.copy_history_of(leaving, &nodes).await.unwrap(), 0);
     bed.net.kill(0);
     let (mut seen, mut wanted) = (Vec::new(), query(|query| query.limit = Some(500)));
     loop {

@@ -1,8 +1,9 @@
 //! The content of kept results: a second node has a copy, so that a link still works when the node that made the call has stopped.
 //!
 //! The record names the node for the copy. That node fetches the content as soon as it sees the record. Copies are removed like all
-//! files to which no document refers.
+//! files to which no document refers. Before one of the two nodes leaves the cluster, another node takes its place in the record.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,11 +11,12 @@ use troupe_protocol::cluster::{MemberState, Membership};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
-use troupe_runtime::store::{BlobId, TreeChange};
+use troupe_runtime::store::replicated::WRITE_WITHIN;
+use troupe_runtime::store::{BlobId, RecordBatch, TreeChange, WriteError};
 
-use super::GuardsContext;
 use super::kept::KeptResult;
 use super::storage::{GuardTrees, KEPT_TREE};
+use super::{GuardError, GuardsContext, GuardsHandle};
 
 /// Results that a node copies at the same time: each is in memory meanwhile.
 pub(super) const COPIES_AT_ONCE_MAX: usize = 2;
@@ -48,7 +50,69 @@ pub(super) fn to_copy(trees: &GuardTrees, own: NodeId, changed: &TreeChange) -> 
     }
 }
 
+/// The record with `own` in the place of a node that does not stay; `None` if two staying nodes have the result without `own`.
+fn held_by(kept: &KeptResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Option<KeptResult> {
+    let mut kept = kept.clone();
+    let copy_stays = kept.copy.is_some_and(|copy| staying.contains(&copy));
+    match (staying.contains(&kept.node), copy_stays) {
+        _ if kept.is_on(own) => {}
+        (true, true) => return None,
+        (false, true) => kept.node = own,
+        (_, false) => kept.copy = Some(own),
+    }
+    Some(kept)
+}
+
+impl GuardsHandle {
+    /// Copies the results of a leaving node to this node, unless two of the `staying` nodes have them. Returns the number of results
+    /// that are not copied, because no node returned their content.
+    ///
+    /// # Errors
+    /// When the records cannot be changed.
+    pub async fn copy_results_of(
+        &self,
+        leaving: NodeId,
+        staying: &BTreeSet<NodeId>,
+    ) -> Result<u64, GuardError> {
+        let now = Timestamp::from(jiff::Timestamp::now());
+        let records = self.context.trees.kept.scan_prefix("").filter_map(Result::ok);
+        let records = records.filter(|(_, kept)| kept.is_on(leaving) && kept.expires_at > now);
+        let ids: Vec<String> = records.map(|(id, _)| id).collect();
+        let mut missing = 0;
+        for id in ids {
+            missing += u64::from(!self.context.take_over(&id, staying).await?);
+        }
+        Ok(missing)
+    }
+}
+
 impl GuardsContext {
+    /// Makes this node one of the two that have a result, if it is needed. Returns `false` if the content cannot be fetched.
+    async fn take_over(&self, id: &str, staying: &BTreeSet<NodeId>) -> Result<bool, WriteError> {
+        let tree = &self.trees.kept;
+        while let Some(known) = tree.get_versioned(id)? {
+            let Some(kept) = held_by(&known.value, self.cluster.node_id(), staying) else {
+                break;
+            };
+            if !self.copy(&known.value).await {
+                return Ok(false);
+            }
+            if kept == known.value {
+                break;
+            }
+            let mut batch = RecordBatch::default();
+            tree.guard_into(&mut batch, id, Some(known.version));
+            tree.put_into(&mut batch, id, &kept)?;
+            let deadline = Deadline::within(WRITE_WITHIN);
+            match self.trees.store.write_records(batch, deadline).await {
+                // The other node of the result is leaving, too.
+                Err(WriteError::Conflict(_)) => {}
+                written => return written.map(|()| true),
+            }
+        }
+        Ok(true)
+    }
+
     /// Copies the content of these results to this node. Failed copies are repeated until the results expire.
     pub(super) async fn copy_all(&self, mut results: Vec<KeptResult>) {
         let mut pause = RETRY_AFTER;
@@ -157,6 +221,18 @@ mod tests {
         let alone = ClusterHandle::alone(node(1)).membership();
         assert_eq!(node_for_copy(&alone, node(1)), None);
         assert_eq!(node_for_copy(&alone, node(2)), Some(node(1)));
+    }
+
+    #[test]
+    fn staying_nodes_take_the_places_of_those_that_leave() {
+        let staying = [3, 4, 5].map(node).into();
+        for copy in [None, Some(node(2))] {
+            let first = held_by(&kept(copy), node(3), &staying).unwrap();
+            assert_eq!(held_by(&first, node(3), &staying).as_ref(), Some(&first));
+            let second = held_by(&first, node(4), &staying).unwrap();
+            assert!(second.is_on(node(3)) && second.is_on(node(4)), "{second:?}");
+            assert_eq!(held_by(&second, node(5), &staying), None);
+        }
     }
 
     #[test]

@@ -40,7 +40,7 @@ pub type FetchBlob =
 /// The record of a kept result.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct KeptResult {
-    /// The node that made the call, and has the content.
+    /// A node that has the content: the one that made the call, until it leaves.
     pub node: NodeId,
     /// The node that copies the content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,6 +51,13 @@ pub(crate) struct KeptResult {
     pub server: ServerName,
     pub tool: String,
     pub expires_at: Timestamp,
+}
+
+impl KeptResult {
+    /// Whether this node has the content, or is to copy it.
+    pub(super) fn is_on(&self, node: NodeId) -> bool {
+        self.node == node || self.copy == Some(node)
+    }
 }
 
 /// A large result.
@@ -94,7 +101,7 @@ impl LargeResult<'_> {
         trees.kept.put_into(&mut batch, &id, &kept)?;
         for (id, over) in over(trees, now)? {
             trees.kept.remove_into(&mut batch, &id);
-            if [Some(over.node), over.copy].contains(&Some(self.node))
+            if over.is_on(self.node)
                 && let Ok(blob) = over.blob.parse::<BlobId>()
             {
                 store.blobs().remove(&blob).await?;

@@ -325,6 +325,10 @@ impl CallGate {
         let Some(policy) = self.policy.get() else {
             return Ok(());
         };
+        if policy.is_out_of_date() {
+            let reason = "the node has been cut off from the majority of its cluster for too long".to_owned();
+            return Err(Denial { rule: None, reason });
+        }
         let policy = policy.load();
         let name = context.name();
         let tool = name.as_deref().filter(|_| context.method == method::TOOLS_CALL);

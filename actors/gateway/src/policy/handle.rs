@@ -1,6 +1,7 @@
 //! The current policy, and notifications of its changes.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use arc_swap::{ArcSwap, Guard};
 use tokio::sync::watch;
@@ -22,6 +23,7 @@ struct Published {
     list_changes: watch::Sender<u64>,
     /// Counts those that may have taken a right from a caller.
     withdrawals: watch::Sender<u64>,
+    is_out_of_date: AtomicBool,
 }
 
 impl Default for PolicyHandle {
@@ -31,6 +33,7 @@ impl Default for PolicyHandle {
             changes: watch::Sender::new(0),
             list_changes: watch::Sender::new(0),
             withdrawals: watch::Sender::new(0),
+            is_out_of_date: AtomicBool::new(false),
         }))
     }
 }
@@ -88,6 +91,21 @@ impl PolicyHandle {
         if !policy.shows_the_same(&before) {
             self.0.list_changes.send_modify(|changes| *changes += 1);
         }
+    }
+
+    /// Sets whether the node has been cut off for too long to trust the policy. If that is new, streams and running calls are
+    /// decided again, and the result is true.
+    pub fn set_out_of_date(&self, is_out_of_date: bool) -> bool {
+        let is_new = self.0.is_out_of_date.swap(is_out_of_date, Ordering::AcqRel) != is_out_of_date;
+        if is_new {
+            self.0.changes.send_modify(|changes| *changes += 1);
+            self.0.withdrawals.send_modify(|changes| *changes += 1);
+        }
+        is_new
+    }
+
+    pub(super) fn is_out_of_date(&self) -> bool {
+        self.0.is_out_of_date.load(Ordering::Acquire)
     }
 
     /// Changes from now on that may have taken a right from a caller. Running calls are then decided again.

@@ -4,6 +4,7 @@ use axum::{Json, extract::State, response::IntoResponse};
 use http::StatusCode;
 use secrecy::ExposeSecret;
 use serde::Deserialize;
+use troupe_actors::audit::NewAuditEvent;
 use troupe_protocol::{
     api::{ClusterCounts, Invitation, MemberCommand, MemberCommandRequest, Severity, Warning},
     cluster::{ClusterFormat, ClusterStatus, ClusterWarning, Member, MemberState, Role},
@@ -13,7 +14,12 @@ use troupe_protocol::{
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, EdgeState, everywhere, extract::OptionalJson};
+use crate::{
+    ApiError, ApiPath, ApiQuery, ApiResult, Caller, EdgeState, Proof, everywhere, extract::OptionalJson,
+};
+
+/// How the paths of commands for members begin.
+pub const MEMBERS_PATH: &str = "/api/v1/cluster/members/";
 
 pub fn routes() -> OpenApiRouter<EdgeState> {
     OpenApiRouter::new()
@@ -50,8 +56,8 @@ async fn invite(State(state): State<EdgeState>, caller: Caller) -> ApiResult<imp
 }
 
 /// Drains a member, ends the drain, or changes whether the member votes. A drained member hands over its work, such as
-/// MCP server processes, to other members and accepts no new work. The member's audit log, and the call records that
-/// only this member has, are copied to another node. The response arrives when the drain and the copy are complete.
+/// MCP server processes, to other members and accepts no new work. The member's audit log, call records and kept
+/// results are copied to two nodes that stay. The response arrives when the drain and the copy are complete.
 #[utoipa::path(
     post, path = "/api/v1/cluster/members/{id}/{command}", tag = "cluster",
     params(
@@ -74,6 +80,11 @@ async fn command_member(
     let member = everywhere::member(&state, &id)?;
     if matches!(command, MemberCommand::Drain | MemberCommand::Demote) {
         require_confirmation(request.confirm.as_deref(), &member, &command.to_string())?;
+    }
+    if matches!(command, MemberCommand::Drain) && caller.proof == Proof::Node {
+        // The other node has drained the member, and chose this node for a copy.
+        everywhere::copy_here(&state, &caller, member.id).await?;
+        return Ok(Json(state.cluster.status().await));
     }
     let (cluster, within) = (&state.cluster, state.work_deadline());
     let audited = state.auditing(&caller, format!("node.{command}"), member.name.as_str());
@@ -100,7 +111,8 @@ struct RemoveQuery {
     confirm: Option<String>,
 }
 
-/// Removes a member permanently. A member that is up is drained first, as with `drain`. The other nodes reject its
+/// Removes a member permanently. A member that is up is drained first, as with `drain`, and stays a member if its
+/// history cannot be copied. The other nodes reject its
 /// connections, and it can only join again with an empty data folder. Remove only machines that you trust or that are
 /// destroyed, because a removed machine still has the cluster's keys. If a machine was stolen, create a new cluster.
 #[utoipa::path(
@@ -119,21 +131,34 @@ async fn remove_member(
     let audited = state.auditing(&caller, "node.remove", member.name.as_str());
     let removing = async {
         if member.state != MemberState::Down {
-            state.cluster.drain(member.id, state.work_deadline()).await?;
-            if let Err(error) = everywhere::copy_history(&state, &caller, &member).await {
-                let reason = &error.problem().detail;
-                tracing::warn!(node = %member.name, reason, "removing a node without a copy of its audit log and call records");
-            }
+            hand_over(&state, &caller, &member).await?;
         }
-        state.cluster.remove(member.id, state.work_deadline()).await
+        Ok::<_, ApiError>(state.cluster.remove(member.id, state.work_deadline()).await?)
     };
     let done = tokio::select! {
         done = removing => done,
         () = own_removal(&state, member.id) => Ok(()),
     };
-    audited.ended(&done);
+    audited.ended(&done.as_ref().map_err(|error| &error.problem().detail));
     done?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// Moves the work and the whole history of a member to other nodes, before its removal.
+async fn hand_over(state: &EdgeState, caller: &Caller, member: &Member) -> ApiResult<()> {
+    state.cluster.drain(member.id, state.work_deadline()).await?;
+    if member.id == state.node_id {
+        // The entry with the outcome comes too late for the copy.
+        let event = NewAuditEvent::new(&caller.principal, "node.remove", &member.name);
+        state
+            .audit_log
+            .record(event.unknown("the node began its own removal"));
+    }
+    // The member serves its clients during the slow steps. The second copy takes what was recorded meanwhile.
+    everywhere::copy_history(state, caller, member).await?;
+    state.cluster.end_vote(member.id, state.work_deadline()).await?;
+    everywhere::close(state, member.id).await;
+    everywhere::copy_history(state, caller, member).await
 }
 
 /// Completes when this node has been removed and stops. The replicated log no longer confirms the removal to a removed node.

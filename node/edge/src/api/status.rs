@@ -59,6 +59,7 @@ pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
     let mut servers = registry.status_counts(&health);
     servers.add(builtin::STATUS);
     let mut warnings = warnings(&reports, &index.model);
+    warnings.extend(crate::withdrawals::warning(state));
     warnings.extend(warnings_of(cluster));
     warnings.extend(of_offline_servers(&registry.offline(&health)));
     warnings.extend(backup_warning(&state.backups.last()));

@@ -1,4 +1,7 @@
-//! Copying the history that only one node has, before that node leaves: its audit log, and call records without another copy.
+//! Copying the history of a drained node to two nodes that stay: its audit log, call records and kept results.
+//!
+//! Several nodes may leave at once. A copy counts only if its node is still not draining when the copy is complete: a node that is
+//! drained later hands over that copy with its own history.
 
 use std::time::Duration;
 
@@ -22,41 +25,71 @@ const COPY_TIMEOUT: Duration = Duration::from_secs(3_600);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 const PAGE_EVENTS: u32 = 500;
 const ATTEMPTS_MAX: usize = 5;
+const ATTEMPT_PAUSE: Duration = Duration::from_millis(500);
+/// Nodes that get a copy.
+const KEEPERS: usize = 2;
 
-/// Copies the history of a member that is up to another node. Does nothing if the member is down, or alone.
+/// Copies the history of a drained member to other nodes. Does nothing if the member is down.
 ///
 /// # Errors
 /// `NodeUnreachable` when the history is not copied in full. The detail says how to keep it.
 pub async fn copy_history(state: &EdgeState, caller: &Caller, leaving: &Member) -> ApiResult<()> {
-    // The node may have gone down during the drain.
-    let membership = state.cluster.membership();
-    let latest = membership.members.get(&leaving.id);
-    if latest.is_none_or(|member| member.state == MemberState::Down) {
-        return Ok(());
-    }
     let copying = async {
-        if leaving.id == state.node_id {
-            copy_to_other(state, caller, leaving).await
-        } else {
-            copy_here(state, caller, leaving.id).await
+        for _ in 1..ATTEMPTS_MAX {
+            if copy_to_keepers(state, caller, leaving).await.is_ok() {
+                return Ok(());
+            }
+            tokio::time::sleep(ATTEMPT_PAUSE).await;
         }
+        copy_to_keepers(state, caller, leaving).await
     };
-    let copied = tokio::time::timeout(COPY_TIMEOUT, copying).await;
-    let reason = match copied {
+    let reason = match tokio::time::timeout(COPY_TIMEOUT, copying).await {
         Ok(Ok(())) => return Ok(()),
         Ok(Err(error)) => error.problem().detail.clone(),
         Err(_) => format!("timeout after {} s", COPY_TIMEOUT.as_secs()),
     };
     let detail = format!(
-        "node {name} is drained, but its audit log and call records were not copied to another node \
-         ({reason}). Drain the node again, or export the data with `troupe audit --limit 500 --json` and \
-         `troupe call export`",
+        "node {name} is drained, but its audit log, call records and kept results were not copied to other nodes \
+         ({reason}). Repeat the command, or export the data with `troupe audit --limit 500 --json` and \
+         `troupe call export`. To remove the node without a copy, stop it first",
         name = leaving.name
     );
     Err(ApiError::new(Code::NodeUnreachable, detail))
 }
 
-async fn copy_here(state: &EdgeState, caller: &Caller, leaving: NodeId) -> ApiResult<()> {
+async fn copy_to_keepers(state: &EdgeState, caller: &Caller, leaving: &Member) -> ApiResult<()> {
+    let mut staying = state.cluster.staying().await?;
+    staying.remove(&leaving.id);
+    let membership = state.cluster.membership();
+    let latest = membership.members.get(&leaving.id);
+    if latest.is_none_or(|member| member.state == MemberState::Down) {
+        return Ok(());
+    }
+    if staying.is_empty() {
+        return Err(ApiError::new(Code::NodeUnreachable, "no other node is up"));
+    }
+    // The next nodes by ID, which have most copies of call records already. One after the other: the second sees what the first has.
+    let keepers = staying.range(leaving.id..).chain(staying.range(..leaving.id));
+    let keepers: Vec<NodeId> = keepers.copied().take(KEEPERS).collect();
+    for keeper in keepers {
+        match keeper == state.node_id {
+            true => copy_here(state, caller, leaving.id).await?,
+            false => copy_at(state, caller, keeper, leaving).await?,
+        }
+    }
+    match staying.is_subset(&state.cluster.staying().await?) {
+        true => Ok(()),
+        false => Err(ApiError::new(Code::NodeUnreachable, "other nodes left meanwhile")),
+    }
+}
+
+/// Copies the history of a drained member to this node, as far as two staying nodes do not have it.
+///
+/// # Errors
+/// When the member does not respond, or this node cannot store the copies.
+pub async fn copy_here(state: &EdgeState, caller: &Caller, leaving: NodeId) -> ApiResult<()> {
+    let mut staying = state.cluster.staying().await?;
+    staying.remove(&leaving);
     // Operators may drain, and only administrators read the audit log: the node reads it for itself.
     let own = Caller {
         principal: Principal::node(),
@@ -64,9 +97,14 @@ async fn copy_here(state: &EdgeState, caller: &Caller, leaving: NodeId) -> ApiRe
     };
     let events = copy_audit_log(state, &own, leaving).await?;
     let records = match &state.call_records {
-        Some(records) => records.copy_history_of(leaving).await?,
+        Some(records) => records.copy_history_of(leaving, &staying).await?,
         None => 0,
     };
+    let missing = state.guards.copy_results_of(leaving, &staying).await?;
+    if missing > 0 {
+        let detail = format!("{missing} of its kept results cannot be fetched");
+        return Err(ApiError::new(Code::NodeUnreachable, detail));
+    }
     tracing::info!(node = %leaving, events, records, "copied the audit log and call records of a leaving node");
     Ok(())
 }
@@ -106,13 +144,8 @@ async fn audit_page(
     Err(ApiError::new(Code::NodeUnreachable, detail))
 }
 
-/// Lets another node drain this one, so that the other node copies the history.
-async fn copy_to_other(state: &EdgeState, caller: &Caller, leaving: &Member) -> ApiResult<()> {
-    let membership = state.cluster.membership();
-    let mut others = membership.eligible().map(|member| member.id);
-    let Some(other) = others.find(|id| *id != leaving.id) else {
-        return Ok(());
-    };
+/// Has another node copy the history. The request is a drain, which nodes of every release understand.
+async fn copy_at(state: &EdgeState, caller: &Caller, other: NodeId, leaving: &Member) -> ApiResult<()> {
     let body = json!({ "confirm": leaving.name.as_str() }).to_string();
     let mut request = Request::new(Body::from(body));
     *request.method_mut() = Method::POST;

@@ -7,8 +7,9 @@
 //! # Layout
 //! - here: the scope of a request, and requests to the other nodes;
 //! - `merge`: merging responses, without I/O;
-//! - `history`: copying the audit log and call records of a node that leaves.
+//! - `history`: copying the audit log, call records and kept results of a node that leaves; `closing`: its last requests.
 
+mod closing;
 mod history;
 mod merge;
 
@@ -31,7 +32,8 @@ use troupe_protocol::{
     id::NodeId,
 };
 
-pub use history::copy_history;
+pub use closing::{Closed, close, serve_closing};
+pub use history::{copy_here, copy_history};
 pub use merge::{Located, audit, dead_letters, joined, located, log_lines, trace, traces};
 
 use super::{ApiError, ApiResult, Caller, EdgeState, peer};

@@ -94,7 +94,8 @@ impl Client {
 
     async fn run(mut self, mut socket: WebSocket) {
         let reason = self.converse(&mut socket).await;
-        if let Some((code, reason)) = reason {
+        if let Some(reason) = reason {
+            let (code, reason) = crate::withdrawals::close_reason(&self.state, reason);
             let frame = CloseFrame {
                 code,
                 reason: Utf8Bytes::from_static(reason),

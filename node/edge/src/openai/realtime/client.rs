@@ -118,7 +118,8 @@ impl Client {
 
     /// Serves the client until either side closes the connection.
     pub async fn run(mut self, mut socket: WebSocket) {
-        if let Some((code, reason)) = self.converse(&mut socket).await {
+        if let Some(reason) = self.converse(&mut socket).await {
+            let (code, reason) = crate::withdrawals::close_reason(&self.state, reason);
             let reason = Utf8Bytes::from_static(reason);
             let frame = CloseFrame { code, reason };
             let _ = socket.send(Message::Close(Some(frame))).await;
