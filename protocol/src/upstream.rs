@@ -204,6 +204,16 @@ pub struct ServerLogin {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(as = "Option<bool>")]
     pub omit_resource: bool,
+    /// Log in although the metadata of the authorization server does not announce PKCE. Later logins at the same
+    /// authorization server keep this choice.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>")]
+    pub assume_pkce: bool,
+    /// Register a client dynamically although the authorization server reads client ID metadata documents, because it
+    /// cannot reach Troupe's document.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>")]
+    pub register: bool,
     /// Scopes to request. Default: the scopes that the server names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>")]

@@ -119,7 +119,7 @@ pub(super) fn redirect_uri(state: &EdgeState, origin: &str) -> ApiResult<Url> {
     Ok(redirect_uri)
 }
 
-/// Returns Troupe's OAuth client ID metadata document, for authorization servers that do not register clients. The
+/// Returns Troupe's OAuth client ID metadata document, for authorization servers that support such documents. The
 /// public URL of this document is the client ID.
 #[utoipa::path(
     get, path = "/api/v1/oauth/client", tag = "servers", security(()),

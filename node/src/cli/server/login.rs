@@ -39,6 +39,14 @@ pub struct LoginArgs {
     /// parameter.
     #[arg(long)]
     no_resource: bool,
+    /// Log in although the authorization server does not announce PKCE. Use this option only if its documentation says
+    /// that it supports PKCE with S256.
+    #[arg(long)]
+    assume_pkce: bool,
+    /// Register Troupe as a client, instead of using its client ID metadata document. Use this option if the
+    /// authorization server cannot reach Troupe's public address.
+    #[arg(long, conflicts_with = "client_id")]
+    register: bool,
     /// OAuth scope to request; can be repeated [default: chosen by the server].
     #[arg(long = "scope", value_name = "SCOPE")]
     scopes: Vec<String>,
@@ -63,6 +71,8 @@ pub async fn run(client: &Client, args: LoginArgs, output: Output) -> Result<Exi
         client_id: args.client_id,
         client_secret: args.client_secret.map(ClearText::from),
         omit_resource: args.no_resource,
+        assume_pkce: args.assume_pkce,
+        register: args.register,
         scopes: args.scopes,
     };
     let started = client

@@ -1,4 +1,4 @@
-//! The client ID metadata document of a node, for authorization servers that do not register clients. Its URL, which
+//! The client ID metadata document of a node, for authorization servers that support such documents. Its URL, which
 //! must be public and HTTPS, is the client ID (specification 2026-07-28, authorization, client id metadata
 //! documents).
 

@@ -14,7 +14,7 @@ use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use troupe_protocol::upstream::LoginGrant;
 
-use super::manager::{new_manager, rejects_resource};
+use super::manager::{is_entra, is_public, new_manager};
 use super::own_credentials;
 use super::schedule::Validity;
 
@@ -36,6 +36,18 @@ pub(super) struct Authority {
     challenge: Option<String>,
 }
 
+impl Authority {
+    /// Whether both are the same authorization server, however each was discovered.
+    fn is(&self, other: &Self) -> bool {
+        (&self.issuer, &self.token_endpoint) == (&other.issuer, &other.token_endpoint)
+    }
+
+    /// Whether this authorization server can be expected to reach an address.
+    pub async fn reaches(&self, url: &str) -> bool {
+        !is_public(&self.token_endpoint).await || is_public(url).await
+    }
+}
+
 /// A completed login with its tokens.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Login {
@@ -52,6 +64,9 @@ pub(super) struct Login {
     /// Whether to leave out the parameter `resource`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     omit_resource: bool,
+    /// Whether an administrator has confirmed that the authorization server supports PKCE.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub assume_pkce: bool,
     scopes: Vec<String>,
     /// Further scopes that the server required, to request at the next login.
     #[serde(default)]
@@ -63,7 +78,6 @@ pub(super) struct Login {
 pub(super) struct KnownClient {
     pub id: String,
     pub secret: Option<String>,
-    pub omits_resource: bool,
 }
 
 /// How long the search for an authorization server may take when a server does not name one.
@@ -75,8 +89,12 @@ pub(super) struct DiscoveredAuthority {
     /// The store for the manager's tokens.
     pub store: InMemoryCredentialStore,
     pub authority: Authority,
-    /// Whether it uses client ID metadata documents instead of registration.
-    pub wants_document: bool,
+    /// Whether it supports client ID metadata documents.
+    pub reads_documents: bool,
+    /// Whether it registers clients dynamically.
+    pub registers: bool,
+    /// Whether it announces PKCE, or is known to support PKCE.
+    pub has_pkce: bool,
     /// Whether the server names no authorization server, so that the URLs are derived from its own.
     pub is_assumed: bool,
     /// Whether the authorization server rejects the parameter `resource`.
@@ -93,7 +111,7 @@ pub(super) async fn discover(
     let mut resolution = manager
         .resolve_metadata_from_challenge(challenge.as_deref())
         .await?;
-    let omits_resource = omit_resource || rejects_resource(&resolution.metadata.token_endpoint);
+    let omits_resource = omit_resource || is_entra(&resolution.metadata.token_endpoint);
     if omits_resource && !omit_resource {
         manager = new_manager(server_url, true).await?;
         resolution = manager
@@ -108,15 +126,21 @@ pub(super) async fn discover(
         challenge,
     };
     let reads_documents = resolution.metadata.additional_fields.get(READS_DOCUMENTS);
-    let wants_document = reads_documents.is_some_and(|reads| reads.as_bool() == Some(true))
-        && resolution.metadata.registration_endpoint.is_none();
+    let reads_documents = reads_documents.is_some_and(|reads| reads.as_bool() == Some(true));
+    let registers = resolution.metadata.registration_endpoint.is_some();
     let is_assumed = !resolution.source.is_discovered();
+    // Entra does not announce PKCE. Servers without metadata follow MCP 2025-03-26, which requires PKCE.
+    let has_pkce = resolution.metadata.code_challenge_methods_supported.is_some()
+        || is_assumed
+        || is_entra(&authority.token_endpoint);
     manager.set_metadata(resolution.metadata);
     Ok(DiscoveredAuthority {
         manager,
         store,
         authority,
-        wants_document,
+        reads_documents,
+        registers,
+        has_pkce,
         is_assumed,
         omits_resource,
     })
@@ -206,18 +230,28 @@ impl Login {
             client_secret: client.client_secret,
             redirect_uri: client.redirect_uri,
             omit_resource: false,
+            assume_pkce: false,
             scopes: client.scopes,
             wanted: Vec::new(),
             credentials,
         })
     }
 
-    /// The client of this login, for other logins with the same redirect URI.
-    pub fn client_for(self, redirect_uri: &str) -> Option<KnownClient> {
-        (self.redirect_uri == redirect_uri).then_some(KnownClient {
+    /// Whether this login is from this authorization server.
+    pub fn is_from(&self, authority: &Authority) -> bool {
+        self.authority.is(authority)
+    }
+
+    /// Whether the requests of this login have no parameter `resource`.
+    pub fn omits_resource(&self) -> bool {
+        self.omit_resource
+    }
+
+    /// The client of this login, for other logins at the same authorization server with the same redirect URI.
+    pub fn client_for(self, authority: &Authority, redirect_uri: &str) -> Option<KnownClient> {
+        (self.is_from(authority) && self.redirect_uri == redirect_uri).then_some(KnownClient {
             id: self.client_id,
             secret: self.client_secret,
-            omits_resource: self.omit_resource,
         })
     }
 
@@ -320,6 +354,7 @@ impl Login {
         Ok(Self {
             lineage: self.lineage,
             omit_resource: self.omit_resource,
+            assume_pkce: self.assume_pkce,
             wanted: self.wanted.clone(),
             ..renewed
         })

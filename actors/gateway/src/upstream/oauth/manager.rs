@@ -56,6 +56,14 @@ pub(super) async fn new_manager(
     }
 }
 
+/// Whether the host of a URL has a public address.
+pub(super) async fn is_public(url: &str) -> bool {
+    match Url::parse(url) {
+        Ok(url) => network_of(&url).await == Network::Public,
+        Err(_) => false,
+    }
+}
+
 async fn network_of(url: &Url) -> Network {
     match url.host() {
         Some(Host::Ipv4(address)) => network_of_addresses(&[address.into()], true),
@@ -100,8 +108,8 @@ fn is_private(address: &IpAddr) -> bool {
     }
 }
 
-/// Whether an authorization server is known to reject `resource`.
-pub(super) fn rejects_resource(token_endpoint: &str) -> bool {
+/// Whether an authorization server is Microsoft Entra.
+pub(super) fn is_entra(token_endpoint: &str) -> bool {
     let url = Url::parse(token_endpoint).ok();
     let host = url.as_ref().and_then(Url::host_str).unwrap_or_default();
     ENTRA_HOSTS.iter().any(|entra| {
@@ -182,7 +190,7 @@ mod tests {
             ("https://notlogin.microsoftonline.com/token", false),
             ("https://login.example.com/token", false),
         ] {
-            assert_eq!(rejects_resource(url), expected, "{url}");
+            assert_eq!(is_entra(url), expected, "{url}");
         }
         let url = "https://login.example.com/authorize?scope=a+b&resource=https%3A%2F%2Fx%2Fmcp&state=c%2Bd";
         assert_eq!(

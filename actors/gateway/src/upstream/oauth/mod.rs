@@ -12,8 +12,8 @@
 //! Many authorization servers end a login when a refresh token is used twice. So a node has one token per server and
 //! one task that renews it; nodes take turns, and a new token replaces only the one with which it was obtained. A
 //! server that asks for more scopes (403) tells one node, while the person may log in at any node: so the missing
-//! scopes are stored beside the token. Clients register dynamically where possible; a client metadata document at the
-//! node's address needs an address that the authorization server can reach.
+//! scopes are stored beside the token. The client is the first of these that is available: a known one, the node's
+//! client ID metadata document if the authorization server can reach it, a dynamically registered one.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -112,6 +112,14 @@ fn not_registered(server: &ServerName, redirect_uri: &str, error: &AuthError) ->
     )
 }
 
+fn without_pkce(server: &ServerName) -> String {
+    format!(
+        "the authorization server does not announce PKCE (`code_challenge_methods_supported`), which protects the \
+         login. If its documentation says that it supports PKCE with S256, an administrator can run `troupe server \
+         login {server} --assume-pkce`"
+    )
+}
+
 fn no_authorization_server(server: &ServerName, error: &AuthError) -> String {
     format!(
         "the server names no authorization server ({}). If the server takes an API key, run `troupe server \
@@ -153,6 +161,7 @@ struct Begun {
     authority: Authority,
     client: OAuthClientConfig,
     omit_resource: bool,
+    assume_pkce: bool,
     at: Instant,
 }
 
@@ -179,10 +188,11 @@ impl Logins {
         mut request: ServerLogin,
         redirect_uri: &str,
     ) -> Result<ServerLoginStarted, LoginError> {
-        if matches!(owner, LoginOwner::Account { .. }) && request.client_id.is_none() {
-            self.take_known_client(server, server_url, redirect_uri, &mut request)
-                .await;
-        }
+        let shared = self.secrets.login(server).await.ok().flatten();
+        let shared = shared.and_then(|sealed| Login::read(&sealed, server_url));
+        // People use the client of the administrator's login: many authorization servers do not register clients.
+        let borrows_client = matches!(owner, LoginOwner::Account { .. }) && request.client_id.is_none();
+        request.omit_resource |= borrows_client && shared.as_ref().is_some_and(Login::omits_resource);
         let refused = |error: &dyn std::fmt::Display| LoginError::Refused {
             server: server.clone(),
             reason: in_short(error),
@@ -193,10 +203,14 @@ impl Logins {
             mut manager,
             store,
             authority,
-            wants_document,
+            reads_documents,
+            registers,
+            has_pkce,
             is_assumed,
             omits_resource,
         } = found.map_err(|error| refused(&error))?;
+        let is_confirmed = |shared: &Login| shared.assume_pkce && shared.is_from(&authority);
+        let assume_pkce = request.assume_pkce || shared.as_ref().is_some_and(is_confirmed);
         if request.grant == LoginGrant::ClientCredentials {
             let (Some(client_id), Some(client_secret)) = (request.client_id, request.client_secret) else {
                 return Err(refused(
@@ -210,6 +224,17 @@ impl Logins {
             self.keep(&owner, server, &login.omitting_resource(request.omit_resource))
                 .await?;
             return Ok(ServerLoginStarted { url: None });
+        }
+        if !has_pkce && !assume_pkce {
+            return Err(LoginError::Refused {
+                server: server.clone(),
+                reason: without_pkce(server),
+            });
+        }
+        let known = shared.filter(|_| borrows_client);
+        if let Some(client) = known.and_then(|login| login.client_for(&authority, redirect_uri)) {
+            request.client_id = Some(client.id);
+            request.client_secret = client.secret.map(Into::into);
         }
         let scopes = if request.scopes.is_empty() {
             let mut scopes = manager.select_initial_scopes(&[]).await;
@@ -225,7 +250,11 @@ impl Logins {
             request.scopes
         };
         let wanted: Vec<&str> = scopes.iter().map(String::as_str).collect();
-        let own_document = client_document::address(redirect_uri).filter(|_| wants_document);
+        let own_document = match client_document::address(redirect_uri) {
+            _ if !reads_documents || request.register || request.client_id.is_some() => None,
+            Some(document) if registers && !authority.reaches(&document).await => None,
+            document => document,
+        };
         let client = match request.client_id.or(own_document) {
             Some(client_id) => {
                 let mut client = OAuthClientConfig::new(client_id, redirect_uri).with_scopes(scopes.clone());
@@ -274,6 +303,7 @@ impl Logins {
             authority,
             client,
             omit_resource: request.omit_resource,
+            assume_pkce,
             at: Instant::now(),
         };
         self.remember(state, begun);
@@ -287,24 +317,6 @@ impl Logins {
         let login = kept.and_then(|sealed| Login::read(&sealed, server_url));
         let login = login.filter(Login::is_missing_scopes);
         login.map_or_else(Vec::new, |login| login.scopes_wanted().cloned().collect())
-    }
-
-    /// Uses the client of the administrator's login for logins of other people: many authorization servers do not
-    /// register clients automatically.
-    async fn take_known_client(
-        &self,
-        server: &ServerName,
-        server_url: &str,
-        redirect_uri: &str,
-        request: &mut ServerLogin,
-    ) {
-        let kept = self.secrets.login(server).await.ok().flatten();
-        let login = kept.and_then(|sealed| Login::read(&sealed, server_url));
-        if let Some(client) = login.and_then(|login| login.client_for(redirect_uri)) {
-            request.client_id = Some(client.id);
-            request.client_secret = client.secret.map(Into::into);
-            request.omit_resource |= client.omits_resource;
-        }
     }
 
     fn secrets_of<'a>(&'a self, owner: &'a LoginOwner) -> &'a dyn SecretSource {
@@ -360,7 +372,8 @@ impl Logins {
             server: begun.server.clone(),
             reason: "the authorization server returned no token".to_owned(),
         })?;
-        let login = login.omitting_resource(begun.omit_resource);
+        let mut login = login.omitting_resource(begun.omit_resource);
+        login.assume_pkce = begun.assume_pkce;
         self.keep(&begun.owner, &begun.server, &login).await?;
         Ok(CompletedLogin {
             server: begun.server,

@@ -26,6 +26,8 @@ use super::bed::*;
 use crate::upstream::LoginError;
 use troupe_runtime::testkit;
 
+mod clients;
+
 const REDIRECT_URI: &str = "http://127.0.0.1:7500/api/v1/oauth/callback";
 
 /// An MCP server that requires tokens, and its authorization server.
@@ -55,6 +57,9 @@ struct Guarded {
     /// Number of requests for its metadata after that.
     metadata_requests: AtomicUsize,
     requests_elsewhere: AtomicUsize,
+    /// Whether its metadata announces PKCE, and client ID metadata documents.
+    announces_pkce: AtomicBool,
+    reads_documents: AtomicBool,
 }
 
 impl Guarded {
@@ -100,6 +105,8 @@ async fn serve(lifetime_s: u64) -> Running {
         has_moved: AtomicBool::new(false),
         metadata_requests: AtomicUsize::new(0),
         requests_elsewhere: AtomicUsize::new(0),
+        announces_pkce: AtomicBool::new(true),
+        reads_documents: AtomicBool::new(false),
     });
     let app = Router::new()
         .route("/mcp", post(answer))
@@ -142,7 +149,9 @@ async fn metadata(State(guarded): State<Arc<Guarded>>) -> Json<Value> {
     Json(json!({
         "issuer": guarded.origin, "authorization_endpoint": at("/authorize"), "token_endpoint": token_endpoint,
         "registration_endpoint": registration, "response_types_supported": ["code"],
-        "code_challenge_methods_supported": ["S256"], "authorization_response_iss_parameter_supported": true,
+        "code_challenge_methods_supported": guarded.announces_pkce.load(Ordering::SeqCst).then_some(["S256"]),
+        "client_id_metadata_document_supported": guarded.reads_documents.load(Ordering::SeqCst),
+        "authorization_response_iss_parameter_supported": true,
         "token_endpoint_auth_methods_supported": ["client_secret_post", "none"],
     }))
 }
