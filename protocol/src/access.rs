@@ -138,6 +138,10 @@ pub struct Account {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[ts(as = "Option<BTreeMap<String, String>>", optional)]
     pub claims: BTreeMap<String, String>,
+    /// Time at which the authorization server stated these facts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub stated_at: Option<Timestamp>,
 }
 
 /// The identity behind a request. `actors::access` derives it from a key, a browser session or a token. The node

@@ -51,6 +51,8 @@ pub struct OauthConfig {
     pub users: Vec<String>,
     pub operators: Vec<String>,
     pub admins: Vec<String>,
+    /// How long the keys of a user with accounts work after the last sign-in or new token; 0: without end. In `[oauth]` only.
+    pub sign_in_age_ms_max: Bounded<0, { 365 * 24 * HOUR_MS }>,
     /// Further authorization servers. In `[oauth]` only.
     pub issuers: Vec<OauthConfig>,
 }
@@ -91,6 +93,7 @@ impl Default for OauthConfig {
             users: Vec::new(),
             operators: Vec::new(),
             admins: Vec::new(),
+            sign_in_age_ms_max: const { Bounded::new(0) },
             issuers: Vec::new(),
         }
     }
@@ -136,6 +139,11 @@ impl OauthConfig {
         self.introspection_age_ms.millis()
     }
 
+    /// How long the keys of a user with accounts work after the last sign-in or new token; `None`: without end.
+    pub fn sign_in_age_max(&self) -> Option<Duration> {
+        Some(self.sign_in_age_ms_max.millis()).filter(|age| !age.is_zero())
+    }
+
     /// Without encryption, tokens could be stolen; without a known audience, they prove nothing.
     pub(super) fn check(&self, public_url: Option<Url>) -> Result<(), ConfigError> {
         let conflict = |what: String| Err(ConfigError::Conflict(what));
@@ -171,11 +179,12 @@ impl OauthConfig {
                         .to_owned(),
                 );
             }
-            if server.url.get().is_some() || server.one_resource || !server.issuers.is_empty() {
+            let has_age = server.sign_in_age_max().is_some();
+            if server.url.get().is_some() || server.one_resource || has_age || !server.issuers.is_empty() {
                 let issuer = server.issuer.as_str();
                 return conflict(format!(
                     "the entry for {issuer} in [[oauth.issuers]] must not have the settings `url`, \
-                     `one_resource` and `issuers`, which belong in [oauth]"
+                     `one_resource`, `sign_in_age_ms_max` and `issuers`, which belong in [oauth]"
                 ));
             }
         }

@@ -6,7 +6,6 @@ use axum::{
 };
 use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
 use secrecy::{ExposeSecret, SecretString};
-use troupe_actors::access::issuer::TokenError;
 use troupe_protocol::{
     access::{Principal, Role},
     error::Code,
@@ -68,7 +67,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Caller {
 }
 
 /// The principal of an access token, or why the token is rejected; `None` without a token.
-type Vouched = Option<Result<Principal, TokenError>>;
+type Vouched = Option<ApiResult<Principal>>;
 
 /// Admits a request with its [`Caller`] if the caller has the `access` that the route requires.
 pub async fn authorize<A: Future<Output = Response>>(
@@ -84,20 +83,7 @@ pub async fn authorize<A: Future<Output = Response>>(
     let path = request.uri().path();
     let vouched: Vouched = match token {
         // Boxed: few callers have a token, and the others should not reserve memory for it.
-        Some(token) => {
-            let known = Box::pin(state.issuers.authenticate(token, path)).await;
-            let account = known
-                .as_ref()
-                .ok()
-                .and_then(|principal| principal.account.as_ref());
-            let issuer = account.and_then(|account| state.issuers.issuer_of(account));
-            let known = known.and_then(|principal| state.recognise(principal));
-            if let (Ok(principal), Some(issuer)) = (&known, issuer) {
-                // The token may be exchanged for tokens of servers.
-                Box::pin(state.upstreams.note_access_token(principal, issuer, token)).await;
-            }
-            Some(known)
-        }
+        Some(token) => Some(Box::pin(check_token(state, token, path)).await),
         None => None,
     };
     let has_token = vouched.is_some();
@@ -111,6 +97,18 @@ pub async fn authorize<A: Future<Output = Response>>(
         Some(challenge) => refusal.challenging(challenge).into_response(),
         None => refusal.into_response(),
     }
+}
+
+/// The principal of an access token, for a request to this path.
+async fn check_token(state: &EdgeState, token: &str, path: &str) -> ApiResult<Principal> {
+    let checked = state.issuers.authenticate(token, path).await;
+    let principal = state.recognise(checked, false).await?;
+    let account = principal.account.as_ref();
+    if let Some(issuer) = account.and_then(|account| state.issuers.issuer_of(account)) {
+        // The token may be exchanged for tokens of servers.
+        state.upstreams.note_access_token(&principal, issuer, token).await;
+    }
+    Ok(principal)
 }
 
 fn admit(
@@ -141,6 +139,7 @@ fn admit(
     if caller.proof == Proof::Session {
         refuse_forgery(request.method(), headers)?;
     }
+    state.check_vouched(&caller.principal)?;
     check_address(state, request.uri().path(), &caller.principal)?;
     check_role(access, caller).map(Some)
 }

@@ -56,6 +56,7 @@ mod stall;
 pub mod state;
 pub mod tls;
 pub mod trace;
+mod vouching;
 mod withdrawals;
 
 use std::{net::SocketAddr, pin::Pin};

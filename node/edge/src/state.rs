@@ -14,10 +14,7 @@ use std::{
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 use troupe_actors::{
-    access::{
-        AccessHandle,
-        issuer::{Issuers, TokenError},
-    },
+    access::{AccessHandle, issuer::Issuers},
     approvals::ApprovalsHandle,
     audit::{AuditHandle, NewAuditEvent},
     backup::BackupsHandle,
@@ -41,7 +38,7 @@ use troupe_actors::{
 };
 use troupe_protocol::{
     access::{Account, Principal, Role},
-    cluster::{ClusterFormat, Epoch, NodeName},
+    cluster::{Epoch, NodeName},
     id::NodeId,
     server::ServerName,
 };
@@ -358,15 +355,19 @@ impl EdgeState {
     /// Whether the credentials of a caller are still valid: a key may have been revoked, a user deactivated, or a token expired.
     /// A node that is out of date knows no caller.
     pub fn still_knows(&self, principal: &Principal) -> bool {
-        self.access.still_knows(principal) && !self.cluster.is_out_of_date()
+        self.access.still_knows(principal)
+            && !self.cluster.is_out_of_date()
+            && self.check_vouched(principal).is_ok()
     }
 
     /// Whether a caller still has its role: its credentials are valid, and the role of its user was not lowered.
     pub fn keeps_role(&self, principal: &Principal) -> bool {
         let policy = self.access.policy().load();
         let user = policy.caller(principal).user();
-        // The role of an account comes from its token.
-        let has_role = principal.account.is_some() || user.is_none_or(|user| principal.role <= user.role);
+        let has_role = match principal.account {
+            Some(_) => self.access.account_keeps_role(principal),
+            None => user.is_none_or(|user| principal.role <= user.role),
+        };
         has_role && self.still_knows(principal)
     }
 
@@ -379,14 +380,6 @@ impl EdgeState {
     pub fn shows_virtual_server(&self, principal: &Principal, name: &ServerName) -> bool {
         let endpoint = Endpoint::Virtual(name.clone());
         principal.may(Role::Operator) || self.gateway.admit(principal, &endpoint).is_ok()
-    }
-
-    /// The principal of the user to whom an account belongs; an error if the user is deactivated.
-    pub fn recognise(&self, principal: Principal) -> Result<Principal, TokenError> {
-        let name = principal.name.clone();
-        let may_meet = self.cluster.membership().format() >= ClusterFormat::V2;
-        let known = self.access.recognise(principal, may_meet);
-        known.ok_or(TokenError::Deactivated { name })
     }
 
     /// The principal of a browser session. A session with an account is valid only while the settings of the account's

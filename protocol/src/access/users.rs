@@ -64,7 +64,7 @@ pub struct User {
     /// Groups that list the user as a member by name.
     #[serde(default)]
     pub groups: Vec<String>,
-    /// Values of the groups claim of the user's account at the last sign-in.
+    /// Values of the groups claim of the user's accounts, as the authorization server last stated them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>", optional)]
     pub claims: Vec<String>,

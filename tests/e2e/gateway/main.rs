@@ -21,6 +21,7 @@ mod openapi;
 mod resumption;
 mod rule_effects;
 mod servers;
+mod sign_in;
 mod subscriptions;
 mod suspended;
 mod tasks;

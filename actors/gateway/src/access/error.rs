@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use thiserror::Error;
 use troupe_protocol::access::{KeyId, RuleId};
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::time::Timestamp;
 
 use super::state::{KEY_NAME_CHARS_MAX, KEYS_MAX};
 use troupe_runtime::AskError;
@@ -64,6 +65,17 @@ pub enum AccessError {
     /// The user can neither sign in nor be invited.
     #[error("user `{name}` is deactivated; first activate the user with `troupe user activate NAME`")]
     Deactivated { name: String },
+    /// The last proof of a user with accounts is too old.
+    #[error(
+        "user `{user}` must sign in again, because the authorization server last confirmed the account at {at} \
+         (oauth.sign_in_age_ms_max). Sign in to the web UI with the account; the user's API keys then work again"
+    )]
+    ProofTooOld { user: String, at: Timestamp },
+    #[error(
+        "the account of user `{user}` has lost its role at the authorization server. Ask an administrator of that \
+         server for a role, then sign in again in the web UI"
+    )]
+    AccountWithoutRole { user: String },
     #[error("group `{name}` does not exist; see `troupe group list`")]
     GroupNotFound { name: String },
     #[error("access rule {id} does not exist; see `troupe access list`")]
@@ -153,6 +165,7 @@ impl Coded for AccessError {
             Self::LastAdmin { .. } => Code::LastAdminKey,
             Self::LoginCode => Code::LoginCodeInvalid,
             Self::UserNotFound { .. } | Self::NotLinked { .. } => Code::UserNotFound,
+            Self::ProofTooOld { .. } | Self::AccountWithoutRole { .. } => Code::Unauthenticated,
             Self::UserExists { .. } => Code::UserExists,
             Self::GroupNotFound { .. } => Code::GroupNotFound,
             Self::RuleNotFound { .. } => Code::AccessRuleNotFound,

@@ -1,19 +1,17 @@
 //! Messages to the access actor, and the handle that authenticates callers and changes keys and sessions.
 
-use std::collections::hash_map::Entry;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use secrecy::SecretString;
 use tokio::sync::Semaphore;
-use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role, UserId};
+use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
 
-use super::directory::{DirectoryMessage, DirectoryTrees};
+use super::directory::{DirectoryMessage, DirectoryTrees, Reported};
 use super::storage::AccessTrees;
 use super::token::{Token, TokenHash, TokenKind};
 use super::view::AccessView;
@@ -25,11 +23,6 @@ use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 const WRITE_WITHIN: Duration = Duration::from_secs(10);
 /// The most concurrent searches for unknown login codes in the whole cluster. Anyone can send invented codes.
 const CODES_LOOKED_FOR_MAX: usize = 4;
-
-/// Shortest interval between two accounts that are reported to the actor, in milliseconds.
-const MEET_EVERY_MS: i64 = 50;
-/// The same for one user with linked accounts. The groups of these accounts may differ, and each change is written on all nodes.
-const MEET_LINKED_EVERY_MS: u64 = 10_000;
 
 /// Messages to the access actor. Tokens are hashed, except for new tokens in replies.
 #[derive(strum::IntoStaticStr)]
@@ -101,31 +94,11 @@ impl Message for AccessMessage {
 #[derive(Clone)]
 pub struct AccessHandle {
     mailbox: Mailbox<AccessMessage>,
-    view: Arc<ArcSwap<AccessView>>,
+    pub(super) view: Arc<ArcSwap<AccessView>>,
     policy: PolicyHandle,
     kept: AccessTrees,
     looks: Arc<Semaphore>,
-    /// When an account was last reported to the actor.
-    met_ms: Arc<AtomicI64>,
-    linked_met: Arc<Mutex<LinkedMet>>,
-}
-
-/// When the actor last received the groups of users with linked accounts.
-#[derive(Default)]
-struct LinkedMet(HashMap<UserId, i64>);
-
-impl LinkedMet {
-    fn is_due(&mut self, user: UserId, now_ms: i64) -> bool {
-        self.0
-            .retain(|_, met_ms| now_ms.abs_diff(*met_ms) < MEET_LINKED_EVERY_MS);
-        match self.0.entry(user) {
-            Entry::Occupied(_) => false,
-            Entry::Vacant(entry) => {
-                entry.insert(now_ms);
-                true
-            }
-        }
-    }
+    pub(super) reported: Arc<Mutex<Reported>>,
 }
 
 impl AccessHandle {
@@ -139,8 +112,7 @@ impl AccessHandle {
             mailbox,
             view,
             policy,
-            met_ms: Arc::default(),
-            linked_met: Arc::default(),
+            reported: Arc::default(),
             kept,
             looks: Arc::new(Semaphore::new(CODES_LOOKED_FOR_MAX)),
         }
@@ -164,49 +136,6 @@ impl AccessHandle {
     /// Whether a principal is still valid: its key is not revoked, its user is active, and its token has not expired. Reads local state.
     pub fn still_knows(&self, principal: &Principal) -> bool {
         self.policy.load().is_known(principal) && !principal.has_ended(now())
-    }
-
-    /// The principal of an account with its user; `None` if the user is deactivated. With `may_meet`, an account that is new or has
-    /// other groups is stored as a user.
-    pub fn recognise(&self, principal: Principal, may_meet: bool) -> Option<Principal> {
-        let account = principal.account.as_ref();
-        let Some((account, id)) =
-            account.and_then(|account| Some((account, UserId::of_account(&account.id)?)))
-        else {
-            return Some(principal);
-        };
-        let policy = self.policy.load();
-        let user = policy.user(id);
-        if user.is_some_and(|user| user.is_deactivated) {
-            return None;
-        }
-        if may_meet && user.is_none_or(|user| user.claims != account.groups) {
-            let linked = user.filter(|user| !user.accounts.is_empty());
-            self.meet(&principal, linked.map(|user| user.id));
-        }
-        Some(match user {
-            Some(user) => principal.belonging_to(user),
-            None => principal,
-        })
-    }
-
-    /// `linked` is the user, if it has linked accounts.
-    fn meet(&self, principal: &Principal, linked: Option<UserId>) {
-        let now_ms = now().unix_ms();
-        let last_ms = self.met_ms.load(Ordering::Relaxed);
-        // The time changes only with a report: otherwise, under constant load, no account would be reported.
-        let is_due = now_ms.saturating_sub(last_ms) >= MEET_EVERY_MS
-            && self
-                .met_ms
-                .compare_exchange(last_ms, now_ms, Ordering::Relaxed, Ordering::Relaxed)
-                .is_ok();
-        if is_due && linked.is_none_or(|user| self.linked_met.lock().is_due(user, now_ms)) {
-            let principal = principal.clone();
-            // If the mailbox is full, the next request reports the account.
-            let _ = self
-                .mailbox
-                .tell(AccessMessage::Directory(DirectoryMessage::Meet { principal }));
-        }
     }
 
     /// All keys, the oldest first, without the keys themselves. Reads local state.
@@ -365,21 +294,5 @@ impl AccessHandle {
         question: impl FnOnce(Reply<Result<T, AccessError>>) -> AccessMessage,
     ) -> Result<T, AccessError> {
         self.mailbox.ask(question, Deadline::within(WRITE_WITHIN)).await?
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use ulid::Ulid;
-
-    use super::*;
-
-    #[test]
-    fn groups_of_linked_accounts_are_noted_now_and_then() {
-        let mut met = LinkedMet::default();
-        let [ada, bob] = [1, 2].map(|id| UserId::from_ulid(Ulid(id)));
-        assert!(met.is_due(ada, 0) && met.is_due(bob, 1));
-        assert!(!met.is_due(ada, 9_999));
-        assert!(met.is_due(ada, 10_000) && !met.is_due(bob, 10_000));
     }
 }

@@ -44,7 +44,7 @@ mod view;
 #[cfg(test)]
 mod tests;
 
-pub use directory::INVITATION_TTL;
+pub use directory::{INVITATION_TTL, Noted, ProofTerms, Statement};
 pub use error::AccessError;
 pub use first_start::{FirstStart, prepare, prepare_joined};
 pub use messages::{AccessHandle, AccessMessage};
@@ -195,7 +195,8 @@ impl Access {
                     true => new.clone(),
                     false => access.state.own_key(&new, &by, &access.policy.load())?,
                 };
-                let key = access.state.new_key(&new, &by.name, &token, now())?;
+                let mut key = access.state.new_key(&new, &by.name, &token, now())?;
+                key.sponsor = access.state.sponsor_of(&key, &by);
                 if let Some(user) = key.user {
                     access.kept.directory.require_user(batch, user)?;
                 }

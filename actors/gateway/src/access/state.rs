@@ -52,6 +52,9 @@ pub(super) struct KeyRecord {
     /// The owner, if the key has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<UserId>,
+    /// For a key without an owner: the user with an account on whose role the key depends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sponsor: Option<UserId>,
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
     pub scope: KeyScope,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -156,6 +159,11 @@ impl AccessState {
         &mut self.directory
     }
 
+    /// The same for proofs, on which the policy does not depend.
+    pub(super) fn directory_for_proofs(&mut self) -> &mut Directory {
+        &mut self.directory
+    }
+
     /// The records for a new policy, if they have changed since the last call.
     pub(super) fn take_policy(&mut self) -> Option<PolicyRecords> {
         if !std::mem::take(&mut self.has_new_policy) {
@@ -218,21 +226,35 @@ impl AccessState {
             .ok_or(AccessError::LastAdmin { id: own.id })
     }
 
-    /// Whether this is an active administrator key that never expires.
+    /// Whether this is an active administrator key that never expires, and whose role no authorization server can take.
     fn is_lasting_admin(&self, key: &KeyRecord) -> bool {
-        let principal = self.principal_of_key(key);
+        let user = key.user.or(key.sponsor).and_then(|id| self.directory.user(id));
+        let has_accounts = user.is_some_and(|user| self.directory.standing(user).is_some());
+        let principal = self.principal_of_key(key).filter(|_| !has_accounts);
         key.expires_at.is_none() && principal.is_some_and(|principal| principal.role == Role::Admin)
     }
 
     /// The principal of a key; `None` if the owner is deactivated.
     fn principal_of_key(&self, key: &KeyRecord) -> Option<Principal> {
         let principal = key.principal();
-        let Some(id) = key.user else {
+        let Some(id) = key.user.or(key.sponsor) else {
             return Some(principal);
         };
         let user = self.active_user(id)?;
         let role = principal.role.min(user.role);
-        Some(Principal { role, ..principal }.belonging_to(user))
+        let principal = Principal { role, ..principal };
+        Some(match key.user {
+            Some(_) => principal.belonging_to(user),
+            None => principal,
+        })
+    }
+
+    /// The sponsor of a new key. Without one, an administrator could keep a role that the authorization server has taken.
+    pub(super) fn sponsor_of(&self, key: &KeyRecord, by: &Principal) -> Option<UserId> {
+        let creator = by.user.or_else(|| self.keys.get(&by.key_id?)?.sponsor)?;
+        let creator = self.directory.user(creator)?;
+        let has_account = self.directory.proofs_of(creator).next().is_some();
+        (has_account && key.user.is_none() && key.role > Role::User).then_some(creator.id)
     }
 
     fn active_user(&self, id: UserId) -> Option<&User> {
@@ -289,6 +311,7 @@ impl AccessState {
             created_at: now,
             created_by: by.to_owned(),
             user,
+            sponsor: None,
             scope: new.scope.clone(),
             expires_at: new.expires_at,
             old_secret: None,
@@ -396,7 +419,7 @@ impl AccessState {
                 ends_at: key.and_then(|key| key.end_of_sign_in(record.created_at)),
             })
         });
-        AccessView::next(before, keys, sessions)
+        AccessView::next(before, keys, sessions, &self.directory)
     }
 
     pub(super) fn keys_len(&self) -> usize {

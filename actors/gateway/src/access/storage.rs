@@ -8,7 +8,7 @@ use troupe_protocol::access::{KeyId, Role, RuleCaller, User};
 use troupe_protocol::cluster::NodeName;
 
 use super::AccessError;
-use super::directory::{DIRECTORY_TREES, DirectoryTrees};
+use super::directory::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE};
 use super::first_start::is_of_joined;
 use super::session::SessionRecord;
 use super::state::{AccessState, KeyRecord, LoginCodeRecord};
@@ -22,7 +22,7 @@ use troupe_runtime::store::{
 
 /// The replicated trees of this family.
 pub const TREES: &[&str] = &{
-    let [rules, users, user_names, groups, invitations, default] = DIRECTORY_TREES;
+    let [rules, users, user_names, groups, invitations, default, proofs] = DIRECTORY_TREES;
     [
         KEYS_TREE,
         NAMES_TREE,
@@ -34,6 +34,7 @@ pub const TREES: &[&str] = &{
         groups,
         invitations,
         default,
+        proofs,
     ]
 };
 const KEYS_TREE: &str = "keys";
@@ -135,6 +136,7 @@ impl AccessTrees {
                     (None, Some(hash)) => state.drop_code(hash),
                     (None, None) => {}
                 },
+                PROOFS_TREE => self.directory.take(tree, key, state.directory_for_proofs())?,
                 _ => self.directory.take(tree, key, state.directory_mut())?,
             }
         }

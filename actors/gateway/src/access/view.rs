@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
-use troupe_protocol::access::{KeyId, KeyInfo, Principal};
+use troupe_protocol::access::{KeyId, KeyInfo, Principal, UserId};
 use troupe_protocol::time::Timestamp;
 
+use super::directory::{Directory, ProofRecord, Standing};
 use super::session::SessionRecord;
 use super::state::KeyRecord;
 use super::token::TokenHash;
@@ -22,6 +23,12 @@ pub struct AccessView {
     /// Rotated keys by their old secrets, which may have expired.
     by_old_secret: HashMap<TokenHash, Arc<KeyEntry>>,
     sessions: HashMap<TokenHash, Arc<SessionEntry>>,
+    /// By the own users of accounts.
+    pub(super) proofs: HashMap<UserId, ProofRecord>,
+    /// Of the users with accounts.
+    pub(super) standings: HashMap<UserId, Standing>,
+    /// Of the keys that have one.
+    pub(super) sponsors: HashMap<KeyId, UserId>,
 }
 
 /// A key as the next view shows it.
@@ -63,6 +70,7 @@ impl AccessView {
         before: &Self,
         keys: impl Iterator<Item = ShownKey<'a>>,
         sessions: impl Iterator<Item = ShownSession<'a>>,
+        directory: &Directory,
     ) -> Self {
         let key = |shown: ShownKey<'a>| {
             let record = shown.record;
@@ -103,7 +111,15 @@ impl AccessView {
             let old_secret = entry.record.old_secret.as_ref()?;
             Some((old_secret.hash, Arc::clone(entry)))
         });
+        let users = directory.users.values();
+        let standings = users.filter_map(|user| Some((user.id, directory.standing(user)?)));
+        let sponsors = keys
+            .values()
+            .filter_map(|key| Some((key.record.id, key.record.sponsor?)));
         Self {
+            sponsors: sponsors.collect(),
+            proofs: directory.proofs.clone(),
+            standings: standings.collect(),
             by_old_secret: rotated.collect(),
             keys,
             sessions: sessions.map(session).collect(),

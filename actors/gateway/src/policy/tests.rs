@@ -284,6 +284,7 @@ fn accounts_are_in_the_groups_of_their_claims() {
             terms: String::new(),
             groups: groups.iter().map(|group| (*group).to_owned()).collect(),
             claims: Default::default(),
+            stated_at: None,
         };
         Principal::of_account("oauth:bob", Role::User, account)
     };

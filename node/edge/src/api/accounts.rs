@@ -200,7 +200,8 @@ async fn signed_in(
         code: callback.code,
         issuer: callback.iss,
     };
-    let principal = state.recognise(state.issuers.complete_sign_in(kept, back).await?)?;
+    let checked = state.issuers.complete_sign_in(kept, back).await;
+    let principal = state.recognise(checked, true).await?;
     let session = state.access.open_session(&principal).await?;
     Ok((principal, session))
 }

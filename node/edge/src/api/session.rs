@@ -66,7 +66,11 @@ async fn login(
 
 async fn sign_in(state: &EdgeState, request: LoginRequest) -> ApiResult<(Principal, SecretString)> {
     match (request.code, request.key) {
-        (Some(code), None) => Ok(state.access.redeem(code.trim()).await?),
+        (Some(code), None) => {
+            let (principal, token) = state.access.redeem(code.trim()).await?;
+            state.check_vouched(&principal)?;
+            Ok((principal, token))
+        }
         (None, Some(key)) => {
             let principal = state.access.authenticate(key.trim()).ok_or_else(|| {
                 ApiError::new(
@@ -74,6 +78,7 @@ async fn sign_in(state: &EdgeState, request: LoginRequest) -> ApiResult<(Princip
                     "the API key is unknown or revoked. Create an API key with `troupe key add`",
                 )
             })?;
+            state.check_vouched(&principal)?;
             let token = state.access.open_session(&principal).await?;
             Ok((principal, token))
         }

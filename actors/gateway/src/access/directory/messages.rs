@@ -6,6 +6,7 @@ use troupe_protocol::access::{
     UserPatch,
 };
 
+use super::accounts::{Noted, Report};
 use super::state::rules_naming;
 use crate::access::{AccessError, AccessHandle, AccessMessage};
 use troupe_runtime::Reply;
@@ -77,9 +78,10 @@ pub enum DirectoryMessage {
         name: String,
         reply: Changed<()>,
     },
-    /// Store an account of an authorization server as a user.
+    /// Store what an authorization server states about an account.
     Meet {
-        principal: Principal,
+        report: Box<Report>,
+        reply: Changed<Noted>,
     },
 }
 
@@ -244,7 +246,7 @@ impl AccessHandle {
             .await
     }
 
-    async fn change_directory<T: Send>(
+    pub(super) async fn change_directory<T: Send>(
         &self,
         message: impl FnOnce(Changed<T>) -> DirectoryMessage,
     ) -> Result<T, AccessError> {

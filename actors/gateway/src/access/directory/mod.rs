@@ -2,11 +2,15 @@
 //!
 //! # Layout
 //! - [`state`]: users, groups and rules, and which changes are possible; pure
+//! - [`proofs`]: what authorization servers last stated about accounts; pure
+//! - [`accounts`]: how statements reach the actor, and the check of a key's owner
 //! - [`storage`]: the records
 //! - [`messages`]: messages to the actor, and the handle's methods
 //! - here: how the actor carries out a change
 
+mod accounts;
 mod messages;
+mod proofs;
 mod state;
 mod storage;
 #[cfg(test)]
@@ -18,10 +22,14 @@ use troupe_protocol::access::{
     User, UserPatch,
 };
 
+pub use accounts::Noted;
+pub(super) use accounts::Reported;
 pub use messages::DirectoryMessage;
+pub(super) use proofs::{ProofRecord, Standing};
+pub use proofs::{ProofTerms, Statement};
 pub use state::INVITATION_TTL;
 pub(super) use state::{Directory, InvitationRecord};
-pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees};
+pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE};
 
 use super::token::{Token, TokenKind};
 use super::{Access, AccessError, now};
@@ -53,7 +61,7 @@ impl Access {
             DirectoryMessage::SetDefault { new, reply } => reply.send(self.set_default(new).await),
             DirectoryMessage::ForgetServer { name, reply } => reply.send(self.forget_server(&name).await),
             DirectoryMessage::RemoveRule { id, reply } => reply.send(self.remove_rule(id).await),
-            DirectoryMessage::Meet { principal } => self.meet(&principal).await,
+            DirectoryMessage::Meet { report, reply } => reply.send(self.meet(&report).await),
         }
     }
 
@@ -97,6 +105,9 @@ impl Access {
             }
             for hash in codes {
                 access.kept.remove_code(batch, hash);
+            }
+            for proof in access.state.directory().proofs_of(&user) {
+                access.kept.directory.remove_proof(batch, proof.account);
             }
             access.kept.directory.remove_user(batch, &user);
             Ok(user)
@@ -232,18 +243,5 @@ impl Access {
             Ok(())
         })
         .await
-    }
-
-    /// Stores an account of an authorization server as a user. No request waits for this.
-    async fn meet(&mut self, principal: &Principal) {
-        let noted = self.change(|access, batch| {
-            if let Some(met) = access.state.directory().met(principal, now()) {
-                access.kept.directory.put_met(batch, &met)?;
-            }
-            Ok(())
-        });
-        if let Err(error) = noted.await {
-            tracing::debug!(%error, "cannot store an account as a user");
-        }
     }
 }

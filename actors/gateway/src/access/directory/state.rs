@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser, Principal, RuleCaller,
-    RuleEffect, RuleId, User, UserId, UserKind, UserPatch,
+    AccessDefault, AccessRule, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser, RuleCaller,
+    RuleEffect, RuleId, User, UserId, UserPatch,
 };
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
+use super::proofs::{ProofRecord, groups_of};
 use crate::access::AccessError;
 use crate::access::state::check_name;
 use crate::access::token::TokenHash;
@@ -54,6 +55,8 @@ pub(in crate::access) struct Directory {
     pub groups: BTreeMap<String, Group>,
     pub invitations: HashMap<TokenHash, InvitationRecord>,
     pub default: AccessDefault,
+    /// By the own users of the accounts.
+    pub proofs: HashMap<UserId, ProofRecord>,
 }
 
 impl Directory {
@@ -106,6 +109,8 @@ impl Directory {
             name: linked.name.clone(),
         });
         user.accounts.extend(linked.accounts.iter().cloned());
+        let gained = linked.claims.iter().filter(|claim| !user.claims.contains(claim));
+        user.claims = user.claims.iter().chain(gained).cloned().collect();
         if user.accounts.len() > NAMES_MAX {
             return Err(AccessError::Rule(format!(
                 "user `{name}` has reached the limit of {NAMES_MAX} linked accounts; unlink an account first"
@@ -124,6 +129,14 @@ impl Directory {
                 user: user.name,
                 account: account.to_owned(),
             });
+        }
+        // Without a proof of each remaining account, the groups cannot be told apart.
+        if user
+            .accounts
+            .iter()
+            .all(|linked| self.proofs.contains_key(&linked.id))
+        {
+            user.claims = groups_of(self.proofs_of(&user));
         }
         Ok(user)
     }
@@ -296,37 +309,6 @@ impl Directory {
             .filter(|known| known.hash.matches(code));
         let known = known.filter(|invitation| !invitation.has_expired(now))?;
         self.users.get(&known.user_id)
-    }
-
-    /// The user that an account is, where the record must be written: it is new, or its claims have changed.
-    pub fn met(&self, principal: &Principal, now: Timestamp) -> Option<User> {
-        let account = principal.account.as_ref()?;
-        let id = UserId::of_account(&account.id)?;
-        if let Some(known) = self.user(id) {
-            return (known.claims != account.groups).then(|| User {
-                claims: account.groups.clone(),
-                ..known.clone()
-            });
-        }
-        if self.users.len() >= USERS_MAX {
-            return None;
-        }
-        let name = principal.name.strip_prefix("oauth:").unwrap_or(&principal.name);
-        // Another user may have the name. Rules and keys of that one are not this account's.
-        let names = std::iter::once(name.to_owned()).chain((2..100).map(|number| format!("{name} {number}")));
-        let name = names.into_iter().find(|name| self.user_named(name).is_err())?;
-        Some(User {
-            id,
-            name,
-            kind: UserKind::Person,
-            role: principal.role,
-            is_deactivated: false,
-            groups: Vec::new(),
-            claims: account.groups.clone(),
-            accounts: Vec::new(),
-            created_at: now,
-            created_by: principal.name.clone(),
-        })
     }
 
     fn check_groups(&self, names: &[String]) -> Result<(), AccessError> {

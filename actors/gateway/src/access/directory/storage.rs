@@ -4,19 +4,21 @@ use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId,
 };
 
+use super::proofs::{Met, ProofRecord};
 use super::state::{Directory, InvitationRecord};
 use crate::access::AccessError;
 use crate::access::token::TokenHash;
 use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError};
 
 /// The trees of this family.
-pub(in crate::access) const DIRECTORY_TREES: [&str; 6] = [
+pub(in crate::access) const DIRECTORY_TREES: [&str; 7] = [
     RULES_TREE,
     USERS_TREE,
     USER_NAMES_TREE,
     GROUPS_TREE,
     INVITATIONS_TREE,
     DEFAULT_TREE,
+    PROOFS_TREE,
 ];
 const RULES_TREE: &str = "access_rules";
 const USERS_TREE: &str = "users";
@@ -27,6 +29,7 @@ const INVITATIONS_TREE: &str = "user_invitations";
 const DEFAULT_TREE: &str = "access_default";
 /// The key of the only record in that tree.
 const DEFAULT_KEY: &str = "servers";
+pub(in crate::access) const PROOFS_TREE: &str = "account_proofs";
 const SCHEMA: u16 = 1;
 
 #[derive(Clone)]
@@ -37,6 +40,7 @@ pub(in crate::access) struct DirectoryTrees {
     groups: ReplicatedTree<Group>,
     invitations: ReplicatedTree<InvitationRecord>,
     default: ReplicatedTree<AccessDefault>,
+    proofs: ReplicatedTree<ProofRecord>,
 }
 
 impl DirectoryTrees {
@@ -48,6 +52,7 @@ impl DirectoryTrees {
             groups: store.replicated(GROUPS_TREE, SCHEMA),
             invitations: store.replicated(INVITATIONS_TREE, SCHEMA),
             default: store.replicated(DEFAULT_TREE, SCHEMA),
+            proofs: store.replicated(PROOFS_TREE, SCHEMA),
         }
     }
 
@@ -69,6 +74,10 @@ impl DirectoryTrees {
             directory.invitations.insert(invitation.hash, invitation);
         }
         self.take(DEFAULT_TREE, DEFAULT_KEY, &mut directory)?;
+        for record in self.proofs.scan_prefix("") {
+            let proof = record?.1;
+            directory.proofs.insert(proof.account, proof);
+        }
         Ok(directory)
     }
 
@@ -95,6 +104,11 @@ impl DirectoryTrees {
                 (None, None) => {}
             },
             DEFAULT_TREE => directory.default = self.default.get(DEFAULT_KEY)?.unwrap_or_default(),
+            PROOFS_TREE => match (self.proofs.get(key)?, key.parse()) {
+                (Some(proof), _) => drop(directory.proofs.insert(proof.account, proof)),
+                (None, Ok(id)) => drop(directory.proofs.remove(&id)),
+                (None, Err(_)) => {}
+            },
             _ => {}
         }
         Ok(())
@@ -107,12 +121,27 @@ impl DirectoryTrees {
         self.users.put_into(batch, &user.id.to_string(), user)
     }
 
-    /// Notes an account as a user, or changes the record of one.
-    pub fn put_met(&self, batch: &mut RecordBatch, user: &User) -> Result<(), StoreError> {
-        match self.users.contains(&user.id.to_string())? {
-            true => self.users.put_into(batch, &user.id.to_string(), user),
-            false => self.put_new_user(batch, user),
+    /// Stores what follows from a statement about an account, unless another node does so at the same time. `before` is the account's
+    /// user until now.
+    pub fn put_met(
+        &self,
+        batch: &mut RecordBatch,
+        met: &Met,
+        before: Option<&User>,
+    ) -> Result<(), AccessError> {
+        match before {
+            None => self.put_new_user(batch, &met.user)?,
+            Some(before) if *before == met.user => self.require_user(batch, before.id)?,
+            Some(_) => self.replace_user(batch, &met.user)?,
         }
+        if let Some(proof) = &met.proof {
+            let key = proof.account.to_string();
+            let known = self.proofs.get_versioned(&key)?;
+            self.proofs
+                .guard_into(batch, &key, known.map(|known| known.version));
+            self.proofs.put_into(batch, &key, proof)?;
+        }
+        Ok(())
     }
 
     /// Changes a user unless another node does so at the same time.
@@ -167,6 +196,10 @@ impl DirectoryTrees {
     pub fn remove_user(&self, batch: &mut RecordBatch, user: &User) {
         self.users.remove_into(batch, &user.id.to_string());
         self.names.remove_into(batch, &user.name);
+    }
+
+    pub fn remove_proof(&self, batch: &mut RecordBatch, account: UserId) {
+        self.proofs.remove_into(batch, &account.to_string());
     }
 
     pub fn put_group(&self, batch: &mut RecordBatch, group: &Group) -> Result<(), StoreError> {

@@ -5,13 +5,14 @@
 use std::collections::HashSet;
 
 use troupe_protocol::access::{
-    Account, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleApprover, RuleCaller, RuleEffect,
-    UserKind, UserPatch,
+    NewAccessRule, NewGroup, NewUser, Role, RuleApprover, RuleCaller, RuleEffect, UserKind, UserPatch,
 };
 use troupe_protocol::time::Timestamp;
 
 use super::state::Directory;
 use crate::access::AccessError;
+
+mod proofs;
 
 fn then() -> Timestamp {
     Timestamp::from_unix_ms(0)
@@ -178,29 +179,4 @@ fn a_linked_account_is_the_user_until_the_link_ends() {
         directory.user(id).is_none(),
         "the next request makes it a user again"
     );
-}
-
-#[test]
-fn an_account_is_one_user_from_its_first_visit_on() {
-    let mut directory = directory();
-    let account = |groups: &[&str]| {
-        let account = Account {
-            id: "000102030405060708090a0b0c0d0e0f".to_owned(),
-            until: then(),
-            terms: String::new(),
-            groups: groups.iter().map(|group| (*group).to_owned()).collect(),
-            claims: std::collections::BTreeMap::new(),
-        };
-        Principal::of_account("oauth:ada", Role::User, account)
-    };
-    let met = directory.met(&account(&[]), then()).unwrap();
-    assert_eq!(met.name, "ada 2", "another user has the name ada");
-    assert_eq!(
-        met.id.identity(),
-        account(&[]).identity(),
-        "the conversations stay"
-    );
-    directory.users.insert(met.id, met);
-    assert_eq!(directory.met(&account(&[]), then()), None);
-    assert_eq!(directory.met(&account(&["x"]), then()).unwrap().claims, ["x"]);
 }

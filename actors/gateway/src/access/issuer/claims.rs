@@ -9,17 +9,19 @@ use troupe_protocol::access::{Account, Principal, Role};
 use troupe_protocol::time::Timestamp;
 use url::Url;
 
-use super::{CLOCKS_DIFFER_MAX, IssuerSettings, TokenError};
+use super::{CLOCKS_DIFFER_MAX, IssuerSettings, TokenError, now};
 
 /// The beginning of each account's name. Names of keys contain no colon, so no account can pass for a key.
 const NAME_PREFIX: &str = "oauth:";
 /// The longest name of an account, in characters.
 const NAME_CHARS_MAX: usize = 128;
 
-/// The most groups of one account; further ones do not count.
-const GROUPS_MAX: usize = 200;
-/// The longest name of a group that counts.
-const GROUP_BYTES_MAX: usize = 128;
+/// The longest list of an account's groups as JSON: the list travels in a header of each request between nodes.
+const GROUPS_BYTES_MAX: usize = 32 * 1024;
+/// The claims whose text is a list with spaces between its values (RFC 8693, section 4.2). Any other text is one value.
+const SCOPE_CLAIMS: [&str; 2] = ["scope", "scp"];
+/// The claims with which a server says that it has left out other claims.
+const OMISSION_CLAIMS: [&str; 2] = ["_claim_names", "hasgroups"];
 /// The longest claims for access rules together: they travel with each request between nodes.
 const RULE_CLAIMS_BYTES_MAX: usize = 2_048;
 /// The most values of a claim in an error message.
@@ -69,20 +71,22 @@ impl IssuerSettings {
     ) -> Result<Principal, TokenError> {
         let subject = claim(claims, &self.subject_claim).and_then(Value::as_str);
         let subject = subject.ok_or_else(|| missing(&self.subject_claim))?;
-        let name = claim(claims, &self.name_claim).and_then(Value::as_str);
+        let others = self.provider.other_names_of(&self.name_claim).iter().copied();
+        let mut names = std::iter::once(self.name_claim.as_str()).chain(others);
+        let name = names.find_map(|name| claim(claims, name)?.as_str());
         // A name that is too long or has control characters counts as missing.
         let name =
             name.filter(|name| name.chars().count() <= NAME_CHARS_MAX && !name.contains(char::is_control));
         let name = format!("{NAME_PREFIX}{}", name.ok_or_else(|| missing(&self.name_claim))?);
-        let groups = self.groups(claims)?;
-        let role = self.role(claims, &name)?;
         let account = Account {
             id: digest(&format!("{issuer}\n{subject}")),
             until,
             terms: self.terms(),
-            groups,
+            groups: self.groups(claims)?,
             claims: self.claims_for_rules(claims)?,
+            stated_at: Some(stated_at(claims, now())),
         };
+        let role = self.role(claims, &name, &account)?;
         Ok(Principal::of_account(name, role, account))
     }
 
@@ -133,13 +137,19 @@ impl IssuerSettings {
 
     /// Adds needed claims that are missing from another statement about the same account.
     pub(super) fn complete(&self, claims: &mut Claims, other: &Claims) {
-        for name in self.needed() {
+        for name in self.needed().chain(OMISSION_CLAIMS) {
             if claim(claims, name).is_none()
                 && let Some(value) = claim(other, name)
             {
                 claims.insert(name.to_owned(), value.clone());
             }
         }
+    }
+
+    /// Whether another statement about the same account has something that [`complete`](Self::complete) would add.
+    pub(super) fn lacks(&self, claims: &Claims, other: &Claims) -> bool {
+        let mut names = self.needed().chain(OMISSION_CLAIMS);
+        names.any(|name| claim(claims, name).is_none() && claim(other, name).is_some())
     }
 
     /// The scopes of OpenID Connect that bring the needed claims (OpenID Connect Core 1.0, section 5.4).
@@ -167,10 +177,11 @@ impl IssuerSettings {
         Ok(found)
     }
 
-    fn role(&self, claims: &Claims, name: &str) -> Result<Role, TokenError> {
+    fn role(&self, claims: &Claims, name: &str, account: &Account) -> Result<Role, TokenError> {
         let value = given(claims, &self.role_claim)?;
-        let has = value.map(words).unwrap_or_default();
-        let has_one_of = |wanted: &[String]| wanted.iter().any(|wanted| has.contains(&wanted.as_str()));
+        // A value that cannot be read grants no role.
+        let has: Vec<String> = values(&self.role_claim, value).into_iter().flatten().collect();
+        let has_one_of = |wanted: &[String]| wanted.iter().any(|wanted| has.contains(wanted));
         if has_one_of(&self.admins) {
             return Ok(Role::Admin);
         }
@@ -195,19 +206,32 @@ impl IssuerSettings {
             name: name.to_owned(),
             claim: self.role_claim.clone(),
             found,
+            account: Box::new(account.clone()),
         })
     }
 
-    /// The groups for access rules.
+    /// All groups for access rules, or an error: with a part of the groups, a deny rule might not apply.
     fn groups(&self, claims: &Claims) -> Result<Vec<String>, TokenError> {
-        let groups = match given(claims, &self.group_claim)? {
-            Some(Value::String(group)) => vec![group.as_str()],
-            Some(Value::Array(groups)) => groups.iter().filter_map(Value::as_str).collect(),
-            _ => Vec::new(),
+        let name = &self.group_claim;
+        let refused = |reason: String| {
+            TokenError::Mismatch(format!(
+                "{reason}. If no access rule needs groups, set oauth.group_claim = \"\""
+            ))
         };
-        let groups = groups.into_iter().filter(|group| group.len() <= GROUP_BYTES_MAX);
-        let prefixed = groups.map(|group| format!("{}{group}", self.group_prefix));
-        Ok(prefixed.take(GROUPS_MAX).collect())
+        let groups = values(name, given(claims, name)?).into_iter();
+        let groups = groups.map(|group| Some(format!("{}{}", self.group_prefix, group?)));
+        let groups: Vec<String> = groups.collect::<Option<_>>().ok_or_else(|| {
+            refused(format!(
+                "the claim `{name}` is not a list of names; set oauth.group_claim to a claim with the names of groups"
+            ))
+        })?;
+        if Value::from(groups.as_slice()).to_string().len() > GROUPS_BYTES_MAX {
+            return Err(refused(format!(
+                "the groups in the claim `{name}` exceed {GROUPS_BYTES_MAX} bytes; configure the authorization \
+                 server to send only the groups that Troupe needs"
+            )));
+        }
+        Ok(groups)
     }
 
     /// The paths of the cluster that a token is for.
@@ -309,16 +333,27 @@ pub(super) fn audiences(claims: &Claims) -> Vec<&str> {
     }
 }
 
-/// When a token ends, which some servers write as text.
+/// When a token ends.
 pub(super) fn end_of(claims: &Claims) -> Option<Timestamp> {
-    let ends_s = match claims.get("exp")? {
+    time_after(claims.get("exp")?, CLOCKS_DIFFER_MAX)
+}
+
+/// When the server made these claims. Tokens name whole seconds, so within its second a token counts from its first use.
+fn stated_at(claims: &Claims, now: Timestamp) -> Timestamp {
+    let issued = claims.get("iat").or_else(|| claims.get("nbf"));
+    let latest = issued.and_then(|issued| time_after(issued, Duration::from_secs(1)));
+    latest.map_or(now, |latest| latest.min(now))
+}
+
+/// A time in seconds since 1970, which some servers write as text, plus a duration.
+fn time_after(seconds: &Value, later: Duration) -> Option<Timestamp> {
+    let seconds = match seconds {
         Value::String(seconds) => seconds.parse().ok()?,
         seconds => seconds.as_f64()?,
     };
-    let ends = Duration::try_from_secs_f64(ends_s).ok()?;
-    let ends = ends.saturating_add(CLOCKS_DIFFER_MAX);
+    let time = Duration::try_from_secs_f64(seconds).ok()?.saturating_add(later);
     Some(Timestamp::from_unix_ms(
-        i64::try_from(ends.as_millis()).unwrap_or(i64::MAX),
+        i64::try_from(time.as_millis()).unwrap_or(i64::MAX),
     ))
 }
 
@@ -375,11 +410,20 @@ fn given<'c>(claims: &'c Claims, name: &str) -> Result<Option<&'c Value>, TokenE
     Ok(value)
 }
 
-/// A list of texts, which may be written as one with spaces between, as scopes are.
-fn words(value: &Value) -> Vec<&str> {
-    match value {
-        Value::String(text) => text.split_whitespace().collect(),
-        Value::Array(texts) => texts.iter().filter_map(Value::as_str).collect(),
-        _ => Vec::new(),
+/// The values of the claim with this name; `None` in place of each value that is no name.
+fn values(name: &str, claim: Option<&Value>) -> Vec<Option<String>> {
+    // Members of lists may be objects with a `value` (RFC 9068, section 2.2.3.1).
+    let text = |value: &Value| match value.get("value").unwrap_or(value) {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        _ => None,
+    };
+    match claim {
+        None | Some(Value::Null) => Vec::new(),
+        Some(Value::String(scopes)) if SCOPE_CLAIMS.contains(&name) => {
+            scopes.split(' ').map(|scope| Some(scope.to_owned())).collect()
+        }
+        Some(Value::Array(list)) => list.iter().map(text).collect(),
+        Some(one) => vec![text(one)],
     }
 }

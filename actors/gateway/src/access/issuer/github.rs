@@ -10,8 +10,8 @@ use super::question::{self, Answer};
 use super::{OwnClient, SHOWN_CHARS_MAX, TokenError};
 
 const PAGE_ITEMS: usize = 100;
-/// Pages that are read of a list; further organisations and teams do not count.
-const PAGES_MAX: usize = 5;
+/// The most pages of a list. An account with a longer list is refused: with a part of its groups, a deny rule might not apply.
+const PAGES_MAX: usize = 20;
 
 /// Whether GitHub issued the token to this OAuth app, and it has not been revoked ("Check a token" in the REST API).
 pub(super) async fn check(api: &Url, client: &OwnClient, token: &str) -> Result<(), TokenError> {
@@ -66,8 +66,7 @@ pub(super) async fn account(api: &Url, token: &str) -> Result<Claims, TokenError
 async fn list(api: &Url, path: &str, token: &str) -> Result<Vec<Value>, TokenError> {
     let mut items = Vec::new();
     for page in 1..=PAGES_MAX {
-        let path = format!("{path}?per_page={PAGE_ITEMS}&page={page}");
-        let answer = get(api, &path, token).await?;
+        let answer = get(api, &format!("{path}?per_page={PAGE_ITEMS}&page={page}"), token).await?;
         let Value::Array(found) = answer.body else {
             let said = answer
                 .body
@@ -84,10 +83,14 @@ async fn list(api: &Url, path: &str, token: &str) -> Result<Vec<Value>, TokenErr
         let is_last = found.len() < PAGE_ITEMS;
         items.extend(found);
         if is_last {
-            break;
+            return Ok(items);
         }
     }
-    Ok(items)
+    Err(TokenError::Mismatch(format!(
+        "the account is a member of {} or more organisations or teams at GitHub, which is more than Troupe reads; \
+         use an API key instead",
+        items.len()
+    )))
 }
 
 async fn get(api: &Url, path: &str, token: &str) -> Result<Answer, TokenError> {

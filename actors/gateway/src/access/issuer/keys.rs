@@ -45,6 +45,8 @@ pub(super) struct Keys {
     pub scopes: Vec<String>,
     /// Whether clients can send their secret in a header; otherwise they send it in the form.
     pub takes_basic: bool,
+    /// Whether its responses to a sign-in have the parameter `iss`.
+    pub names_itself: bool,
 }
 
 impl Keys {
@@ -244,6 +246,7 @@ struct Metadata {
     introspection_endpoint: Option<Url>,
     scopes_supported: Option<Vec<String>>,
     token_endpoint_auth_methods_supported: Option<Vec<String>>,
+    authorization_response_iss_parameter_supported: Option<bool>,
     /// Required of servers with OpenID Connect, unknown to others.
     id_token_signing_alg_values_supported: Option<Vec<String>>,
 }
@@ -277,6 +280,7 @@ impl Metadata {
             is_openid: self.id_token_signing_alg_values_supported.is_some(),
             scopes: self.scopes_supported.unwrap_or_default(),
             takes_basic: methods.is_none_or(|methods| methods.iter().any(is_basic)),
+            names_itself: self.authorization_response_iss_parameter_supported == Some(true),
         }
     }
 }

@@ -134,6 +134,8 @@ pub enum TokenError {
         claim: String,
         /// What it contains, after a verb, and how to get a role.
         found: String,
+        /// The account, whose keys and sessions lose their role, too.
+        account: Box<Account>,
     },
     /// The account is that of a deactivated user.
     #[error("user `{name}` is deactivated; ask an administrator to activate the user")]
@@ -283,6 +285,16 @@ impl Issuer {
         let vouched = Arc::new(vouched);
         self.remember(hash, Ok(Arc::clone(&vouched)), Basis::Signature(verified.keys));
         Ok(vouched)
+    }
+
+    /// The claims, with the needed ones that only this token has, if the token is a JWT.
+    async fn with_claims_of(&self, mut claims: Claims, token: &str) -> Result<Claims, TokenError> {
+        let adds = |unverified: Claims| self.settings().lacks(&claims, &unverified);
+        if insecure_decode_claims(token).is_ok_and(adds) {
+            let verified = self.verified(token).await?;
+            self.settings().complete(&mut claims, &verified.claims);
+        }
+        Ok(claims)
     }
 
     /// An ID token is for the client that asked for it, and proves nothing to others.

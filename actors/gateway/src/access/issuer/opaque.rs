@@ -79,8 +79,10 @@ impl Issuer {
                 };
                 let paths = settings.paths_of_opaque(&claims)?;
                 let subject = claims.get("sub").cloned();
+                // An answer need not repeat the claims of a JWT (RFC 7662, section 2.2).
+                let claims = self.with_claims_of(claims, token).await?;
                 let claims = self.with_user_info(claims, subject.as_ref(), token, &keys);
-                (claims.await, paths)
+                (claims.await?, paths)
             }
         };
         let principal = settings.principal(&claims, &keys.issuer, end_of_account(&claims))?;
@@ -88,30 +90,35 @@ impl Issuer {
     }
 
     /// The claims, with those that the settings need and only the user info endpoint has (OpenID Connect Core 1.0, section 5.3). It must
-    /// answer about this subject.
+    /// answer about this subject. An outage is an error: without the groups, a deny rule might not apply.
     pub(super) async fn with_user_info(
         &self,
         mut claims: Claims,
         subject: Option<&Value>,
         access_token: &str,
         keys: &Keys,
-    ) -> Claims {
+    ) -> Result<Claims, TokenError> {
         let settings = self.settings();
         let is_needed = settings.provider.has_user_info() && !settings.has_all(&claims);
         let Some(endpoint) = keys.userinfo_endpoint.as_ref().filter(|_| is_needed) else {
-            return claims;
+            return Ok(claims);
         };
-        match user_info(endpoint, access_token).await {
-            Ok(more) if subject.is_none() || more.get("sub") == subject => {
+        let request = question::client_for(endpoint)?.get(endpoint.clone());
+        let answer = question::answer(endpoint, request.bearer_auth(access_token)).await?;
+        match (answer.status, answer.body) {
+            (StatusCode::OK, Value::Object(more)) if subject.is_none() || more.get("sub") == subject => {
                 settings.complete(&mut claims, &more);
             }
-            Ok(_) => tracing::warn!(
-                issuer = keys.issuer,
-                "the user info endpoint returned the data of another account; Troupe ignores the data"
-            ),
-            Err(error) => tracing::info!(issuer = keys.issuer, %error, "cannot fetch user info"),
+            // Many servers give no user info for a token whose audience is an API.
+            (StatusCode::BAD_REQUEST | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, _) => {}
+            (status, _) => {
+                return Err(TokenError::Unanswered(format!(
+                    "{endpoint} did not return the user info of this account as JSON (HTTP {status}). If no access \
+                     rule needs groups, set oauth.group_claim = \"\""
+                )));
+            }
         }
-        claims
+        Ok(claims)
     }
 }
 
@@ -175,16 +182,5 @@ async fn google_token_info(endpoint: &Url, token: &str) -> Result<Claims, TokenE
         _ => Err(TokenError::Invalid(
             "Google reports that the token has expired or was revoked".to_owned(),
         )),
-    }
-}
-
-async fn user_info(endpoint: &Url, access_token: &str) -> Result<Claims, TokenError> {
-    let request = question::client_for(endpoint)?.get(endpoint.clone());
-    let answer = question::answer(endpoint, request.bearer_auth(access_token)).await?;
-    match (answer.status, answer.body) {
-        (StatusCode::OK, Value::Object(claims)) => Ok(claims),
-        (status, _) => Err(TokenError::Unanswered(format!(
-            "{endpoint} returned an unexpected response (HTTP {status})"
-        ))),
     }
 }

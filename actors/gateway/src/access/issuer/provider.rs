@@ -95,6 +95,14 @@ impl Provider {
         matches!(self, Self::Standard | Self::Google { .. })
     }
 
+    /// The claims that stand in for this one as the name of an account. Entra's tokens of version 1 have no `preferred_username`.
+    pub(super) fn other_names_of(&self, name_claim: &str) -> &'static [&'static str] {
+        match (self, name_claim) {
+            (Self::Entra { .. }, "preferred_username") => &["upn", "unique_name"],
+            _ => &[],
+        }
+    }
+
     /// Another name of the same issuer.
     pub(super) fn other_issuer(&self) -> Option<&str> {
         match self {

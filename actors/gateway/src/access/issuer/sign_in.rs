@@ -143,11 +143,17 @@ impl Issuer {
             ));
         }
         let keys = self.0.keys.current().await?;
-        if let Some(issuer) = back.issuer
-            && !self.settings().is_named(&issuer)
-            && issuer != keys.issuer
-        {
-            return Err(failed("the response came from another authorization server"));
+        // All authorization servers share one redirect URI: only `iss` tells their responses apart (RFC 9207, section 2.4).
+        match &back.issuer {
+            Some(issuer) if !self.settings().is_named(issuer) && *issuer != keys.issuer => {
+                return Err(failed("the response came from another authorization server"));
+            }
+            None if keys.names_itself => {
+                return Err(failed(
+                    "the response has no parameter `iss`, although the authorization server announces this parameter",
+                ));
+            }
+            _ => {}
         }
         if let Some(error) = back.error {
             return Err(failed(&format!(
@@ -167,9 +173,9 @@ impl Issuer {
                 let id_token = self.claims_of_id_token(id_token.secret(), &own.id, &nonce);
                 let id_token = id_token.await?;
                 let subject = id_token.get("sub").cloned();
-                let claims = self.with_access_token(id_token, access_token).await;
+                let claims = self.with_access_token(id_token, access_token).await?;
                 self.with_user_info(claims, subject.as_ref(), access_token, &keys)
-                    .await
+                    .await?
             }
             (_, None) => return self.account_of_access_token(access_token).await,
         };
@@ -190,20 +196,21 @@ impl Issuer {
 
     /// The claims of an ID token, and before them those of the access token if that is for Troupe: then the person is the same account as
     /// in MCP clients, although some servers give each kind of token another `sub`, or put roles into one of them only.
-    async fn with_access_token(&self, id_token: Claims, access_token: &str) -> Claims {
+    async fn with_access_token(&self, id_token: Claims, access_token: &str) -> Result<Claims, TokenError> {
         let settings = self.settings();
         let is_for_cluster =
             insecure_decode_claims(access_token).is_ok_and(|claims: Claims| settings.is_for_cluster(&claims));
         if !is_for_cluster {
-            return id_token;
+            return Ok(id_token);
         }
         match self.verified(access_token).await {
             Ok(verified) if self.check_kind(&verified.header, &verified.claims).is_ok() => {
                 let mut claims = verified.claims;
                 settings.complete(&mut claims, &id_token);
-                claims
+                Ok(claims)
             }
-            _ => id_token,
+            // Fails if the groups or roles are only in a token that cannot be verified.
+            _ => self.with_claims_of(id_token, access_token).await,
         }
     }
 

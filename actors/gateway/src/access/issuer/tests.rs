@@ -10,6 +10,7 @@ use troupe_protocol::access::Role;
 use super::*;
 use troupe_runtime::{Root, SystemConfig, testkit};
 
+mod claims_whole;
 mod providers;
 
 const CLUSTER: &str = "https://troupe.example";
@@ -155,7 +156,7 @@ async fn a_token_proves_an_account_and_its_role() {
     let operator = known(&server.claims_with("realm", json!({ "roles": ["ops", "x"] }))).await;
     assert_eq!(operator.role, Role::Operator);
     assert_eq!(operator.identity(), ada.identity(), "the same person");
-    let admin = known(&server.claims_with("realm.roles", json!("x root"))).await;
+    let admin = known(&server.claims_with("realm.roles", json!("root"))).await;
     assert_eq!(admin.role, Role::Admin);
     let other = known(&server.claims_with("sub", json!("u2"))).await;
     assert_ne!(

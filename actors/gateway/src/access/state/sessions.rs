@@ -123,7 +123,7 @@ impl AccessState {
         Ok(SessionOwner::Key { key_id })
     }
 
-    /// The principal of a session; `None` if its key is revoked or its user is deactivated.
+    /// The principal of a session; `None` if its key is revoked, its user is deactivated, or its account has no role.
     pub(super) fn principal_of(&self, owner: &SessionOwner) -> Option<Principal> {
         match owner {
             SessionOwner::Key { key_id } => self.principal_of_key(self.keys.get(key_id)?),
@@ -133,11 +133,15 @@ impl AccessState {
                     .account
                     .as_ref()
                     .and_then(|account| UserId::of_account(&account.id));
+                let mut principal = account.as_ref().clone();
+                let proof = user.and_then(|id| self.directory.proofs.get(&id));
+                if let (Some(proof), Some(account)) = (proof, &mut principal.account) {
+                    principal.role = principal.role.min(proof.role?);
+                    account.groups.clone_from(&proof.groups);
+                }
                 match user.filter(|id| self.directory.user(*id).is_some()) {
-                    Some(id) => self
-                        .active_user(id)
-                        .map(|user| account.clone().belonging_to(user)),
-                    None => Some(account.as_ref().clone()),
+                    Some(id) => self.active_user(id).map(|user| principal.belonging_to(user)),
+                    None => Some(principal),
                 }
             }
         }

@@ -1,5 +1,6 @@
 //! Microsoft Entra ID (learn.microsoft.com/entra/identity-platform: "ID token claims reference", "Access token claims reference",
-//! "Configure group claims"): `oid` and names need the scope `profile`; APIs get tokens of version 1 unless the manifest says otherwise;
+//! "Configure group claims"): `oid` and names need the scope `profile`; APIs get tokens of version 1 unless the manifest says otherwise,
+//! and these have `upn` or `unique_name` in place of `preferred_username`;
 //! above 200 groups, a token names where the groups are instead; a `resource` that is not registered is refused, and so is a web
 //! application that requests a token for its own API.
 
@@ -73,23 +74,26 @@ async fn people_and_clients_with_tokens_of_both_versions_are_one_account() {
         ("oauth:ada@example.org", Role::Admin)
     );
     assert_eq!(groups(&ada), ["g-sales"]);
-    let common = json!({ "oid": "o1", "preferred_username": "ada@example.org", "scp": "mcp" });
-    let with = |name: &str, value: &str, audience: String, issuer: &str| {
+    let common = json!({ "oid": "o1", "scp": "mcp" });
+    let with = |[client, name]: [&str; 2], audience: String, issuer: &str| {
         let mut claims = common.clone();
         claims["aud"] = json!(audience);
-        claims[name] = json!(value);
+        claims[client] = json!("client");
+        claims[name] = json!("ada@example.org");
         server.sign(claims, issuer)
     };
+    let v2 = ["azp", "preferred_username"];
     let issuers = known_to(settings).await;
     let v1_issuer = format!("{}/sts/tenant/", server.origin);
     for token in [
-        with("azp", "client", APP.to_owned(), &server.issuer()),
-        with("appid", "client", format!("api://{APP}"), &v1_issuer),
+        with(v2, APP.to_owned(), &server.issuer()),
+        with(["appid", "upn"], format!("api://{APP}"), &v1_issuer),
+        with(["appid", "unique_name"], format!("api://{APP}"), &v1_issuer),
     ] {
         let client = issuers.authenticate(&token, "/mcp").await.unwrap();
-        assert_eq!(client.identity(), ada.identity());
+        assert_eq!((client.identity(), &client.name), (ada.identity(), &ada.name));
     }
-    let foreign = with("azp", "client", APP.to_owned(), "https://sts.windows.net/other/");
+    let foreign = with(v2, APP.to_owned(), "https://sts.windows.net/other/");
     let refused = issuers
         .authenticate(&foreign, "/mcp")
         .await
@@ -99,7 +103,7 @@ async fn people_and_clients_with_tokens_of_both_versions_are_one_account() {
         &refused,
         &["https://sts.windows.net/other/", &server.issuer(), "oauth.issuer"],
     );
-    let other_api = with("azp", "client", "api://other".to_owned(), &server.issuer());
+    let other_api = with(v2, "api://other".to_owned(), &server.issuer());
     let refused = issuers
         .authenticate(&other_api, "/mcp")
         .await

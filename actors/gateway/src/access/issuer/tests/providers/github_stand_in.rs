@@ -6,6 +6,8 @@ use super::*;
 
 struct GitHub {
     may_read_organisations: bool,
+    /// Teams before the team `platform`.
+    other_teams: usize,
 }
 
 const TOKEN: &str = "gho_token";
@@ -47,7 +49,17 @@ impl Documented for GitHub {
             "/api/v3/user" => Some((StatusCode::OK, json!({ "id": 7, "login": "ada", "email": null }))),
             "/api/v3/user/orgs" => may_list(json!([{ "login": "acme" }])),
             "/api/v3/user/teams" => {
-                may_list(json!([{ "slug": "platform", "organization": { "login": "acme" } }]))
+                let page: usize = request.query.strip_prefix("per_page=100&page=")?.parse().ok()?;
+                let names = (0..self.other_teams).map(|number| format!("t{number}"));
+                let names = names
+                    .chain(["platform".to_owned()])
+                    .skip((page - 1) * 100)
+                    .take(100);
+                may_list(
+                    names
+                        .map(|name| json!({ "slug": name, "organization": { "login": "acme" } }))
+                        .collect(),
+                )
             }
             _ => None,
         }
@@ -67,6 +79,7 @@ fn settings(server: &RunningStandIn) -> IssuerSettings {
 async fn members_of_the_organisation_sign_in_and_their_clients_have_tokens() {
     let server = RunningStandIn::start(GitHub {
         may_read_organisations: true,
+        other_teams: 0,
     })
     .await;
     let settings = settings(&server);
@@ -87,6 +100,7 @@ async fn members_of_the_organisation_sign_in_and_their_clients_have_tokens() {
 async fn wrong_settings_are_named() {
     let server = RunningStandIn::start(GitHub {
         may_read_organisations: true,
+        other_teams: 0,
     })
     .await;
     let right = settings(&server);
@@ -102,8 +116,29 @@ async fn wrong_settings_are_named() {
     assert_names(&stranger.await, &["acme", "other", "oauth.users"]);
     let server = RunningStandIn::start(GitHub {
         may_read_organisations: false,
+        other_teams: 0,
     })
     .await;
     let scope = server.refusal(&settings(&server), |_| {}).await;
     assert_names(&scope, &["read:org", "oauth.scopes"]);
+}
+
+#[tokio::test]
+async fn all_pages_of_teams_count_or_the_account_is_refused() {
+    let member_of = async |other_teams| {
+        let github = GitHub {
+            may_read_organisations: true,
+            other_teams,
+        };
+        let server = RunningStandIn::start(github).await;
+        server.signed_in(&settings(&server)).await
+    };
+    assert_eq!(
+        groups(&member_of(700).await.unwrap()).last().unwrap(),
+        "acme/platform"
+    );
+    assert_names(
+        &member_of(2_000).await.unwrap_err().to_string(),
+        &["2000 or more"],
+    );
 }

@@ -24,6 +24,7 @@ mod github_stand_in;
 mod google_stand_in;
 mod keycloak_stand_in;
 mod okta_stand_in;
+mod standard_stand_in;
 
 const CLIENT: &str = "troupe-client";
 const SECRET: &str = "client-secret-value";
@@ -66,6 +67,7 @@ trait Documented: Send + Sync + 'static {
 /// A request to a stand-in.
 struct Asked<'a> {
     path: &'a str,
+    query: &'a str,
     fields: Fields,
     /// The credentials of `Authorization`, without their scheme.
     authorization: &'a str,
@@ -202,6 +204,7 @@ async fn serve(State(server): State<Arc<StandIn>>, request: Request) -> Response
     let authorization = authorization.and_then(|value| value.to_str().ok()?.split_once(' '));
     let asked = Asked {
         path: parts.uri.path(),
+        query: parts.uri.query().unwrap_or_default(),
         fields: json.unwrap_or_else(form),
         authorization: authorization.map_or("", |(_, credentials)| credentials),
     };

@@ -1,0 +1,188 @@
+//! How statements about accounts reach the access actor, and the check of a key's owner against them.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use troupe_protocol::access::{Account, Principal, Role, UserId};
+
+use super::proofs::Standing;
+use super::{DirectoryMessage, ProofTerms, Statement};
+use crate::access::{Access, AccessError, AccessHandle, now};
+
+/// How long a request with a token waits until its statement is stored. Tokens also work at a node that cannot write.
+const STORED_WITHIN: Duration = Duration::from_secs(2);
+/// A statement that was not stored is reported again after this time.
+const REPORTED_AGAIN_AFTER: Duration = Duration::from_secs(10);
+
+/// A [`Statement`] on its way to the actor.
+pub struct Report {
+    name: String,
+    account: Account,
+    role: Option<Role>,
+    is_sign_in: bool,
+    terms: ProofTerms,
+}
+
+/// What came of a statement.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Noted {
+    Nothing,
+    Stored,
+    /// The user with this name has another role now.
+    NewRole(String, Role),
+}
+
+/// The statements that were reported and are not stored: when, and with which role.
+#[derive(Default)]
+pub(in crate::access) struct Reported(HashMap<UserId, (Instant, Option<Role>)>);
+
+impl Reported {
+    fn is_due(&mut self, account: UserId, role: Option<Role>, now: Instant) -> bool {
+        self.0
+            .retain(|_, (at, _)| now.duration_since(*at) < REPORTED_AGAIN_AFTER);
+        // A lower role does not wait.
+        let is_due = self.0.get(&account).is_none_or(|(_, reported)| role < *reported);
+        if is_due {
+            self.0.insert(account, (now, role));
+        }
+        is_due
+    }
+}
+
+impl Access {
+    pub(super) async fn meet(&mut self, report: &Report) -> Result<Noted, AccessError> {
+        let statement = Statement {
+            name: &report.name,
+            account: &report.account,
+            role: report.role,
+            is_sign_in: report.is_sign_in,
+        };
+        self.change(|access, batch| {
+            let directory = access.state.directory();
+            let Some(met) = directory.met(statement, report.terms, now()) else {
+                return Ok(Noted::Nothing);
+            };
+            let before = directory.user(met.user.id);
+            access.kept.directory.put_met(batch, &met, before)?;
+            Ok(match before.is_some_and(|before| before.role != met.user.role) {
+                true => Noted::NewRole(met.user.name, met.user.role),
+                false => Noted::Stored,
+            })
+        })
+        .await
+    }
+}
+
+impl AccessHandle {
+    /// Stores what an authorization server states about an account, if the statement is news. Otherwise reads local state.
+    ///
+    /// # Errors
+    /// When the statement of a sign-in cannot be stored.
+    pub async fn meet(&self, statement: Statement<'_>, terms: ProofTerms) -> Result<Noted, AccessError> {
+        let is_news = |id: &UserId| {
+            let (policy, view) = (self.policy().load(), self.view.load());
+            statement.is_news(policy.user(*id), view.proofs.get(id), terms)
+        };
+        let Some(id) = statement.id().filter(is_news) else {
+            return Ok(Noted::Nothing);
+        };
+        if !statement.is_sign_in && !self.reported.lock().is_due(id, statement.role, Instant::now()) {
+            return Ok(Noted::Nothing);
+        }
+        let report = Box::new(Report {
+            name: statement.name.to_owned(),
+            account: statement.account.clone(),
+            role: statement.role,
+            is_sign_in: statement.is_sign_in,
+            terms,
+        });
+        let storing = Box::pin(self.change_directory(|reply| DirectoryMessage::Meet { report, reply }));
+        if statement.is_sign_in {
+            return storing.await;
+        }
+        let stored = tokio::time::timeout(STORED_WITHIN, storing).await;
+        let noted = stored.ok().and_then(Result::ok).unwrap_or(Noted::Nothing);
+        if noted != Noted::Nothing {
+            self.reported.lock().0.remove(&id);
+        }
+        Ok(noted)
+    }
+
+    /// The principal of an account with its user; `None` if the user is deactivated. Reads local state.
+    pub fn recognise(&self, principal: Principal) -> Option<Principal> {
+        let policy = self.policy().load();
+        match own_user(&principal).and_then(|id| policy.user(id)) {
+            Some(user) if user.is_deactivated => None,
+            Some(user) => Some(principal.belonging_to(user)),
+            None => Some(principal),
+        }
+    }
+
+    /// Whether the authorization server has not lowered the role of this principal's account since. Reads local state.
+    pub fn account_keeps_role(&self, principal: &Principal) -> bool {
+        let view = self.view.load();
+        let proof = own_user(principal).and_then(|id| view.proofs.get(&id));
+        let stated_at = principal.account.as_ref().and_then(|account| account.stated_at);
+        proof.is_none_or(|proof| Some(principal.role) <= proof.role || Some(proof.stated_at) < stated_at)
+    }
+
+    /// Checks the key or invitation of a user with accounts: an authorization server must still vouch for the user. Reads local state.
+    ///
+    /// # Errors
+    /// When no account of the user has a role, or the last proof is too old.
+    pub fn check_vouched(
+        &self,
+        principal: &Principal,
+        age_max: impl FnOnce() -> Option<Duration>,
+    ) -> Result<(), AccessError> {
+        let view = self.view.load();
+        let sponsor = || view.sponsors.get(&principal.key_id?).copied();
+        let Some(id) = principal
+            .user
+            .or_else(sponsor)
+            .filter(|_| principal.account.is_none())
+        else {
+            return Ok(());
+        };
+        let policy = self.policy().load();
+        let user = policy.user(id);
+        let name = || user.map(|user| user.name.clone()).unwrap_or_default();
+        // Streams of a sponsored key outlast the request that checked the sponsor's role.
+        let is_backed = principal.user.is_some()
+            || user.is_some_and(|sponsor| !sponsor.is_deactivated && principal.role <= sponsor.role);
+        let at = match user.and_then(|user| view.standings.get(&user.id)) {
+            None if is_backed => return Ok(()),
+            Some(Standing::VouchedAt(at)) if is_backed => *at,
+            _ => return Err(AccessError::AccountWithoutRole { user: name() }),
+        };
+        let is_exceeded = |age_max: Duration| {
+            u128::try_from(now().unix_ms() - at.unix_ms()).is_ok_and(|age_ms| age_ms >= age_max.as_millis())
+        };
+        match age_max().is_some_and(is_exceeded) {
+            true => Err(AccessError::ProofTooOld { user: name(), at }),
+            false => Ok(()),
+        }
+    }
+}
+
+fn own_user(principal: &Principal) -> Option<UserId> {
+    UserId::of_account(&principal.account.as_ref()?.id)
+}
+
+#[cfg(test)]
+mod tests {
+    use ulid::Ulid;
+
+    use super::*;
+
+    #[test]
+    fn a_statement_that_cannot_be_stored_is_not_reported_with_each_request() {
+        let (mut reported, start) = (Reported::default(), Instant::now());
+        let [ada, bob] = [1, 2].map(|id| UserId::from_ulid(Ulid(id)));
+        let (admin, user) = (Some(Role::Admin), Some(Role::User));
+        assert!(reported.is_due(ada, admin, start) && reported.is_due(bob, admin, start));
+        assert!(!reported.is_due(ada, admin, start));
+        assert!(reported.is_due(ada, user, start) && !reported.is_due(ada, admin, start));
+        assert!(reported.is_due(ada, admin, start + REPORTED_AGAIN_AFTER));
+    }
+}

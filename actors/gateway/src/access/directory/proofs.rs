@@ -1,0 +1,199 @@
+//! What authorization servers last stated about accounts, and what follows for users, their keys and their sessions. Pure.
+//!
+//! Troupe learns of a change only when the person signs in or a client brings a token, and never learns of a deletion. So keys can be
+//! tied to the age of the last proof.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use troupe_protocol::access::{Account, Role, User, UserId, UserKind};
+use troupe_protocol::time::Timestamp;
+
+use super::state::{Directory, USERS_MAX};
+
+/// A proof that changes nothing else is stored at most this often, because each write involves all nodes.
+const RENEWED_AFTER_MAX: Duration = Duration::from_secs(3_600);
+/// The most that the ID of a user whom an administrator created is younger than the user.
+const ID_MADE_WITHIN_MS: u64 = 60_000;
+
+/// What an authorization server states about an account, at a sign-in or in a token.
+#[derive(Debug, Clone, Copy)]
+pub struct Statement<'a> {
+    /// The name of the account's principal.
+    pub name: &'a str,
+    pub account: &'a Account,
+    /// `None` if the account has no role.
+    pub role: Option<Role>,
+    /// Whether the person has just signed in. A token may be older than what is known.
+    pub is_sign_in: bool,
+}
+
+/// How a cluster keeps proofs.
+#[derive(Debug, Clone, Copy)]
+pub struct ProofTerms {
+    /// Whether all nodes understand proofs.
+    pub are_stored: bool,
+    /// How long keys work after the last proof; `None`: without end.
+    pub age_max: Option<Duration>,
+}
+
+/// The last statement about an account.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::access) struct ProofRecord {
+    /// The account's own user, which may have been linked to another user.
+    pub account: UserId,
+    /// `None` if the account has no role.
+    pub role: Option<Role>,
+    pub groups: Vec<String>,
+    pub stated_at: Timestamp,
+}
+
+/// Whether authorization servers vouch for a user with accounts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::access) enum Standing {
+    VouchedAt(Timestamp),
+    /// No account of the user has a role.
+    WithoutRole,
+}
+
+/// The records to write after a statement.
+#[derive(Debug, PartialEq, Eq)]
+pub(in crate::access) struct Met {
+    /// The account's user, changed or not.
+    pub user: User,
+    pub proof: Option<ProofRecord>,
+}
+
+impl Statement<'_> {
+    /// The ID of the account's own user.
+    pub(in crate::access) fn id(&self) -> Option<UserId> {
+        UserId::of_account(&self.account.id)
+    }
+
+    /// Whether this statement must be stored, given the account's user and last proof.
+    pub(in crate::access) fn is_news(
+        &self,
+        user: Option<&User>,
+        proof: Option<&ProofRecord>,
+        terms: ProofTerms,
+    ) -> bool {
+        let Some(user) = user else {
+            return self.role.is_some();
+        };
+        if !terms.are_stored {
+            // Linked accounts may have different groups, and would overwrite each other with each request.
+            let differs = user.claims != self.account.groups || self.role.unwrap_or(Role::User) < user.role;
+            return differs && (self.is_sign_in || user.accounts.is_empty());
+        }
+        let Some(proof) = proof.filter(|_| !self.is_sign_in) else {
+            return true;
+        };
+        let stated_at = self.account.stated_at.unwrap_or_default();
+        let Ok(newer_ms) = u128::try_from(stated_at.unix_ms() - proof.stated_at.unix_ms()) else {
+            return false;
+        };
+        if newer_ms == 0 {
+            return self.role < proof.role;
+        }
+        let renewed_after = terms
+            .age_max
+            .map_or(RENEWED_AFTER_MAX, |age| RENEWED_AFTER_MAX.min(age / 10));
+        self.role != proof.role
+            || self.account.groups != proof.groups
+            || newer_ms >= renewed_after.as_millis()
+    }
+}
+
+impl Directory {
+    /// The records to write after this statement, if there are any.
+    pub fn met(&self, statement: Statement<'_>, terms: ProofTerms, now: Timestamp) -> Option<Met> {
+        let id = statement.id()?;
+        let (known, before) = (self.user(id), self.proofs.get(&id));
+        if !statement.is_news(known, before, terms) {
+            return None;
+        }
+        let mut user = match known {
+            Some(known) => known.clone(),
+            None => self.user_of_account(id, statement, now)?,
+        };
+        // A role that an administrator gave the user holds until the role of the account changes.
+        let role = statement.role.unwrap_or(Role::User);
+        user.role = match before.map(|before| before.role) {
+            Some(before) if statement.role < before => user.role.min(role),
+            Some(before) if statement.role > before => user.role.max(role),
+            None if user.id == id && terms.are_stored => role,
+            None if user.id == id => user.role.min(role),
+            _ => user.role,
+        };
+        let stated_at = match statement.is_sign_in {
+            true => before.map_or(now, |before| before.stated_at.max(now)),
+            false => statement.account.stated_at.unwrap_or(now),
+        };
+        let proof = ProofRecord {
+            account: id,
+            role: statement.role,
+            groups: statement.account.groups.clone(),
+            stated_at,
+        };
+        let others = self.proofs_of(&user).filter(|other| other.account != id);
+        user.claims = groups_of(std::iter::once(&proof).chain(others));
+        let proof = terms.are_stored.then_some(proof);
+        Some(Met { user, proof })
+    }
+
+    /// A new user for an account; `None` if there is no room.
+    fn user_of_account(&self, id: UserId, statement: Statement<'_>, now: Timestamp) -> Option<User> {
+        if self.users.len() >= USERS_MAX {
+            return None;
+        }
+        let name = statement.name.strip_prefix("oauth:").unwrap_or(statement.name);
+        // Another user may have the name. Rules and keys of that one are not this account's.
+        let names = std::iter::once(name.to_owned()).chain((2..100).map(|number| format!("{name} {number}")));
+        Some(User {
+            id,
+            name: names.into_iter().find(|name| self.user_named(name).is_err())?,
+            kind: UserKind::Person,
+            role: statement.role?,
+            is_deactivated: false,
+            groups: Vec::new(),
+            claims: Vec::new(),
+            accounts: Vec::new(),
+            created_at: now,
+            created_by: statement.name.to_owned(),
+        })
+    }
+
+    /// The proofs of a user's own account and linked accounts.
+    pub fn proofs_of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a ProofRecord> {
+        let accounts = std::iter::once(user.id).chain(user.accounts.iter().map(|account| account.id));
+        accounts.filter_map(|account| self.proofs.get(&account))
+    }
+
+    /// `None` for a user without accounts.
+    pub fn standing(&self, user: &User) -> Option<Standing> {
+        let proofs = self.proofs_of(user);
+        let latest = proofs.map(|proof| proof.role.map(|_| proof.stated_at)).max();
+        match latest {
+            Some(at) => Some(at.map_or(Standing::WithoutRole, Standing::VouchedAt)),
+            // Releases before 0.3 stored no proofs.
+            None => (is_made_for_account(user) || !user.accounts.is_empty())
+                .then_some(Standing::VouchedAt(user.created_at)),
+        }
+    }
+}
+
+/// The groups of all these accounts: a deny rule for any of the groups applies to the keys of their user.
+pub(super) fn groups_of<'a>(proofs: impl Iterator<Item = &'a ProofRecord>) -> Vec<String> {
+    let mut seen = HashSet::new();
+    let groups = proofs.flat_map(|proof| &proof.groups);
+    groups.filter(|group| seen.insert(*group)).cloned().collect()
+}
+
+/// Whether the first request of an account created this user. Its ID is then a digest, whereas the ID of a user whom an administrator
+/// with an account created begins with the time.
+fn is_made_for_account(user: &User) -> bool {
+    let created_ms = user.created_at.unix_ms().unsigned_abs();
+    user.created_by.starts_with("oauth:")
+        && user.id.as_ulid().timestamp_ms().abs_diff(created_ms) > ID_MADE_WITHIN_MS
+}

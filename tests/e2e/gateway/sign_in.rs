@@ -1,0 +1,215 @@
+//! People sign in at a real authorization server, and their keys and sessions follow what happens to their accounts there.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use reqwest::header::{CONTENT_TYPE, COOKIE, LOCATION, ORIGIN, SET_COOKIE};
+use reqwest::{Client, Method, Url, redirect};
+use serde_json::{Value, json};
+use troupe_tests::api::{Answer, Api};
+use troupe_tests::node::{Node, free_address};
+use troupe_tests::server::ServerProcess;
+use troupe_tests::wait::eventually;
+use troupe_tests::{NodeOptions, parts};
+
+const SESSION_COOKIE: &str = "troupe_session";
+const PAGES_MAX: usize = 12;
+
+struct Company {
+    node: Node,
+    provider: Api,
+    _server: ServerProcess,
+}
+
+impl Company {
+    async fn start(sign_in_age_ms_max: Option<&str>) -> Option<Self> {
+        let (authorization, address) = (free_address(), free_address());
+        let (issuer, origin) = (format!("http://{authorization}"), format!("http://{address}"));
+        let mut line = parts::authorization(authorization.port())?;
+        line.push(format!("{origin}/api/v1/login/account/callback"));
+        let _server = ServerProcess::start(&line, &[]).await;
+        let mut options = NodeOptions::default()
+            .listen(address)
+            .environment("TROUPE_OAUTH_ISSUER", &issuer)
+            .environment("TROUPE_OAUTH_URL", &origin)
+            .environment("TROUPE_OAUTH_SCOPES", "mcp")
+            .environment("TROUPE_OAUTH_CLIENT_ID", "troupe")
+            .environment("TROUPE_OAUTH_USERS", "Staff")
+            .environment("TROUPE_OAUTH_ADMINS", "Admins");
+        if let Some(age_ms) = sign_in_age_ms_max {
+            options = options.environment("TROUPE_OAUTH_SIGN_IN_AGE_MS_MAX", age_ms);
+        }
+        let (node, provider) = (options.start().await, Api::new(issuer, None));
+        Some(Self {
+            node,
+            provider,
+            _server,
+        })
+    }
+
+    async fn set_claims(&self, person: &str, claims: Value) {
+        let answer = self.provider.put(&format!("/accounts/{person}"), &claims).await;
+        assert_eq!(answer.status, 204, "{}", answer.text);
+    }
+
+    /// Follows redirects and submits the provider's forms in a new browser. Returns the session's cookie, if there is one.
+    async fn sign_in(&self, person: &str) -> Option<String> {
+        let browser = Client::builder().redirect(redirect::Policy::none()).no_proxy();
+        let browser = browser.build().unwrap();
+        let mut cookies: BTreeMap<String, String> = BTreeMap::new();
+        let mut url: Url = self.node.url("/api/v1/login/account").parse().unwrap();
+        let mut request = browser.get(url.clone());
+        for _ in 0..PAGES_MAX {
+            let sent: Vec<&str> = cookies.values().map(String::as_str).collect();
+            let page = Answer::of(request.header(COOKIE, sent.join("; "))).await;
+            for set in page.headers.get_all(SET_COOKIE) {
+                let cookie = set.to_str().unwrap().split(';').next().unwrap();
+                cookies.insert(cookie.split('=').next().unwrap().to_owned(), cookie.to_owned());
+            }
+            let is_asked = |prompt: &&str| page.text.contains(&format!("name=\"prompt\" value=\"{prompt}\""));
+            if let Some(prompt) = ["login", "consent"].into_iter().find(is_asked) {
+                let form = browser
+                    .post(url.clone())
+                    .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+                request = form.body(format!("prompt={prompt}&login={person}&password=any"));
+            } else if let Some(next) = page.headers.get(LOCATION) {
+                url = url.join(next.to_str().unwrap()).unwrap();
+                request = browser.get(url.clone());
+            } else {
+                return cookies.remove(SESSION_COOKIE);
+            }
+        }
+        panic!("the sign-in has not ended after {PAGES_MAX} pages, at {url}");
+    }
+
+    async fn role_of_session(&self, cookie: &str) -> Value {
+        let request = self.node.api.with_key(None).request(Method::GET, "/api/v1/me");
+        Answer::of(request.header(COOKIE, cookie)).await.json()["role"].take()
+    }
+
+    /// A key that a person creates in the web UI.
+    async fn key(&self, cookie: &str, owner: Option<&str>, role: &str) -> Api {
+        let request = self.node.api.with_key(None).request(Method::POST, "/api/v1/keys");
+        let request = request.header(COOKIE, cookie).header(ORIGIN, &self.node.api.base);
+        let new = json!({ "name": owner.unwrap_or("script"), "role": role, "user": owner });
+        let created = Answer::of(request.json(&new)).await.ok();
+        self.node.api.with_key(created["key"].as_str())
+    }
+
+    async fn user(&self, name: &str) -> Value {
+        let users = self.node.api.get(&format!("/api/v1/users?search={name}")).await;
+        users.ok()["items"][0].take()
+    }
+
+    async fn advises_the_setting(&self) -> bool {
+        self.node
+            .cli(&["status"])
+            .await
+            .ok()
+            .contains("oauth.sign_in_age_ms_max")
+    }
+}
+
+#[tokio::test]
+async fn keys_and_sessions_follow_the_role_at_the_provider() {
+    let Some(company) = Company::start(None).await else {
+        return;
+    };
+    company.set_claims("ada", json!({ "roles": ["Admins"] })).await;
+    let first = company.sign_in("ada").await.unwrap();
+    assert_eq!(company.role_of_session(&first).await, "admin");
+    let is_stored = async || (company.user("ada").await["role"] == "admin").then_some(());
+    eventually("the user", Duration::from_secs(30), is_stored).await;
+    let key = company.key(&first, Some("ada"), "admin").await;
+    let without_owner = company.key(&first, None, "admin").await;
+    without_owner.get("/api/v1/secrets").await.ok();
+    key.get("/api/v1/secrets").await.ok();
+
+    company.set_claims("ada", json!({ "roles": ["Staff"] })).await;
+    let second = company.sign_in("ada").await.unwrap();
+    assert_eq!(key.get("/api/v1/secrets").await.status, 403);
+    assert_eq!(without_owner.get("/api/v1/secrets").await.status, 403);
+    assert_eq!(company.role_of_session(&second).await, "user");
+    assert_eq!(company.role_of_session(&first).await, Value::Null);
+    assert_eq!(company.user("ada").await["role"], "user");
+    let audit = company.node.api.get("/api/v1/audit?action=user.change").await;
+    assert!(audit.text.contains("ada (role user"), "{}", audit.text);
+
+    company.set_claims("ada", json!({ "roles": [] })).await;
+    assert_eq!(company.sign_in("ada").await, None);
+    assert_eq!(without_owner.get("/api/v1/me").await.status, 401);
+    let refused = key.get("/api/v1/me").await;
+    assert!(
+        refused.status == 401 && refused.text.contains("lost its role"),
+        "{}",
+        refused.text
+    );
+    assert_eq!(company.role_of_session(&second).await, Value::Null);
+
+    company.set_claims("ada", json!({ "roles": "Admins" })).await;
+    company.sign_in("ada").await.unwrap();
+    key.get("/api/v1/secrets").await.ok();
+    assert!(company.advises_the_setting().await);
+}
+
+#[tokio::test]
+async fn a_role_with_a_space_is_one_role() {
+    let Some(company) = Company::start(None).await else {
+        return;
+    };
+    company
+        .set_claims("eve", json!({ "roles": "Former Admins" }))
+        .await;
+    assert_eq!(company.sign_in("eve").await, None);
+    let audit = company.node.api.get("/api/v1/audit?action=session.open").await;
+    assert!(audit.text.contains("`oauth:eve` has no role"), "{}", audit.text);
+}
+
+#[tokio::test]
+async fn the_last_of_many_groups_counts() {
+    let Some(company) = Company::start(None).await else {
+        return;
+    };
+    let groups = (0..200)
+        .map(|number| format!("g{number}"))
+        .chain(["contractors".to_owned()]);
+    let groups: Vec<String> = groups.collect();
+    company
+        .set_claims("eve", json!({ "roles": ["Staff"], "groups": groups }))
+        .await;
+    company.sign_in("eve").await.unwrap();
+    let stored = async || company.user("eve").await["claims"].as_array().cloned();
+    let claims = eventually("the user", Duration::from_secs(30), stored).await;
+    assert_eq!(claims.last().unwrap(), "contractors");
+}
+
+#[tokio::test]
+async fn the_keys_of_a_deleted_person_end_and_those_of_others_return_with_a_sign_in() {
+    let Some(company) = Company::start(Some("4000")).await else {
+        return;
+    };
+    let mut keys = Vec::new();
+    for person in ["ada", "bob"] {
+        company.set_claims(person, json!({ "roles": ["Staff"] })).await;
+        let session = company.sign_in(person).await.unwrap();
+        keys.push(company.key(&session, Some(person), "user").await);
+    }
+    assert_eq!(company.provider.delete("/accounts/bob").await.status, 204);
+    for key in &keys {
+        let ended = async || Some(key.get("/api/v1/me").await).filter(|answer| answer.status != 200);
+        let refused = eventually("the end of the key", Duration::from_secs(30), ended).await;
+        assert!(
+            refused.status == 401 && refused.text.contains("must sign in again"),
+            "{}",
+            refused.text
+        );
+    }
+    assert_eq!(company.sign_in("bob").await, None);
+    company.sign_in("ada").await.unwrap();
+    keys[0].get("/api/v1/me").await.ok();
+    assert_eq!(keys[1].get("/api/v1/me").await.status, 401);
+    assert!(
+        !company.advises_the_setting().await,
+        "and the administrator's key works"
+    );
+}
