@@ -24,4 +24,8 @@ groups?: Array<string>,
 /**
  * Further claims for the conditions of access rules, each as JSON text.
  */
-claims?: { [key in string]: string }, };
+claims?: { [key in string]: string }, 
+/**
+ * Time at which the authorization server stated these facts.
+ */
+stated_at?: string, };

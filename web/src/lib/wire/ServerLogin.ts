@@ -30,6 +30,16 @@ client_secret?: ClearText,
  */
 omit_resource?: boolean, 
 /**
+ * Log in although the metadata of the authorization server does not announce PKCE. Later logins at the same
+ * authorization server keep this choice.
+ */
+assume_pkce?: boolean, 
+/**
+ * Register a client dynamically although the authorization server reads client ID metadata documents, because it
+ * cannot reach Troupe's document.
+ */
+register?: boolean, 
+/**
  * Scopes to request. Default: the scopes that the server names.
  */
 scopes?: Array<string>, };

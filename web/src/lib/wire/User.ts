@@ -32,7 +32,7 @@ is_deactivated: boolean,
  */
 groups: Array<string>, 
 /**
- * Values of the groups claim of the user's account at the last sign-in.
+ * Values of the groups claim of the user's accounts, as the authorization server last stated them.
  */
 claims?: Array<string>, 
 /**
