@@ -3,6 +3,7 @@
 //! Here are the shapes only. How a call waits and uses its approval: `actors::approvals`. Questions within a conversation are in
 //! [`crate::approval`].
 
+use std::collections::HashSet;
 use std::fmt;
 use std::str::FromStr;
 
@@ -12,7 +13,7 @@ use ts_rs::TS;
 use ulid::Ulid;
 use utoipa::ToSchema;
 
-use crate::access::RuleId;
+use crate::access::{RuleApprover, RuleId};
 use crate::id::{InvalidId, travels_as_string, ulid_id};
 use crate::server::{RawJson, ServerName};
 use crate::time::Timestamp;
@@ -42,7 +43,7 @@ ulid_id!(
 #[strum(serialize_all = "snake_case")]
 #[ts(export)]
 pub enum CallApprovalState {
-    /// No approver has decided yet.
+    /// At least one access rule still requires an approval.
     Pending,
     /// The call can be made once.
     Approved,
@@ -72,13 +73,17 @@ pub struct CallApproval {
     #[ts(as = "RawJson")]
     #[schema(value_type = Object)]
     pub arguments: Value,
-    /// Access rule that requires the approval.
+    /// Access rule that requires the approval; one of `requirements` if there are several.
     pub rule: RuleId,
+    /// One entry for each access rule that covers the call. The call is approved when all entries are approved.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<ApprovalRequirement>>", optional)]
+    pub requirements: Vec<ApprovalRequirement>,
     /// Time of the first attempt to make the call.
     pub asked_at: Timestamp,
     /// Expiry of the approval.
     pub expires_at: Timestamp,
-    /// User that decided, or the key or webhook if no user did.
+    /// User that decided, or the key or webhook if no user did. Commas separate several approvers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub decided_by: Option<String>,
@@ -90,6 +95,55 @@ pub struct CallApproval {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(as = "Option<bool>", optional)]
     pub can_decide: bool,
+}
+
+/// The approval that one access rule requires for a call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ApprovalRequirement {
+    /// The access rule.
+    pub rule: RuleId,
+    /// Approvers of the rule; one of them is enough. `role:admin` replaces approvers that cannot decide.
+    pub approvers: Vec<RuleApprover>,
+    /// Whether a person must approve, in the form of the MCP client or in the web UI.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub in_person: bool,
+    /// User, key or webhook that has approved the call for this rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub approved_by: Option<String>,
+}
+
+impl CallApproval {
+    /// Who has approved so far, such as "lead, cfo".
+    pub fn approved_by(&self) -> Option<String> {
+        let names = self.requirements.iter();
+        each_once(names.filter_map(|required| required.approved_by.clone()), ", ")
+    }
+
+    /// Whose approval a pending call still requires, such as "user:cfo, and caller (in person)".
+    pub fn waits_for(&self) -> Option<String> {
+        let open = self.open_requirements().map(|required| {
+            let approvers: Vec<String> = required.approvers.iter().map(ToString::to_string).collect();
+            let how = if required.in_person { " (in person)" } else { "" };
+            format!("{}{how}", approvers.join(" or "))
+        });
+        each_once(open, ", and ")
+    }
+
+    /// The requirements that a pending call does not meet yet.
+    pub fn open_requirements(&self) -> impl Iterator<Item = &ApprovalRequirement> {
+        let is_pending = self.state == CallApprovalState::Pending;
+        let all = self.requirements.iter();
+        all.filter(move |required| is_pending && required.approved_by.is_none())
+    }
+}
+
+fn each_once(texts: impl Iterator<Item = String>, separator: &str) -> Option<String> {
+    let mut seen = HashSet::new();
+    let texts: Vec<String> = texts.filter(|text| seen.insert(text.clone())).collect();
+    (!texts.is_empty()).then(|| texts.join(separator))
 }
 
 /// Approves or rejects a call.

@@ -60,6 +60,10 @@ pub enum AccessCommand {
         /// calls); can be repeated [default: administrators].
         #[arg(long = "approver", value_name = "APPROVER")]
         approvers: Vec<RuleApprover>,
+        /// Require a person: only the form of the MCP client and the web UI can approve, not API keys, webhooks or a
+        /// "yes" in a chat. Recommended with `--approver caller`.
+        #[arg(long)]
+        in_person: bool,
     },
     /// List the access rules.
     List,
@@ -159,10 +163,14 @@ fn annotation(text: &str) -> Result<ToolAnnotation, String> {
 
 pub async fn run(client: &Client, command: AccessCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
-        AccessCommand::Allow(args) => add(client, RuleEffect::Allow, args, Vec::new(), output).await?,
-        AccessCommand::Deny(args) => add(client, RuleEffect::Deny, args, Vec::new(), output).await?,
-        AccessCommand::Ask { rule, approvers } => {
-            add(client, RuleEffect::Ask, rule, approvers, output).await?;
+        AccessCommand::Allow(args) => add(client, RuleEffect::Allow, args, Vec::new(), false, output).await?,
+        AccessCommand::Deny(args) => add(client, RuleEffect::Deny, args, Vec::new(), false, output).await?,
+        AccessCommand::Ask {
+            rule,
+            approvers,
+            in_person,
+        } => {
+            add(client, RuleEffect::Ask, rule, approvers, in_person, output).await?;
         }
         AccessCommand::List => {
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
@@ -239,6 +247,7 @@ async fn add(
     effect: RuleEffect,
     args: RuleArgs,
     approvers: Vec<RuleApprover>,
+    in_person: bool,
     output: Output,
 ) -> Result<(), CliError> {
     let rule = NewAccessRule {
@@ -250,6 +259,7 @@ async fn add(
         condition: args.condition,
         note: args.note,
         approvers,
+        in_person,
     };
     let names = Names {
         servers: rule.servers.clone(),
@@ -327,7 +337,14 @@ fn in_words(rules: Vec<AccessRule>) -> String {
             list(definition.tools),
             list(strings(&definition.annotations)),
             or_dash(definition.condition),
-            list(definition.approvers.iter().map(ToString::to_string).collect()),
+            list(
+                definition
+                    .approvers
+                    .iter()
+                    .map(ToString::to_string)
+                    .chain(definition.in_person.then(|| "in person".to_owned()))
+                    .collect(),
+            ),
             or_dash(Some(definition.note).filter(|note| !note.is_empty())),
         ]);
     }

@@ -18,7 +18,7 @@ use super::{
 pub enum ApprovalCommand {
     /// List the calls that require approval.
     List,
-    /// Approve a call. The caller can then make this call once within one hour.
+    /// Approve a call. When all its access rules are satisfied, the caller can make this call once within one hour.
     Approve {
         /// ID of the approval; see `troupe approval list`.
         id: String,
@@ -46,6 +46,9 @@ pub async fn run(client: &Client, command: ApprovalCommand, output: Output) -> R
     };
     let decided = client.post(&["approvals", &id], &decision).await?;
     output.show(decided, |approval: CallApproval| {
+        let others = approval
+            .waits_for()
+            .map(|approvers| format!("; waits for {approvers}"));
         let CallApproval {
             state,
             tool,
@@ -54,7 +57,8 @@ pub async fn run(client: &Client, command: ApprovalCommand, output: Output) -> R
             user,
             ..
         } = approval;
-        format!("{state}: {tool} at {server} for {}", user.unwrap_or(caller))
+        let (caller, others) = (user.unwrap_or(caller), others.unwrap_or_default());
+        format!("{state}: {tool} at {server} for {caller}{others}")
     })?;
     Ok(ExitCode::SUCCESS)
 }
@@ -64,12 +68,23 @@ fn decision(approved: bool, reason: Option<String>) -> CallApprovalDecision {
 }
 
 fn in_words(approvals: Vec<CallApproval>) -> String {
-    let mut table = Table::new(&["id", "state", "caller", "server", "tool", "arguments", "expires"]);
+    let mut table = Table::new(&[
+        "id",
+        "state",
+        "caller",
+        "server",
+        "tool",
+        "arguments",
+        "expires",
+        "approved by",
+        "waits for",
+    ]);
     for approval in approvals {
         let state = match (approval.state, approval.can_decide) {
             (CallApprovalState::Pending, true) => "needs your decision".to_owned(),
             (state, _) => state.to_string(),
         };
+        let (approved_by, waits_for) = (approval.approved_by(), approval.waits_for());
         table.row([
             approval.id.to_string(),
             state,
@@ -78,6 +93,8 @@ fn in_words(approvals: Vec<CallApproval>) -> String {
             approval.tool,
             or_dash(Some(approval.arguments.to_string()).filter(|arguments| arguments != "{}")),
             approval.expires_at.to_string(),
+            or_dash(approved_by),
+            or_dash(waits_for),
         ]);
     }
     table.or("no calls require approval")

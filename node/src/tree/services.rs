@@ -170,7 +170,13 @@ pub async fn build(
         }
     };
     upstreams.gate().limit_by(Arc::new(limits.clone()));
-    let approvals = ApprovalsHandle::new(store, access.policy().clone(), audit_log.clone(), guards.clone());
+    let approvals = ApprovalsHandle::new(
+        store,
+        cluster.clone(),
+        access.policy().clone(),
+        audit_log.clone(),
+        guards.clone(),
+    );
     upstreams.gate().approve_with(approvals.clone());
     upstreams.gate().guard_with(guards.clone());
     let offered = upstreams.downgrade();

@@ -298,6 +298,11 @@ pub struct NewAccessRule {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<RuleApprover>>", optional)]
     pub approvers: Vec<RuleApprover>,
+    /// Only for the effect `ask`: a person must approve, in the form of the MCP client or in the web UI. API keys, tokens,
+    /// webhooks and a "yes" in a chat cannot approve.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub in_person: bool,
 }
 
 impl NewAccessRule {
@@ -312,6 +317,7 @@ impl NewAccessRule {
             condition: None,
             note: String::new(),
             approvers: Vec::new(),
+            in_person: false,
         }
     }
 
@@ -338,6 +344,11 @@ impl NewAccessRule {
     /// Whether the rule lets users approve their own calls.
     pub fn lets_caller_approve(&self) -> bool {
         self.approvers.contains(&RuleApprover::Caller)
+    }
+
+    /// Whether the caller's "yes" in a chat approves a call. Any program with the caller's key can send it.
+    pub fn lets_chat_approve(&self) -> bool {
+        self.lets_caller_approve() && !self.in_person
     }
 
     /// All callers and approvers that the rule names.

@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use troupe_tests::api::Api;
+use troupe_tests::api::{Answer, Api};
+use troupe_tests::conversation::ended_turn;
 use troupe_tests::journal::Journal;
 use troupe_tests::mcp::{self, Era, Person};
+use troupe_tests::stage::Stage;
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Cluster, Node, eventually};
+use troupe_tests::{Cluster, Node, NodeOptions, cli, eventually};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
 const CALL: &str = "/api/v1/servers/ledger/tools/note/call";
@@ -187,4 +189,225 @@ async fn a_model_reads_that_its_call_was_rejected() {
         audit.contains("approval.ask") && audit.contains("approval.reject"),
         "{audit}"
     );
+}
+
+/// Adds a user; returns the user's key.
+async fn add_user(node: &Node, name: &str) -> String {
+    node.cli(&["user", "add", name]).await.ok();
+    let new = json!({ "name": format!("{name}-laptop"), "role": "user", "user": name });
+    let key = node.api.post("/api/v1/keys", &new).await.ok();
+    key["key"].as_str().expect("a key").to_owned()
+}
+
+/// Adds a rule that requires approval of payments at the shop.
+async fn ask_for_payments(node: &Node, options: &[&str]) -> cli::Printed {
+    let rule = ["access", "ask", "everyone", "shop", "--tool", "pay_order"];
+    node.cli(&[&rule, options].concat()).await
+}
+
+async fn add_shop(node: &Node, stage: &Stage) {
+    let shop = json!({ "name": "shop", "url": stage.tools_url });
+    node.api.post("/api/v1/servers", &shop).await.ok();
+    node.wait_tools("shop").await;
+}
+
+/// A node with the shop, whose chats the shop's language model leads.
+async fn node_with_chat(stage: &Stage) -> Node {
+    let options = NodeOptions::default()
+        .environment("TROUPE_ROUTER_PLANNER_URL", &stage.model_url)
+        .environment("TROUPE_ROUTER_PLANNER_MODEL", "scripted");
+    let node = options.start().await;
+    add_shop(&node, stage).await;
+    eventually("the shop's tools in the index", WITHIN, async || {
+        let found = node.api.get("/api/v1/tools/search?q=pay%20an%20order").await.ok();
+        found.to_string().contains("pay_order").then_some(())
+    })
+    .await;
+    node
+}
+
+async fn pay(api: Api, order: u64) -> Answer {
+    let body = json!({ "arguments": { "order": order } });
+    api.post("/api/v1/servers/shop/tools/pay_order/call", &body).await
+}
+
+/// Asks a chat for a payment and says yes; returns the ID of the conversation.
+async fn pay_in_chat(api: &Api, order: u64) -> String {
+    let question = json!({ "text": format!("pay order {order}") });
+    let asked = api.post("/api/v1/ask", &question).await.ok();
+    let id = asked["conversation_id"].as_str().expect("an id");
+    let yes = json!({ "turn_id": asked["id"], "approved": true });
+    api.post(&format!("/api/v1/conversations/{id}/approval"), &yes)
+        .await
+        .ok();
+    id.to_owned()
+}
+
+/// Waits for the one pending request to have so many rules without an approval; returns its path.
+async fn waiting_for(api: &Api, open: usize) -> String {
+    eventually(&format!("a request with {open} open rules"), WITHIN, async || {
+        let approval = pending(api).await.pop()?;
+        let required = approval["requirements"]
+            .as_array()
+            .expect("the rules of the request");
+        let is_open = |required: &&Value| required["approved_by"].is_null();
+        let path = format!("/api/v1/approvals/{}", approval["id"].as_str()?);
+        (required.iter().filter(is_open).count() == open).then_some(path)
+    })
+    .await
+}
+
+fn yes() -> Value {
+    json!({ "approved": true })
+}
+
+/// Signs a browser in, and approves a call there.
+async fn approve_in_browser(node: &Node, login: Value, path: &str) -> Answer {
+    let browser = node.api.with_key(None);
+    let signed_in = browser.post("/api/v1/login", &login).await;
+    let cookie = signed_in.headers["set-cookie"].to_str().expect("a cookie");
+    let session = cookie.split(';').next().expect("a session");
+    let request = browser.request(Method::POST, path).json(&yes());
+    Answer::of(request.header("cookie", session).header("origin", &browser.base)).await
+}
+
+#[tokio::test]
+async fn every_rule_that_covers_a_call_is_satisfied() {
+    let (cluster, stage) = (Cluster::start(2).await, Stage::start(&[]).await);
+    let [first, second] = [&cluster.nodes[0], &cluster.nodes[1]];
+    add_shop(first, &stage).await;
+    let ada = first.api.with_key(Some(&add_user(first, "ada").await));
+    let lead = first.api.with_key(Some(&add_user(first, "lead").await));
+    let cfo = second.api.with_key(Some(&add_user(first, "cfo").await));
+    for (condition, approver) in [
+        ("arguments.order > 100", "user:lead"),
+        ("arguments.order > 10000", "user:cfo"),
+    ] {
+        ask_for_payments(first, &["--if", condition, "--approver", approver])
+            .await
+            .ok();
+    }
+    for (order, approvers) in [(50_000, [&lead, &cfo]), (60_000, [&cfo, &lead])] {
+        let call = tokio::spawn(pay(ada.clone(), order));
+        let request = eventually("the request", WITHIN, async || pending(&ada).await.pop()).await;
+        let path = format!("/api/v1/approvals/{}", request["id"].as_str().expect("an id"));
+        let half = approvers[0].post(&path, &yes()).await.ok();
+        assert_eq!(half["state"], "pending", "{half:#}");
+        assert_eq!(stage.calls("pay_order", order), 0);
+        let whole = approvers[1].post(&path, &yes()).await.ok();
+        assert_eq!(whole["decided_by"], "lead, cfo", "{whole:#}");
+        call.await.expect("no panic").ok();
+        assert_eq!(stage.calls("pay_order", order), 1);
+    }
+
+    // A rule is added while the call waits, and then one approver rejects the call.
+    let call = tokio::spawn(pay(ada.clone(), 500));
+    let path = waiting_for(&ada, 1).await;
+    ask_for_payments(second, &["--approver", "user:cfo"]).await.ok();
+    assert_eq!(waiting_for(&ada, 2).await, path);
+    lead.post(&path, &yes()).await.ok();
+    let listed = first.cli(&["approval", "list"]).await.ok();
+    let words: Vec<&str> = listed.split_whitespace().collect();
+    assert!(words.ends_with(&["lead", "user:cfo"]), "{listed}");
+    cfo.post(&path, &json!({ "approved": false })).await.ok();
+    call.await.expect("no panic").problem(403, "T4202");
+    assert_eq!(stage.calls("pay_order", 500), 0);
+    eventually("five approvals in the audit log", WITHIN, async || {
+        let audit = first.api.get("/api/v1/audit?action=approval.approve").await.ok();
+        (audit["items"].as_array()?.len() == 5).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn the_caller_confirms_and_an_approver_decides() {
+    let stage = Stage::start(&[]).await;
+    let node = node_with_chat(&stage).await;
+    let key = add_user(&node, "ada").await;
+    let ada = node.api.with_key(Some(&key));
+    ask_for_payments(&node, &["--approver", "caller"]).await.ok();
+    ask_for_payments(&node, &[]).await.ok();
+    let approve_the_rest = async || {
+        let path = waiting_for(&ada, 1).await;
+        let approved = node.api.post(&path, &yes()).await.ok();
+        assert_eq!(approved["requirements"][0]["approved_by"], "ada", "{approved:#}");
+    };
+    for (order, era) in (1..).zip(Era::BOTH) {
+        let person = Person::default();
+        let client = mcp::connect_as(person.clone(), &node.url("/mcp"), Some(&key), era).await;
+        let client = client.expect("a connection");
+        let call = mcp::call(&client, "shop__pay_order", json!({ "order": order }));
+        let (result, ()) = tokio::join!(call, approve_the_rest());
+        assert_eq!(stage.calls("pay_order", order), 1, "{era:?}: {result:?}");
+        assert_eq!(person.asked.lock().expect("no panic").len(), 1, "{era:?}");
+    }
+    let conversation = pay_in_chat(&ada, 3).await;
+    approve_the_rest().await;
+    let turn = ended_turn(&ada, &conversation).await;
+    assert_eq!(turn["answer"], "Order 3 is done.", "{turn:#}");
+}
+
+#[tokio::test]
+async fn administrators_decide_for_an_empty_group() {
+    let (node, stage) = (Node::start().await, Stage::start(&[]).await);
+    add_shop(&node, &stage).await;
+    let ada = node.api.with_key(Some(&add_user(&node, "ada").await));
+    node.cli(&["group", "add", "managers"]).await.ok();
+    let added = ask_for_payments(&node, &["--approver", "group:managers"]).await;
+    assert!(
+        added.stderr.contains("for group:managers; administrators decide"),
+        "{}",
+        added.stderr
+    );
+    let call = tokio::spawn(pay(ada.clone(), 1));
+    let path = waiting_for(&ada, 1).await;
+    node.api.post(&path, &yes()).await.ok();
+    call.await.expect("no panic").ok();
+}
+
+#[tokio::test]
+async fn a_key_cannot_approve_its_call_if_the_rule_demands_a_person() {
+    let stage = Stage::start(&[]).await;
+    let node = node_with_chat(&stage).await;
+    let key = add_user(&node, "ada").await;
+    let agent = node.api.with_key(Some(&key));
+    ask_for_payments(&node, &["--approver", "caller", "--in-person"])
+        .await
+        .ok();
+    let other = json!({ "name": "other", "role": "user" });
+    let other = agent.post("/api/v1/keys", &other).await.ok();
+
+    let conversation = pay_in_chat(&agent, 1).await;
+    let path = waiting_for(&agent, 1).await;
+    for key in [key.as_str(), other["key"].as_str().expect("a key")] {
+        agent
+            .with_key(Some(key))
+            .post(&path, &yes())
+            .await
+            .problem(403, "T4012");
+        let in_browser = approve_in_browser(&node, json!({ "key": key }), &path).await;
+        in_browser.problem(403, "T4012");
+    }
+    assert_eq!(stage.calls("pay_order", 1), 0);
+    let invitation = node
+        .api
+        .post("/api/v1/users/ada/invitation", &json!({}))
+        .await
+        .ok();
+    let link = invitation["url"].as_str().expect("a link");
+    let code = link.rsplit('=').next().expect("a code");
+    approve_in_browser(&node, json!({ "code": code }), &path)
+        .await
+        .ok();
+    let turn = ended_turn(&agent, &conversation).await;
+    assert_eq!(turn["answer"], "Order 1 is done.", "{turn:#}");
+
+    let client = mcp::connect_as(Person::default(), &node.url("/mcp"), Some(&key), Era::Modern).await;
+    let result = mcp::call(
+        &client.expect("a connection"),
+        "shop__pay_order",
+        json!({ "order": 2 }),
+    )
+    .await;
+    assert_eq!(stage.calls("pay_order", 2), 1, "the form approves: {result:?}");
 }

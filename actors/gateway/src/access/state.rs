@@ -172,6 +172,7 @@ impl AccessState {
         let keys = self.keys.values().map(|key| KeyFacts {
             id: key.id,
             name: key.name.clone(),
+            role: key.role,
             user: key.user,
             scope: key.scope.clone(),
             expires_at: key.expires_at,

@@ -22,6 +22,21 @@ pub enum ApprovalError {
         "you cannot approve or reject this call, because you are not one of the approvers in the access rule"
     )]
     NotApprover,
+    /// The principal may approve only for rules that are satisfied.
+    #[error("the call is already approved for your access rules; it still requires the approval of {0}")]
+    OthersNeeded(String),
+    /// The rule demands a person, and the request could come from the caller's program.
+    #[error(
+        "the access rule requires that a person approves this call. Use the form of the MCP client, or the page \
+         Approvals of the web UI after signing in with your account or an invitation (`troupe user invite NAME`)"
+    )]
+    NotInPerson,
+    /// Nodes of 0.2 would take the first approval for all.
+    #[error(
+        "several access rules require approval of this call, but some nodes run a release before 0.3, which supports \
+         only one; upgrade all nodes"
+    )]
+    OutdatedNodes,
     /// Too many calls wait.
     #[error("the limit of {0} pending approvals is reached; retry after some calls are approved or rejected")]
     Full(usize),
@@ -39,8 +54,9 @@ impl Coded for ApprovalError {
     fn code(&self) -> Code {
         match self {
             Self::NotFound(_) => Code::ApprovalNotFound,
-            Self::Decided(_) => Code::ApprovalNotPending,
-            Self::NotApprover => Code::AccessDenied,
+            Self::Decided(_) | Self::OthersNeeded(_) => Code::ApprovalNotPending,
+            Self::NotApprover | Self::NotInPerson => Code::AccessDenied,
+            Self::OutdatedNodes => Code::WireVersionUnsupported,
             Self::Full(_) => Code::TooManyApprovals,
             Self::Unclear(_) => Code::ArgumentsInvalid,
             Self::Store(error) => error.code(),

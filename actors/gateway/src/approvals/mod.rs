@@ -2,6 +2,7 @@
 //!
 //! An approval is for exactly one call: of one caller, one tool and one set of arguments. Approvals are replicated, so approvers can
 //! decide at any node, also after the node of the call has failed. The caller then repeats the call, at any node.
+//! One record collects the approvals for all rules that cover the call.
 //! An approval is removed before its call is made; nodes that try to use it at the same time exclude each other by a guarded
 //! write. So no approval ever makes two calls.
 //!
@@ -23,6 +24,7 @@ mod waiting;
 use std::fmt;
 use std::sync::Arc;
 
+use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision};
 use troupe_protocol::time::Timestamp;
@@ -33,12 +35,13 @@ use troupe_runtime::store::{
 };
 
 pub use error::ApprovalError;
-pub(crate) use waiting::{Grant, Question, Wish};
+pub use record::Approver;
+pub(crate) use waiting::{Grant, Question, wait_deadline};
 
 use crate::audit::{AuditHandle, NewAuditEvent};
 use crate::guards::GuardsHandle;
-use crate::policy::PolicyHandle;
-use record::ApprovalRecord;
+use crate::policy::{Policy, PolicyHandle};
+use record::{ApprovalRecord, Voter};
 
 const TREE: &str = "approvals";
 const SCHEMA_VERSION: u16 = 1;
@@ -58,6 +61,7 @@ pub struct ApprovalsHandle {
 
 struct ApprovalsContext {
     store: Store,
+    cluster: ClusterHandle,
     records: ReplicatedTree<ApprovalRecord>,
     policy: PolicyHandle,
     audit: AuditHandle,
@@ -72,9 +76,16 @@ impl fmt::Debug for ApprovalsHandle {
 }
 
 impl ApprovalsHandle {
-    pub fn new(store: &Store, policy: PolicyHandle, audit: AuditHandle, guards: GuardsHandle) -> Self {
+    pub fn new(
+        store: &Store,
+        cluster: ClusterHandle,
+        policy: PolicyHandle,
+        audit: AuditHandle,
+        guards: GuardsHandle,
+    ) -> Self {
         let context = ApprovalsContext {
             store: store.clone(),
+            cluster,
             records: store.replicated(TREE, SCHEMA_VERSION),
             policy,
             audit,
@@ -90,19 +101,18 @@ impl ApprovalsHandle {
         &self.context.policy
     }
 
-    /// The approvals that the principal may see, oldest first: those of its own calls, those on which it may decide, and for
+    /// The approvals that the viewer may see, oldest first: those of its own calls, those on which it may decide, and for
     /// administrators all.
     ///
     /// # Errors
     /// When the store cannot read them.
-    pub fn list(&self, principal: &Principal) -> Result<Vec<CallApproval>, ApprovalError> {
-        let now = now();
+    pub fn list(&self, viewer: Approver<'_>) -> Result<Vec<CallApproval>, ApprovalError> {
+        let (policy, now) = (self.context.policy.load(), now());
         let mut visible = Vec::new();
         for record in self.context.records.scan_prefix("") {
             let (_, record) = record?;
-            if !record.is_over(now) {
-                visible.extend(self.seen_by(principal, record));
-            }
+            let record = record.current(&policy, now);
+            visible.extend(record.and_then(|record| seen_by(&policy, viewer, &record)));
         }
         visible.sort_by_key(|approval| approval.id);
         Ok(visible)
@@ -118,19 +128,6 @@ impl ApprovalsHandle {
         self.context.records.show_everywhere().await;
     }
 
-    /// The approval as the principal sees it; `None` if the principal may not, or if the access rule that asked was removed.
-    fn seen_by(&self, principal: &Principal, record: ApprovalRecord) -> Option<CallApproval> {
-        let policy = self.context.policy.load();
-        let ApprovalRecord { identity, approval } = record;
-        policy.rule(approval.rule)?;
-        let can_decide = policy.may_approve(principal, approval.rule, &identity);
-        let is_own = principal.has_identity(&identity) || policy.caller(principal).identity() == identity;
-        (can_decide || is_own || principal.may(Role::Admin)).then_some(CallApproval {
-            can_decide,
-            ..approval
-        })
-    }
-
     /// Approves or rejects a call.
     ///
     /// # Errors
@@ -139,13 +136,13 @@ impl ApprovalsHandle {
         &self,
         id: ApprovalId,
         decision: &CallApprovalDecision,
-        by: &Principal,
+        by: Approver<'_>,
     ) -> Result<CallApproval, ApprovalError> {
         let decided = self.decide_unaudited(id, decision, by).await;
-        let event = NewAuditEvent::new(by, action(decision), id);
+        let event = NewAuditEvent::new(by.principal, action(decision), id);
         self.context.audit.record(match &decided {
             Ok(approval) => event.detail(in_words(approval)),
-            Err(error @ ApprovalError::NotApprover) => event.refused(error),
+            Err(error @ (ApprovalError::NotApprover | ApprovalError::NotInPerson)) => event.refused(error),
             Err(error) => event.failed(error),
         });
         decided
@@ -155,24 +152,19 @@ impl ApprovalsHandle {
         &self,
         id: ApprovalId,
         decision: &CallApprovalDecision,
-        by: &Principal,
+        by: Approver<'_>,
     ) -> Result<CallApproval, ApprovalError> {
-        let mut found = self.find(id)?;
-        if found.is_none() {
-            // Another node may have written the approval a moment ago.
-            let deadline = Deadline::within(WRITE_WITHIN);
-            self.context.records.linearize(deadline).await?;
-            found = self.find(id)?;
-        }
-        let (key, record) = found.ok_or(ApprovalError::NotFound(id))?;
-        let seen = self.seen_by(by, record);
-        match seen {
-            None => return Err(ApprovalError::NotFound(id)),
-            Some(approval) if !approval.can_decide => return Err(ApprovalError::NotApprover),
-            Some(_) => {}
-        }
-        let by = self.name_of(by);
-        self.write_decision(&key, id, decision, &by).await
+        // Another node may have written the request, or a further rule of it, a moment ago.
+        let deadline = Deadline::within(WRITE_WITHIN);
+        self.context.records.linearize(deadline).await?;
+        let (key, record) = self.find(id)?.ok_or(ApprovalError::NotFound(id))?;
+        let policy = self.context.policy.load_full();
+        let seen = record.current(&policy, now());
+        let seen = seen.and_then(|record| seen_by(&policy, by, &record));
+        seen.ok_or(ApprovalError::NotFound(id))?;
+        let name = self.name_of(by.principal);
+        self.write_decision(&key, id, decision, Voter::Request(by), &name)
+            .await
     }
 
     /// The name under which a principal decides: the user's, or that of a key without a user.
@@ -192,25 +184,36 @@ impl ApprovalsHandle {
         records.find(is_it).transpose()
     }
 
-    /// Writes a decision, unless one was made already.
+    /// The record under this key, as the policy leaves it.
+    fn current(&self, key: &str, policy: &Policy) -> Result<Option<Versioned<ApprovalRecord>>, StoreError> {
+        let known = self.context.records.get_versioned(key)?;
+        Ok(known.and_then(|Versioned { value, version }| {
+            let value = value.current(policy, now())?;
+            Some(Versioned { value, version })
+        }))
+    }
+
+    /// Writes a decision, unless the call is decided already.
     async fn write_decision(
         &self,
         key: &str,
         id: ApprovalId,
         decision: &CallApprovalDecision,
+        voter: Voter<'_>,
         by: &str,
     ) -> Result<CallApproval, ApprovalError> {
         for _ in 0..ATTEMPTS_MAX {
-            let known = self.context.records.get_versioned(key)?;
+            let policy = self.context.policy.load_full();
+            let known = self.current(key, &policy)?;
             let known = known.filter(|known| known.value.approval.id == id);
             let Versioned { value, version } = known.ok_or(ApprovalError::NotFound(id))?;
-            let decided = value.decided(decision, by, now())?;
+            let decided = value.decided(decision, voter, by, &policy, now())?;
             let mut batch = RecordBatch::default();
             self.context.records.guard_into(&mut batch, key, Some(version));
             self.context.records.put_into(&mut batch, key, &decided)?;
             match self.write(batch).await {
                 Err(WriteError::Conflict(_)) => {}
-                written => return written.map(|()| decided.approval).map_err(Into::into),
+                written => return written.map(|()| decided.shown(&policy)).map_err(Into::into),
             }
         }
         Err(ApprovalError::NotFound(id))
@@ -220,6 +223,21 @@ impl ApprovalsHandle {
         let deadline = Deadline::within(WRITE_WITHIN);
         self.context.store.write_records(batch, deadline).await
     }
+}
+
+/// The approval as the viewer sees it; `None` if the viewer may not.
+fn seen_by(policy: &Policy, viewer: Approver<'_>, record: &ApprovalRecord) -> Option<CallApproval> {
+    let principal = viewer.principal;
+    let is_approver = record.has_approver(policy, principal);
+    let is_visible =
+        is_approver || principal.may(Role::Admin) || policy.is_same_caller(principal, &record.identity);
+    is_visible.then(|| CallApproval {
+        can_decide: match record.is_pending() {
+            true => !record.open_to(policy, Voter::Request(viewer)).is_empty(),
+            false => is_approver,
+        },
+        ..record.shown(policy)
+    })
 }
 
 fn now() -> Timestamp {
@@ -233,7 +251,11 @@ fn action(decision: &CallApprovalDecision) -> &'static str {
     }
 }
 
-/// The call of an approval, for the audit log.
+/// The call of an approval and its missing approvers, for the audit log.
 fn in_words(approval: &CallApproval) -> String {
-    format!("{} of {} for {}", approval.tool, approval.server, approval.caller)
+    let call = format!("{} of {} for {}", approval.tool, approval.server, approval.caller);
+    match approval.waits_for() {
+        Some(approvers) => format!("{call}; waits for {approvers}"),
+        None => call,
+    }
 }

@@ -1,21 +1,22 @@
 //! Calls that wait for their approval.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use troupe_protocol::access::{Principal, RuleId};
+use troupe_protocol::access::{AccessRule, Principal};
 use troupe_protocol::call_approval::{CallApproval, CallApprovalDecision, CallApprovalState};
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::{RecordBatch, Versioned, WriteError};
 
-use super::canonical::canonical;
 use super::form::FormAnswer;
-use super::record::{ApprovalRecord, AskedCall, key_of};
+use super::record::{ApprovalRecord, AskedCall, Voter};
 use super::{ATTEMPTS_MAX, ApprovalError, ApprovalsHandle, action, in_words, now};
 use crate::audit::NewAuditEvent;
-use crate::policy::{ApprovalNeeded, Approved, CallContext, CallSource};
+use crate::policy::{ApprovalNeeded, Approved, CallContext, CallSource, Policy};
 
 /// The most approvals in the cluster, and of the calls of one identity.
 const APPROVALS_MAX: usize = 1_000;
@@ -36,21 +37,19 @@ pub(super) fn wait_max(source: &CallSource, remaining: Duration) -> Duration {
     }
 }
 
-/// A call that needs an approval.
-pub(crate) struct Wish<'a> {
-    pub needed: &'a ApprovalNeeded,
-    pub context: &'a CallContext<'a>,
-    pub tool: &'a str,
+/// The end of the wait of a call that begins to wait now.
+pub(crate) fn wait_deadline(source: &CallSource, deadline: Deadline) -> Deadline {
+    Deadline::within(wait_max(source, deadline.remaining()))
 }
 
 /// The approval of a call with its current state.
 pub(crate) struct Question {
     key: String,
     known: Versioned<ApprovalRecord>,
-    /// Whether administrators decide because no approver that the rule names can.
-    has_lost_approvers: bool,
-    /// Whether the access rule that asked was removed during the wait.
-    is_void: bool,
+    /// Has the access rules by which the approval was requested.
+    policy: Arc<Policy>,
+    /// Whether the record is gone, because another call with the same arguments has used it.
+    is_used: bool,
 }
 
 /// The right to make one call. The approval is used up.
@@ -61,92 +60,105 @@ pub(crate) struct Grant {
 }
 
 impl Question {
-    pub fn approval(&self) -> &CallApproval {
-        &self.known.value.approval
+    pub fn approval(&self) -> CallApproval {
+        self.known.value.shown(&self.policy)
     }
 
-    /// Whether the call needs this approval no longer, because the access rule was removed.
-    pub fn is_void(&self) -> bool {
-        self.is_void
+    fn is_pending(&self) -> bool {
+        !self.is_used && self.known.value.is_pending()
     }
 
-    pub fn is_pending(&self) -> bool {
-        self.approval().state == CallApprovalState::Pending
+    /// Whether the caller's answer to a form would satisfy a rule.
+    pub fn asks_caller(&self) -> bool {
+        self.is_open_to(Voter::Form)
+    }
+
+    fn is_open_to(&self, voter: Voter<'_>) -> bool {
+        self.is_pending() && !self.known.value.open_to(&self.policy, voter).is_empty()
     }
 
     /// Why the call cannot be made now: the code, and the reason for the caller.
     pub fn refusal(&self) -> (Code, String) {
         let approval = self.approval();
-        let reason = match (approval.state, &approval.reason) {
-            (CallApprovalState::Rejected, reason) => {
-                let by = approval.decided_by.as_deref().unwrap_or("an approver");
-                let reason = reason
-                    .as_ref()
-                    .map_or_else(String::new, |reason| format!(" (reason: {reason})"));
-                return (Code::ApprovalRejected, format!("{by} rejected the call{reason}"));
-            }
-            (CallApprovalState::Approved, _) => {
-                "another call has used the approval; repeat the call to request a new approval".to_owned()
-            }
-            (CallApprovalState::Pending, _) => format!(
-                "the call requires approval {id}. {approver} can approve the call in the web UI, or with \
-                 `troupe approval approve {id}`. Then repeat the call with the same arguments",
-                id = approval.id,
-                approver = match self.has_lost_approvers {
-                    true => "An administrator",
-                    false => "An approver",
-                },
-            ),
+        if approval.state == CallApprovalState::Rejected {
+            let by = approval.decided_by.as_deref().unwrap_or("an approver");
+            let reason = approval.reason.map(|reason| format!(" (reason: {reason})"));
+            let reason = format!("{by} rejected the call{}", reason.unwrap_or_default());
+            return (Code::ApprovalRejected, reason);
+        }
+        let Some(approvers) = approval.waits_for().filter(|_| !self.is_used) else {
+            let reason = "another call has used the approval; repeat the call to request a new approval";
+            return (Code::ApprovalNeeded, reason.to_owned());
         };
+        let id = approval.id;
+        let given = approval.approved_by().map(|by| format!("; {by} approved"));
+        let command = match approval.open_requirements().all(|required| required.in_person) {
+            true => String::new(),
+            false => format!(", or with `troupe approval approve {id}`"),
+        };
+        let reason = format!(
+            "the call requires approval {id}, and waits for {approvers}{given}. An approver can approve the call \
+             in the web UI{command}. Then repeat the call with the same arguments",
+            given = given.unwrap_or_default(),
+        );
         (Code::ApprovalNeeded, reason)
     }
 }
 
 impl ApprovalsHandle {
-    /// The approval of exactly this call; requests one if there is none.
+    /// The approval of exactly this call. Requests one if there is none, and adds the rules that it lacks. `None` if a rule was
+    /// removed, so that the gate must decide again.
     ///
     /// # Errors
     /// [`ApprovalError`].
-    pub(crate) async fn ask(&self, wish: &Wish<'_>) -> Result<Question, ApprovalError> {
-        let Wish {
-            needed,
-            context,
-            tool,
-        } = wish;
-        let call = AskedCall::new(needed, context.server, tool, context)?;
-        let lost_approvers = self.context.policy.load().lost_approvers(&needed.rule);
+    pub(crate) async fn ask(
+        &self,
+        needed: &ApprovalNeeded,
+        context: &CallContext<'_>,
+    ) -> Result<Option<Question>, ApprovalError> {
+        if needed.rules.len() > 1 && self.context.cluster.membership().format() < ClusterFormat::V3 {
+            return Err(ApprovalError::OutdatedNodes);
+        }
+        let call = AskedCall::new(&needed.identity, context)?;
+        let (records, policy) = (&self.context.records, self.context.policy.load_full());
+        if needed.rules.iter().any(|rule| policy.rule(*rule).is_none()) {
+            return Ok(None);
+        }
+        let is_shared = |record: &ApprovalRecord| record.rules.iter().any(|rule| needed.rules.contains(rule));
         for attempt in 0..ATTEMPTS_MAX {
             let now = now();
-            let known = self.context.records.get_versioned(&call.key)?;
-            let version = match known {
-                Some(known) if !known.value.is_over(now) => {
-                    return Ok(Question {
-                        key: call.key,
-                        known,
-                        has_lost_approvers: lost_approvers.is_some(),
-                        is_void: false,
-                    });
+            let (key, version, record, mut batch) = match self.record_of(&call, &policy, is_shared)? {
+                Some((key, known)) => match known.value.extended(&needed.rules, &policy, now) {
+                    Some(record) => (key, Some(known.version), record, RecordBatch::default()),
+                    None => {
+                        return Ok(Some(Question {
+                            key,
+                            known,
+                            policy,
+                            is_used: false,
+                        }));
+                    }
+                },
+                None => {
+                    let key = call.key(needed.rule);
+                    let former = records.get_versioned(&key)?;
+                    let is_live = |former: &Versioned<ApprovalRecord>| {
+                        former.value.clone().current(&policy, now).is_some()
+                    };
+                    if former.as_ref().is_some_and(is_live) {
+                        continue; // another node has just requested the approval
+                    }
+                    // Calls that ask at the same time would remove the same records, and conflict again and again.
+                    let removed_max = if attempt == 0 { REMOVED_AT_ONCE_MAX } else { 0 };
+                    let batch = self.room(&key, &needed.identity, now, removed_max)?;
+                    let version = former.map(|former| former.version);
+                    (key, version, call.question(needed, now), batch)
                 }
-                known => known.map(|known| known.version),
             };
-            let record = call.question(needed, context, tool, now);
-            // Calls that ask at the same time would remove the same records, and conflict again and again.
-            let removed_max = if attempt == 0 { REMOVED_AT_ONCE_MAX } else { 0 };
-            let mut batch = self.room(&call.key, &record.identity, now, removed_max)?;
-            self.context.records.guard_into(&mut batch, &call.key, version);
-            self.context.records.put_into(&mut batch, &call.key, &record)?;
+            records.guard_into(&mut batch, &key, version);
+            records.put_into(&mut batch, &key, &record)?;
             match self.write(batch).await {
-                Ok(()) => {
-                    let event = NewAuditEvent::new(context.principal, "approval.ask", record.approval.id);
-                    let call = in_words(&record.approval);
-                    self.context.audit.record(event.detail(match &lost_approvers {
-                        Some(lost) => format!(
-                            "{call}; administrators decide, because the approvers of the access rule \
-                             ({lost}) can no longer approve calls"
-                        ),
-                        None => call,
-                    }));
-                }
+                Ok(()) => self.audit_request(&record, &policy, context.principal),
                 // Another node has requested the approval.
                 Err(WriteError::Conflict(_)) => {}
                 Err(error) => return Err(error.into()),
@@ -155,7 +167,40 @@ impl ApprovalsHandle {
         Err(ApprovalError::Full(APPROVALS_MAX))
     }
 
-    /// A batch that removes at most so many expired records.
+    /// A current record of this call. Its key depends on the rules at the time of the request, so all records are searched.
+    fn record_of(
+        &self,
+        call: &AskedCall<'_>,
+        policy: &Policy,
+        is_wanted: impl Fn(&ApprovalRecord) -> bool,
+    ) -> Result<Option<(String, Versioned<ApprovalRecord>)>, ApprovalError> {
+        for record in self.context.records.scan_versioned("") {
+            let (key, Versioned { value, version }) = record?;
+            if call.has_record(&key, &value)
+                && let Some(value) = value.current(policy, now()).filter(&is_wanted)
+            {
+                return Ok(Some((key, Versioned { value, version })));
+            }
+        }
+        Ok(None)
+    }
+
+    fn audit_request(&self, record: &ApprovalRecord, policy: &Policy, caller: &Principal) {
+        let lost = |rule: &AccessRule| policy.lost_approvers(&rule.definition, Some(&record.identity));
+        let lost: Vec<String> = record.access_rules(policy).filter_map(lost).collect();
+        let call = in_words(&record.shown(policy));
+        let event = NewAuditEvent::new(caller, "approval.ask", record.approval.id);
+        self.context.audit.record(event.detail(match lost.is_empty() {
+            true => call,
+            false => format!(
+                "{call}; administrators decide, because the approvers of the access rule ({}) cannot approve \
+                 the call",
+                lost.join(", ")
+            ),
+        }));
+    }
+
+    /// A batch that removes at most so many records that have expired or lost their access rules.
     fn room(
         &self,
         key: &str,
@@ -171,11 +216,9 @@ impl ApprovalsHandle {
             if other == key {
                 continue;
             }
-            if !record.value.is_over(now) {
-                // Without its access rule, an approval has no effect.
-                let counts = policy.rule(record.value.approval.rule).is_some();
-                all += usize::from(counts);
-                of_one += usize::from(counts && record.value.identity == identity);
+            if let Some(current) = record.value.current(&policy, now) {
+                all += 1;
+                of_one += usize::from(current.identity == identity);
             } else if removed < removed_max {
                 records.guard_into(&mut batch, &other, Some(record.version));
                 records.remove_into(&mut batch, &other);
@@ -189,7 +232,8 @@ impl ApprovalsHandle {
         }
     }
 
-    /// Waits a while for a decision of an approver or a webhook, or for the removal of the access rule. Returns the state after that.
+    /// Waits until approvers or a webhook have decided, at most until the deadline. Returns the state after that, or `None` if the
+    /// access rules have changed, so that the gate must decide again.
     ///
     /// # Errors
     /// When the store cannot read the record.
@@ -198,29 +242,26 @@ impl ApprovalsHandle {
         mut question: Question,
         call: &CallContext<'_>,
         deadline: Deadline,
-    ) -> Result<Question, ApprovalError> {
+    ) -> Result<Option<Question>, ApprovalError> {
         let mut changes = self.context.records.follow();
-        let mut rule_changes = self.context.policy.changes();
-        let deadline = Deadline::within(wait_max(call.source, deadline.remaining()));
-        let approval = question.approval().clone();
+        let mut policy_changes = self.context.policy.changes();
+        let approval = question.approval();
         let webhooks = self.context.guards.decide_approval(&approval, deadline);
         let mut webhooks = std::pin::pin!(webhooks.fuse());
-        let mut has_timed_out = false;
+        let mut has_timed_out = deadline.is_over();
         loop {
-            let known = self.context.records.get_versioned(&question.key)?;
-            match known.filter(|known| known.value.approval.id == approval.id) {
-                Some(known) => question.known = known,
-                // Another call with the same arguments has used the approval.
-                None => question.known.value.approval.state = CallApprovalState::Approved,
+            let policy = self.context.policy.load_full();
+            if !has_timed_out && !policy.rules().eq(question.policy.rules()) {
+                return Ok(None);
             }
-            let is_removed = self.context.policy.load().rule(approval.rule).is_none();
-            question.is_void = is_removed && question.is_pending();
-            if has_timed_out || question.is_void || !question.is_pending() {
-                return Ok(question);
+            question.policy = policy;
+            self.read_again(&mut question)?;
+            if has_timed_out || !question.is_pending() {
+                return Ok(Some(question));
             }
             tokio::select! {
                 Some(_) = changes.next() => {}
-                Ok(()) = rule_changes.changed() => {}
+                Ok(()) = policy_changes.changed() => {}
                 // Written here and not in the future, which ends with the change that the decision is: the audit log would miss it.
                 Some((by, decision)) = &mut webhooks => {
                     self.decide_for_webhook(&question.key, &approval, &decision, &by, call.principal).await;
@@ -231,39 +272,72 @@ impl ApprovalsHandle {
         }
     }
 
-    /// Writes the caller's answer to its client's form. The rule must let the caller approve.
+    fn read_again(&self, question: &mut Question) -> Result<(), ApprovalError> {
+        let known = self.current(&question.key, &question.policy)?;
+        match known.filter(|known| known.value.approval.id == question.known.value.approval.id) {
+            Some(known) => question.known = known,
+            None => question.is_used = true,
+        }
+        Ok(())
+    }
+
+    /// Writes the caller's answer to its client's form.
     ///
     /// # Errors
     /// When the answer cannot be written.
     pub(crate) async fn answer_form(
         &self,
-        mut question: Question,
+        question: &mut Question,
         answer: FormAnswer,
         caller: &Principal,
-    ) -> Result<Question, ApprovalError> {
-        let decision = match answer {
-            FormAnswer::Nothing => return Ok(question),
-            FormAnswer::Approved | FormAnswer::Rejected => CallApprovalDecision {
-                approved: answer == FormAnswer::Approved,
-                reason: None,
-            },
+    ) -> Result<(), ApprovalError> {
+        match answer {
+            FormAnswer::Nothing => Ok(()),
+            FormAnswer::Approved => self.answer(question, true, Voter::Form, caller).await,
+            FormAnswer::Rejected => self.answer(question, false, Voter::Form, caller).await,
+        }
+    }
+
+    /// Writes the approval that the caller gave in a chat before the call, if a rule accepts it.
+    ///
+    /// # Errors
+    /// When the approval cannot be written.
+    pub(crate) async fn answer_chat(
+        &self,
+        question: &mut Question,
+        caller: &Principal,
+    ) -> Result<(), ApprovalError> {
+        match question.is_open_to(Voter::Chat) {
+            true => self.answer(question, true, Voter::Chat, caller).await,
+            false => Ok(()),
+        }
+    }
+
+    async fn answer(
+        &self,
+        question: &mut Question,
+        approved: bool,
+        voter: Voter<'_>,
+        caller: &Principal,
+    ) -> Result<(), ApprovalError> {
+        let decision = CallApprovalDecision {
+            approved,
+            reason: None,
         };
-        let id = question.approval().id;
-        let by = self.name_of(caller);
-        let decided = self.write_decision(&question.key, id, &decision, &by);
-        match decided.await {
+        let (id, by) = (question.known.value.approval.id, self.name_of(caller));
+        match self
+            .write_decision(&question.key, id, &decision, voter, &by)
+            .await
+        {
             Ok(decided) => {
-                let event = NewAuditEvent::new(caller, action(&decision), decided.id);
+                let event = NewAuditEvent::new(caller, action(&decision), id);
                 self.context.audit.record(event.detail(in_words(&decided)));
             }
-            // An approver has decided meanwhile.
-            Err(ApprovalError::Decided(_)) => {}
-            Err(error) => return Err(error),
+            Err(error @ (ApprovalError::Store(_) | ApprovalError::Write(_))) => return Err(error),
+            // An approver has decided meanwhile, or the rules have changed.
+            Err(_) => {}
         }
-        if let Some(known) = self.context.records.get_versioned(&question.key)? {
-            question.known = known;
-        }
-        Ok(question)
+        self.read_again(question)
     }
 
     async fn decide_for_webhook(
@@ -274,9 +348,12 @@ impl ApprovalsHandle {
         by: &str,
         asked_by: &Principal,
     ) {
-        let decided = self.write_decision(key, approval.id, decision, by).await;
+        let decided = self
+            .write_decision(key, approval.id, decision, Voter::Webhook, by)
+            .await;
         let event = NewAuditEvent::new(asked_by, action(decision), approval.id);
-        let event = event.detail(format!("{}; decided by {by}", in_words(approval)));
+        let call = in_words(decided.as_ref().unwrap_or(approval));
+        let event = event.detail(format!("{call}; decided by {by}"));
         self.context.audit.record(match decided {
             Ok(_) => event,
             Err(error) => event.failed(error),
@@ -291,23 +368,13 @@ impl ApprovalsHandle {
     pub(crate) fn has_unused(&self, call: &CallContext<'_>) -> Result<bool, ApprovalError> {
         let policy = self.context.policy.load();
         let identity = policy.caller(call.principal).identity();
-        let tool = call.name().unwrap_or_default();
-        let arguments = canonical(call.arguments())?;
-        // Where the caller may approve, a chat asks the caller itself, and makes the call without a record.
-        let needs_none = |rule: RuleId| {
-            let rule = policy.rule(rule);
-            rule.is_none_or(|rule| call.source.is_chat() && rule.definition.lets_caller_approve())
+        // If the caller's "yes" satisfies all rules, a chat makes the call without a record.
+        let is_needed = |record: &ApprovalRecord| {
+            let mut rules = record.access_rules(&policy);
+            !call.source.is_chat() || rules.any(|rule| !rule.definition.lets_chat_approve())
         };
-        let now = now();
-        for record in self.context.records.scan_prefix("") {
-            let (key, record) = record?;
-            let rule = record.approval.rule;
-            let is_usable = record.identity == identity && !record.is_over(now) && !needs_none(rule);
-            if is_usable && key == key_of(&identity, call.server, &tool, rule, &arguments) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        let found = self.record_of(&AskedCall::new(&identity, call)?, &policy, is_needed)?;
+        Ok(found.is_some())
     }
 
     /// Uses up an approval, so that its call can be made. `None` if another call has used the approval.
@@ -315,8 +382,8 @@ impl ApprovalsHandle {
     /// # Errors
     /// When the write fails or its outcome is unknown.
     pub(crate) async fn use_up(&self, question: &Question) -> Result<Option<Grant>, ApprovalError> {
-        let approval = question.approval();
-        if approval.state != CallApprovalState::Approved || question.known.value.is_over(now()) {
+        let record = &question.known.value;
+        if question.is_used || record.approval.state != CallApprovalState::Approved || record.is_over(now()) {
             return Ok(None);
         }
         let mut batch = RecordBatch::default();
@@ -326,10 +393,10 @@ impl ApprovalsHandle {
         match self.write(batch).await {
             Ok(()) => Ok(Some(Grant {
                 approved: Approved {
-                    rule: approval.rule,
-                    by: approval.decided_by.clone().unwrap_or_default(),
+                    rules: record.rules.clone(),
+                    by: record.approval.decided_by.clone().unwrap_or_default(),
                 },
-                used: Some((key.clone(), question.known.value.clone())),
+                used: Some((key.clone(), record.clone())),
             })),
             Err(WriteError::Conflict(_)) => Ok(None),
             Err(error) => Err(error.into()),
@@ -359,7 +426,7 @@ impl Grant {
     pub fn of_caller(needed: &ApprovalNeeded, context: &CallContext<'_>) -> Self {
         Self {
             approved: Approved {
-                rule: needed.rule.id,
+                rules: needed.rules.clone(),
                 by: needed.user.as_ref().unwrap_or(&context.principal.name).clone(),
             },
             used: None,

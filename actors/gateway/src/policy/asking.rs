@@ -1,22 +1,30 @@
 //! Calls that require approval, and their approvers. Pure, except for the handles of the gate.
 
 use serde_json::value::RawValue;
-use troupe_protocol::access::{AccessRule, Principal, Role, RuleApprover, RuleCaller, RuleEffect, RuleId};
+use troupe_protocol::access::{
+    AccessRule, NewAccessRule, Principal, Role, RuleApprover, RuleCaller, RuleEffect, RuleId, User, UserKind,
+};
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::method;
 use troupe_protocol::time::Timestamp;
 
-use super::action::Action;
+use super::action::{Action, Arguments};
 use super::caller::{Caller, KeyFacts};
 use super::decision::{Decision, Policy, Reason};
 use super::gate::{CallContext, CallGate};
+use super::rule::Applies;
 use crate::approvals::ApprovalsHandle;
 use crate::guards::GuardsHandle;
 
-/// The approval that a rule requires for a call.
+/// The approvals that rules require for a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ApprovalNeeded {
-    pub rule: AccessRule,
+    /// The rule that records name.
+    pub rule: RuleId,
+    /// All rules that cover the call.
+    pub rules: Vec<RuleId>,
+    /// Whether the caller's "yes" in a chat satisfies all of them.
+    pub lets_chat_approve: bool,
     /// The identity of the caller, the same for all keys and accounts of a user.
     pub identity: String,
     /// Name of the user behind the principal.
@@ -26,8 +34,8 @@ pub struct ApprovalNeeded {
 /// The approval of a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Approved {
-    /// The rule that asked.
-    pub rule: RuleId,
+    /// The rules that are satisfied.
+    pub rules: Vec<RuleId>,
     /// Who has approved the call.
     pub by: String,
 }
@@ -38,21 +46,41 @@ pub(super) fn needed(
     caller: &Caller<'_>,
     decision: &Decision,
     context: &CallContext<'_>,
+    tool: Option<&str>,
 ) -> Option<ApprovalNeeded> {
     // A task was approved with the call that began it.
     let is_asked = decision.reason == Reason::Asks && context.task_tool.is_none();
     let rule = decision.rule.filter(|_| is_asked)?;
-    if context.approved.is_some_and(|approved| approved.rule == rule) {
+    let action = Action::Tool {
+        name: tool.unwrap_or(context.method),
+        annotations: context.annotations,
+        arguments: Arguments::OfCall(context.params),
+    };
+    let mut rules: Vec<RuleId> = policy
+        .asking_rules(caller, context.server.as_str(), &action)
+        .map(|rule| rule.id)
+        .collect();
+    if !rules.contains(&rule) {
+        rules.push(rule); // of a request that is not a tool call
+    }
+    let is_satisfied = |approved: &Approved| rules.iter().all(|rule| approved.rules.contains(rule));
+    if context.approved.is_some_and(is_satisfied) {
         return None;
     }
+    let lets_chat_approve = |rule: &RuleId| {
+        let rule = policy.rule(*rule);
+        rule.is_some_and(|rule| rule.definition.lets_chat_approve())
+    };
     Some(ApprovalNeeded {
-        rule: policy.rule(rule)?.clone(),
+        rule,
+        lets_chat_approve: rules.iter().all(lets_chat_approve),
+        rules,
         identity: caller.identity(),
         user: caller.user().map(|user| user.name.clone()),
     })
 }
 
-/// Of two rules that require approval, the one whose approvers count: the one without the approver `caller`, else the first.
+/// Of two rules that require approval, the one that records name: the one without the approver `caller`, else the first.
 pub(super) fn stricter<'a>(first: &'a AccessRule, second: &'a AccessRule) -> &'a AccessRule {
     let is_lenient = |rule: &AccessRule| rule.definition.lets_caller_approve();
     match is_lenient(first) && !is_lenient(second) {
@@ -70,6 +98,25 @@ impl Caller<'_> {
 }
 
 impl Policy {
+    /// The rules that require approval of this action, oldest first.
+    pub fn asking_rules<'a>(
+        &'a self,
+        caller: &'a Caller<'_>,
+        server: &'a str,
+        action: &'a Action<'_>,
+    ) -> impl Iterator<Item = &'a AccessRule> {
+        let asking = self.rules_about(caller.via(), server).filter(move |compiled| {
+            compiled.rule.definition.effect == RuleEffect::Ask
+                && compiled.applies(caller, server, action) == Applies::Yes
+        });
+        asking.map(|compiled| &compiled.rule)
+    }
+
+    /// Whether the principal belongs to the user or key with this identity.
+    pub fn is_same_caller(&self, principal: &Principal, identity: &str) -> bool {
+        principal.has_identity(identity) || self.caller(principal).identity() == identity
+    }
+
     /// Whether the principal may decide on a call of this identity for which a rule asks.
     pub fn may_approve(&self, principal: &Principal, rule: RuleId, identity: &str) -> bool {
         let approver = self.caller(principal);
@@ -77,40 +124,56 @@ impl Policy {
         if approver.key().is_some_and(|key| !key.scope.is_everything()) {
             return false;
         }
-        let Some(rule) = self.rule(rule) else {
+        let Some(AccessRule { definition, .. }) = self.rule(rule) else {
             return false; // the call needs no approval any more
         };
-        let definition = &rule.definition;
-        if approver.identity() == identity || principal.has_identity(identity) {
+        if approver.user().is_some_and(|user| !is_eligible(user, definition)) {
+            return false;
+        }
+        if self.is_same_caller(principal, identity) {
             return definition.lets_caller_approve();
         }
-        named_approvers(rule).any(|named| approver.is(named))
-            || (principal.may(Role::Admin) && !named_approvers(rule).any(|named| self.can_approve(named)))
+        named_approvers(definition).any(|named| approver.is(named))
+            || (principal.may(Role::Admin) && !self.has_approver(definition, Some(identity)))
     }
 
-    /// The approvers that the rule names, if none of them can approve calls any more. Administrators then decide.
-    pub fn lost_approvers(&self, rule: &AccessRule) -> Option<String> {
-        let is_lost = !named_approvers(rule).any(|named| self.can_approve(named));
+    /// The approvers that the rule names, if none of them can approve a call of this identity, or any call. Administrators then
+    /// decide.
+    pub fn lost_approvers(&self, rule: &NewAccessRule, identity: Option<&str>) -> Option<String> {
         let names: Vec<String> = named_approvers(rule).map(ToString::to_string).collect();
-        (is_lost && !names.is_empty()).then(|| names.join(", "))
+        (!names.is_empty() && !self.has_approver(rule, identity)).then(|| names.join(", "))
     }
 
-    /// Whether a named approver can still approve calls. Groups and roles always can, because users can join them.
-    fn can_approve(&self, approver: &RuleCaller) -> bool {
-        let now = Timestamp::from(jiff::Timestamp::now());
-        let is_usable = |key: &KeyFacts| {
-            let owner = key.user.map(|id| self.user(id));
-            key.scope.is_everything()
-                && key.expires_at.is_none_or(|end| end > now)
-                && owner.is_none_or(|owner| owner.is_some_and(|user| !user.is_deactivated))
-        };
-        match approver {
-            RuleCaller::Key(name) => self.keys().any(|key| key.name == *name && is_usable(key)),
-            RuleCaller::User(name) => self
-                .users()
-                .any(|user| user.name == *name && !user.is_deactivated),
-            RuleCaller::Everyone | RuleCaller::Group(_) | RuleCaller::Role(_) => true,
+    /// Who is asked to approve a call of this identity.
+    pub fn approvers_of(&self, rule: &NewAccessRule, identity: &str) -> Vec<RuleApprover> {
+        if self.has_approver(rule, Some(identity)) || rule.approvers == [RuleApprover::Caller] {
+            return rule.approvers.clone();
         }
+        let caller = rule.lets_caller_approve().then_some(RuleApprover::Caller);
+        let administrators = RuleApprover::Other(RuleCaller::Role(Role::Admin));
+        caller.into_iter().chain([administrators]).collect()
+    }
+
+    /// Whether the named approvers include an active user or a usable key, other than those of the caller with this identity.
+    fn has_approver(&self, rule: &NewAccessRule, identity: Option<&str>) -> bool {
+        let now = Timestamp::from(jiff::Timestamp::now());
+        let is_approver = |principal: Principal| {
+            let approver = self.caller(&principal);
+            named_approvers(rule).any(|named| approver.is(named))
+                && approver.user().is_none_or(|user| is_eligible(user, rule))
+                && identity.is_none_or(|identity| !self.is_same_caller(&principal, identity))
+        };
+        let of_user = |user: &User| Principal::of_user("", user.role, user.id);
+        let of_key = |key: &KeyFacts| {
+            let role = match key.user {
+                Some(owner) => key.role.min(self.user(owner)?.role),
+                None => key.role,
+            };
+            let is_usable = key.scope.is_everything() && key.expires_at.is_none_or(|end| end > now);
+            is_usable.then(|| Principal::of_key("", role, key.id))
+        };
+        let mut principals = self.users().map(of_user).chain(self.keys().filter_map(of_key));
+        named_approvers(rule).next().is_some() && principals.any(is_approver)
     }
 
     /// Whether the principal must approve this call because of a rule that was added since `planned_at`, when a conversation planned
@@ -122,20 +185,22 @@ impl Policy {
         action: &Action<'_>,
         planned_at: Timestamp,
     ) -> bool {
-        if !self.has_asking_rules() {
-            return false;
-        }
-        let decision = self.decide(&self.caller(principal), server, action);
-        let rule = decision.rule.filter(|_| decision.reason == Reason::Asks);
-        let rule = rule.and_then(|rule| self.rule(rule));
-        rule.is_some_and(|rule| rule.definition.lets_caller_approve() && rule.created_at >= planned_at)
+        let caller = self.caller(principal);
+        let is_new = |rule: &AccessRule| rule.definition.lets_chat_approve() && rule.created_at >= planned_at;
+        self.has_asking_rules()
+            && self.decide(&caller, server, action).reason == Reason::Asks
+            && self.asking_rules(&caller, server, action).any(is_new)
     }
 }
 
+/// Whether the user is active, and a person if the rule demands one.
+fn is_eligible(user: &User, rule: &NewAccessRule) -> bool {
+    !user.is_deactivated && (!rule.in_person || user.kind == UserKind::Person)
+}
+
 /// The approvers that a rule names beside the caller.
-fn named_approvers(rule: &AccessRule) -> impl Iterator<Item = &RuleCaller> {
-    let approvers = rule.definition.approvers.iter();
-    approvers.filter_map(|approver| match approver {
+fn named_approvers(rule: &NewAccessRule) -> impl Iterator<Item = &RuleCaller> {
+    rule.approvers.iter().filter_map(|approver| match approver {
         RuleApprover::Caller => None,
         RuleApprover::Other(named) => Some(named),
     })
@@ -191,9 +256,10 @@ impl<'a> CallContext<'a> {
 ///
 /// # Errors
 /// The mistake, in words.
-pub fn check_approvers(rule: &troupe_protocol::access::NewAccessRule) -> Result<(), String> {
+pub fn check_approvers(rule: &NewAccessRule) -> Result<(), String> {
     match rule.effect {
         RuleEffect::Ask => Ok(()),
+        effect if rule.in_person => Err(format!("`in_person` requires the effect `ask`, not `{effect}`")),
         _ if rule.approvers.is_empty() => Ok(()),
         effect => Err(format!("`approvers` requires the effect `ask`, not `{effect}`")),
     }

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use troupe_protocol::access::{Group, KeyId, KeyScope, Principal, RuleCaller, User, UserId, Via};
+use troupe_protocol::access::{Group, KeyId, KeyScope, Principal, Role, RuleCaller, User, UserId, Via};
 use troupe_protocol::time::Timestamp;
 
 /// What decisions need to know of a key.
@@ -10,6 +10,7 @@ use troupe_protocol::time::Timestamp;
 pub struct KeyFacts {
     pub id: KeyId,
     pub name: String,
+    pub role: Role,
     /// The owner, if the key has one.
     pub user: Option<UserId>,
     pub scope: KeyScope,

@@ -222,7 +222,7 @@ impl Policy {
                     && compiled.covered_through(via, server, action).next().is_some()
             };
             definition.effect == RuleEffect::Ask
-                && definition.lets_caller_approve()
+                && definition.lets_chat_approve()
                 && (is_at_server() || via.is_some_and(is_through))
         };
         self.has_asking_rules && self.rules_about(via, server).any(asks)

@@ -296,7 +296,7 @@ impl CallGate {
             Err(denial) => return refuse(denial.rule, CallRefused::Denied(denial.reason)),
         };
         let rule = decision.rule;
-        if let Some(needed) = asking::needed(policy, &caller, &decision, context) {
+        if let Some(needed) = asking::needed(policy, &caller, &decision, context, tool) {
             return match tool {
                 Some(_) => Err(CallRefused::NeedsApproval(Box::new(needed))),
                 // Only calls of tools can be approved.

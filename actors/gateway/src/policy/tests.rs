@@ -89,6 +89,7 @@ fn team(rules: Vec<AccessRule>) -> Team {
         keys: vec![KeyFacts {
             id: key,
             name: "laptop".to_owned(),
+            role: Role::User,
             user: Some(user),
             scope: KeyScope::default(),
             expires_at: None,

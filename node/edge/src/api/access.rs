@@ -314,6 +314,7 @@ fn subject_of(rule: &NewAccessRule) -> String {
         listed(" (", &rule.tools, ")"),
         listed(" [", &rule.annotations, "]"),
         listed(", approved by ", &rule.approvers, ""),
+        if rule.in_person { ", in person" } else { "" }.to_owned(),
         listed(", if ", rule.condition.as_slice(), ""),
     ]
     .concat()

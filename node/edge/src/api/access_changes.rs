@@ -121,6 +121,8 @@ pub fn virtual_names(state: &EdgeState, rule: &NewAccessRule) -> ApiResult<Vec<S
         Err(needs_upgrade("SERVER__TOOL in access rules"))
     } else if rule.condition.as_deref().is_some_and(uses_paths) {
         Err(needs_upgrade("`isWithin` in conditions"))
+    } else if rule.in_person {
+        Err(needs_upgrade("approvals in person"))
     } else {
         Ok(Vec::new())
     }
@@ -139,6 +141,11 @@ fn warnings_of(state: &EdgeState, rule: &AccessRule) -> Vec<String> {
         let warning = "`startsWith` compares text, so \"/shared/../private\" starts with \"/shared/\"; to compare paths, use \
                        arguments.path.isWithin(\"/shared\")";
         warnings.push(warning.to_owned());
+    }
+    if let Some(approvers) = state.access.policy().load().lost_approvers(rule, None) {
+        warnings.push(format!(
+            "no active user or valid key can approve for {approvers}; administrators decide until one can"
+        ));
     }
     let allowed = rule.servers.iter().filter(|_| rule.effect == RuleEffect::Allow);
     for server in allowed.filter_map(|name| state.virtual_servers.get(name)) {

@@ -1,18 +1,26 @@
 //! Calls that a person has to approve.
 
 use axum::{Json, extract::State};
+use troupe_actors::approvals::Approver;
 use troupe_protocol::{
     api::{Page, PageQuery},
     call_approval::{ApprovalId, CallApproval, CallApprovalDecision},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState};
+use crate::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState, Proof};
 
 pub fn routes() -> OpenApiRouter<EdgeState> {
     OpenApiRouter::new()
         .routes(routes!(list_approvals))
         .routes(routes!(decide_approval))
+}
+
+fn approver(caller: &Caller) -> Approver<'_> {
+    Approver {
+        principal: &caller.principal,
+        in_browser: caller.proof == Proof::Session,
+    }
 }
 
 /// Lists tool calls that require approval, oldest first. Users see their own calls and the calls that they can approve;
@@ -26,7 +34,7 @@ async fn list_approvals(
     caller: Caller,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> ApiResult<Json<Page<CallApproval>>> {
-    let mut approvals = state.approvals.list(&caller.principal)?;
+    let mut approvals = state.approvals.list(approver(&caller))?;
     if let Some(search) = &query.search {
         let has = |text: &str| text.contains(search.as_str());
         approvals
@@ -39,8 +47,9 @@ async fn list_approvals(
     )))
 }
 
-/// Approves or rejects a tool call. The caller must be an approver of the access rule that requires the approval;
-/// callers approve their own calls only if the rule allows it. An approved call can be made once, within an hour.
+/// Approves or rejects a tool call. The caller must be an approver of an access rule that requires the approval;
+/// callers approve their own calls only if the rule allows it. The call stays pending until all its rules are satisfied,
+/// and one rejection ends the request. An approved call can be made once, within an hour.
 #[utoipa::path(
     post, path = "/api/v1/approvals/{id}", tag = "approvals", params(("id" = String, Path)),
     request_body = CallApprovalDecision, responses((status = 200, body = CallApproval))
@@ -52,6 +61,6 @@ async fn decide_approval(
     ApiJson(decision): ApiJson<CallApprovalDecision>,
 ) -> ApiResult<Json<CallApproval>> {
     // The handle audits it, as it does decisions that come from elsewhere.
-    let decided = state.approvals.decide(id, &decision, &caller.principal).await;
+    let decided = state.approvals.decide(id, &decision, approver(&caller)).await;
     Ok(Json(decided?))
 }

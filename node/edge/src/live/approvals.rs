@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures::{Stream, StreamExt, stream};
 use tokio::sync::watch;
-use troupe_actors::store::TreeFeed;
+use troupe_actors::{approvals::Approver, store::TreeFeed};
 use troupe_protocol::{access::Principal, call_approval::CallApproval, live::LiveEvent};
 
 use super::{Text, text_of};
@@ -64,5 +64,10 @@ impl Follower {
 }
 
 fn listed(state: &EdgeState, principal: &Principal) -> Vec<CallApproval> {
-    state.approvals.list(principal).unwrap_or_default()
+    // The list of a browser changes whenever that of another client does.
+    let viewer = Approver {
+        principal,
+        in_browser: true,
+    };
+    state.approvals.list(viewer).unwrap_or_default()
 }

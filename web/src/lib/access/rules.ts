@@ -23,9 +23,9 @@ export function coverageText({ servers, tools = [] }: NewAccessRule): string {
 }
 
 /** Who approves the calls for which a rule requires approval. */
-export function approversText({ approvers = [] }: NewAccessRule): string {
+export function approversText({ approvers = [], in_person }: Partial<NewAccessRule>, separator = ", "): string {
   const names = approvers.map((approver) => (approver === "caller" ? "the caller" : approver));
-  return names.join(", ") || "administrators";
+  return `${names.join(separator) || "administrators"}${in_person ? " (in person)" : ""}`;
 }
 
 /** What else must be true of a call, such as "only read-only tools; if arguments.amount > 100". */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { CallApproval, ToolCall, Turn } from "../types";
-import { callerText, heldCalls, isOwn, keepPlaces } from "./requests";
+import { callerText, heldCalls, isOwn, keepPlaces, progressText } from "./requests";
 
 const ID = "01KD2M5QW8N3T7VYB4XZC9RFHE";
 const request = (id: string, change: Partial<CallApproval> = {}): CallApproval => ({
@@ -16,6 +16,17 @@ const request = (id: string, change: Partial<CallApproval> = {}): CallApproval =
   expires_at: "2026-12-23T12:00:00Z",
   can_decide: true,
   ...change,
+});
+
+it("says who has approved and who is missing", () => {
+  const requirements = [
+    { rule: "a", approvers: ["user:lead"], approved_by: "lead" },
+    { rule: "b", approvers: ["group:leads"], approved_by: "lead" },
+    { rule: "c", approvers: ["user:cfo", "group:board"] },
+    { rule: "d", approvers: ["caller"], in_person: true },
+  ];
+  expect(progressText(request("a", { requirements }))).toBe("Approved by lead. Waiting for user:cfo or group:board, and the caller (in person).");
+  expect(progressText(request("a"))).toBe("");
 });
 
 it("names the user and the key", () => {

@@ -1,4 +1,5 @@
 // Tool calls that require approval, on the page of approvals and in the chat. Pure.
+import { approversText } from "../access/rules";
 import type { CallApproval, ToolCall, Turn } from "../types";
 
 /** The error code of a call that was not approved in time. */
@@ -18,6 +19,14 @@ export function isOwn({ caller, user }: CallApproval, name: string | undefined):
 /** The user, and the key if it has another name: "ada with laptop". */
 export function callerText({ caller, user }: CallApproval): string {
   return user === undefined || user === caller ? caller : `${user} with ${caller}`;
+}
+
+/** Who has approved a pending call, and whose approval is missing: "Approved by lead. Waiting for user:cfo." */
+export function progressText({ requirements = [] }: CallApproval): string {
+  const given = new Set(requirements.flatMap(({ approved_by }) => approved_by ?? []));
+  const missing = new Set(requirements.filter(({ approved_by }) => approved_by === undefined).map((required) => approversText(required, " or ")));
+  const sentence = (start: string, names: Set<string>, separator: string) => (names.size > 0 ? [`${start} ${[...names].join(separator)}.`] : []);
+  return [...sentence("Approved by", given, ", "), ...sentence("Waiting for", missing, ", and ")].join(" ");
 }
 
 /**

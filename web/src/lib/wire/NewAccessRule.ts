@@ -43,4 +43,9 @@ note?: string,
  * Approvers, only for the effect `ask`: `caller`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. Users
  * approve their own calls only if `caller` is listed. Default: administrators.
  */
-approvers?: Array<string>, };
+approvers?: Array<string>, 
+/**
+ * Only for the effect `ask`: a person must approve, in the form of the MCP client or in the web UI. API keys, tokens,
+ * webhooks and a "yes" in a chat cannot approve.
+ */
+in_person?: boolean, };

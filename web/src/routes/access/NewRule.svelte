@@ -20,6 +20,7 @@
   let chosenEffect = $state<RuleEffect>("deny");
   let callers = $state<string[]>([]);
   let approvers = $state<string[]>([]);
+  let inPerson = $state(false);
   let servers = $state<string[]>([]);
   let tools = $state<string[]>([]);
   let annotations = $state<ToolAnnotation[]>([]);
@@ -37,6 +38,7 @@
     ...(tools.length > 0 && { tools }),
     ...(annotations.length > 0 && { annotations }),
     ...(chosenEffect === "ask" && approvers.length > 0 && { approvers }),
+    ...(chosenEffect === "ask" && inPerson && { in_person: true }),
     ...(condition.trim() && { condition: condition.trim() }),
     ...(note.trim() && { note: note.trim() }),
   });
@@ -89,6 +91,10 @@
         placeholder="administrators"
         hint="Enter “caller”, user:NAME, group:NAME, key:NAME or role:ROLE. To let users approve their own calls, add “caller”."
       />
+      <div>
+        <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-in-person-hint" bind:checked={inPerson} />Only in person</label>
+        <p id="{id}-in-person-hint" class="hint">Recommended. A person approves in the form of the MCP client or in the web UI, so an agent cannot approve its own call with its API key.</p>
+      </div>
     {/if}
     <fieldset aria-describedby="{id}-annotations-hint">
       <legend class="label">Tool annotations</legend>

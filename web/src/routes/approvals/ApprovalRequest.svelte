@@ -3,7 +3,7 @@
   import { tick } from "svelte";
   import { link } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
-  import { callerText, canDecide } from "$lib/approvals/requests";
+  import { callerText, canDecide, progressText } from "$lib/approvals/requests";
   import { now } from "$lib/clock.svelte";
   import { ago, ahead, moment } from "$lib/format";
   import { session } from "$lib/session.svelte";
@@ -34,6 +34,7 @@
   /** An approved call can be made, and its approval used, before the response arrives. */
   const exists = $derived(isListed || approving);
   const isOpen = $derived(exists && canDecide(approval));
+  const needsPerson = $derived(approval.requirements?.some(({ in_person, approved_by }) => in_person && approved_by === undefined));
 
   async function decide(decision: CallApprovalDecision) {
     ondecided?.(await approvals.decide(approval.id, decision));
@@ -73,6 +74,10 @@
     {#if exists || approval.state !== "pending"}<StatusBadge status={approval.state} />{:else}<StatusBadge status="closed" />{/if}
   </div>
   <ArgumentList value={approval.arguments} />
+  {#if exists && approval.state === "pending"}
+    <p class="text-sm break-words" aria-live="polite">{progressText(approval)}</p>
+    {#if !isOpen && needsPerson}<p class="text-muted text-sm">To approve in person, an approver signs in with an account or an invitation link.</p>{/if}
+  {/if}
   {#if isOpen}
     <div class="flex flex-wrap gap-2">
       <button type="button" class="btn btn-primary" aria-label="Approve {approval.tool} for {caller}" disabled={approving} onclick={approve}>{approving ? "Approving …" : "Approve"}</button>

@@ -1,12 +1,14 @@
 <script lang="ts">
-  // The calls of a turn that another person has to approve, and the decisions.
+  // The calls of a turn that wait for an approver, and the decisions.
   import ShieldQuestion from "@lucide/svelte/icons/shield-question-mark";
   import { link } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
-  import { heldCalls } from "$lib/approvals/requests";
+  import { canDecide, heldCalls, isOwn, progressText } from "$lib/approvals/requests";
   import { isFinal } from "$lib/chat/turns";
+  import { session } from "$lib/session.svelte";
   import type { Turn } from "$lib/types";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import ApprovalRequest from "../approvals/ApprovalRequest.svelte";
 
   let { turn, onagain }: { turn: Turn; onagain: () => Promise<boolean> } = $props();
 
@@ -30,7 +32,11 @@
           <ShieldQuestion class="text-muted size-4 shrink-0" aria-hidden="true" />
           <span class="min-w-0 flex-1 basis-40 break-words"><code class="font-mono text-xs font-semibold">{call.tool}</code> <span class="text-muted">on {call.server}</span></span>
           <StatusBadge status={approval?.state ?? "expired"} />
-          {#if approval?.decided_by}
+          {#if approval && canDecide(approval) && isOwn(approval, session.me?.name)}
+            <div class="border-line w-full rounded-md border"><ApprovalRequest {approval} /></div>
+          {:else if approval?.state === "pending"}
+            <p class="text-muted w-full text-xs break-words">{progressText(approval)}</p>
+          {:else if approval?.decided_by}
             <p class="text-muted w-full text-xs break-words">Decided by {approval.decided_by}{approval.reason ? `: ${approval.reason}` : ""}</p>
           {/if}
         </li>

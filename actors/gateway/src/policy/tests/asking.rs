@@ -75,7 +75,8 @@ fn callers_approve_their_own_calls_only_if_the_rule_allows_it() {
     let admin = Principal::of_key("admin", Role::Admin, KeyId::from_ulid(Ulid::generate()));
     let may = |who: &Principal, rule, identity: &str| policy.may_approve(who, rule, identity);
     assert!(may(&admin, by_admins, &identity) && may(&admin, by_callers, &identity));
-    assert!(!may(&admin, by_sales, &identity), "others were named");
+    assert!(!may(&admin, by_sales, "name:bob"), "others were named");
+    assert!(may(&admin, by_sales, &identity), "the caller is the only member");
     assert!(!may(&ada, by_admins, &identity) && !may(&ada, by_admins, "name:bob"));
     assert!(may(&ada, by_callers, &identity) && !may(&ada, by_callers, "name:bob"));
     assert!(!may(&ada, by_sales, &identity) && may(&ada, by_sales, "name:bob"));
@@ -90,7 +91,9 @@ fn administrators_decide_once_no_named_approver_can() {
     let decided_by_admin = |records: &PolicyRecords| {
         let policy = Policy::new(records.clone());
         let may = policy.may_approve(&admin, id, &policy.caller(&ada).identity());
-        let lost = policy.rule(id).and_then(|rule| policy.lost_approvers(rule));
+        let lost = policy
+            .rule(id)
+            .and_then(|rule| policy.lost_approvers(&rule.definition, None));
         assert_eq!(lost.as_deref(), may.then_some("key:boss"));
         may
     };
@@ -98,6 +101,7 @@ fn administrators_decide_once_no_named_approver_can() {
     records.keys.push(KeyFacts {
         id: KeyId::from_ulid(Ulid::generate()),
         name: "boss".to_owned(),
+        role: Role::User,
         user: None,
         scope: KeyScope::default(),
         expires_at: None,
@@ -108,8 +112,24 @@ fn administrators_decide_once_no_named_approver_can() {
 }
 
 #[test]
+fn approvers_that_match_no_active_user_are_lost() {
+    let Team { mut records, .. } = team(Vec::new());
+    let is_lost = |records: &PolicyRecords, approver: &str| {
+        let rule = ask("crm", &[], &[approver]).definition;
+        Policy::new(records.clone()).lost_approvers(&rule, None).is_some()
+    };
+    assert!(is_lost(&records, "group:managers") && is_lost(&records, "role:operator"));
+    for is_deactivated in [false, true] {
+        records.users[0].is_deactivated = is_deactivated;
+        for approver in ["group:sales", "user:ada", "key:laptop", "role:user", "everyone"] {
+            assert_eq!(is_lost(&records, approver), is_deactivated, "{approver}");
+        }
+    }
+}
+
+#[test]
 fn a_rule_that_is_newer_than_the_plan_asks_the_caller() {
-    let rules = vec![ask("crm", &[], &["caller"]), ask("shop", &[], &[])];
+    let rules = vec![ask("*", &[], &[]), ask("crm", &[], &["caller"])];
     let Team { records, ada } = team(rules);
     let policy = Policy::new(records);
     let asks = |server, planned_ms| {
@@ -123,8 +143,12 @@ fn a_rule_that_is_newer_than_the_plan_asks_the_caller() {
 
 #[test]
 fn the_gate_lets_a_call_in_with_its_approval() {
-    let rules = vec![ask("crm", &["delete"], &[])];
-    let id = rules[0].id;
+    let rules = vec![
+        ask("crm", &["delete"], &[]),
+        ask("*", &[], &["caller"]),
+        ask("crm", &["get"], &[]),
+    ];
+    let ids = [rules[0].id, rules[1].id];
     let Team { records, ada } = team(rules);
     let (gate, policy) = (CallGate::default(), PolicyHandle::default());
     policy.publish(Policy::new(records));
@@ -136,19 +160,20 @@ fn the_gate_lets_a_call_in_with_its_approval() {
     let Err(CallRefused::NeedsApproval(needed)) = gate.enter(&call) else {
         panic!("the call needs no approval");
     };
-    assert_eq!((needed.rule.id, needed.user.as_deref()), (id, Some("ada")));
-    let approved = |rule| Approved {
-        rule,
+    assert_eq!(
+        (&needed.rules[..], needed.user.as_deref()),
+        (&ids[..], Some("ada"))
+    );
+    let approved = |rules: &[RuleId]| Approved {
+        rules: rules.to_vec(),
         by: "grace".to_owned(),
     };
     let enters = |approved: &Approved| {
         let approved = Some(approved);
         gate.enter(&CallContext { approved, ..call }).is_ok()
     };
-    assert!(enters(&approved(id)));
-    let other = RuleId::from_ulid(Ulid::generate());
-    assert!(
-        !enters(&approved(other)),
-        "an approval is for the rule that asked"
-    );
+    assert!(enters(&approved(&ids)));
+    for id in ids {
+        assert!(!enters(&approved(&[id])), "each rule must be satisfied");
+    }
 }

@@ -13,7 +13,7 @@ use troupe_protocol::mcp::{Era, ListKind, Profile, method, wants_input};
 
 use super::server::UpstreamHandle;
 use crate::approvals::form::{self, FormAnswer};
-use crate::approvals::{ApprovalError, ApprovalsHandle, Grant, Question as Approval, Wish};
+use crate::approvals::{ApprovalError, ApprovalsHandle, Grant, Question as Approval, wait_deadline};
 use crate::guards::{Checked, no_kept_result};
 use crate::policy::{CallContext, CallPermit, CallRefused};
 use crate::upstream::error::UpstreamError;
@@ -204,68 +204,65 @@ impl UpstreamHandle {
         }
     }
 
-    /// Checks rules and limits, and obtains an approval if a rule requires one.
+    /// Checks rules and limits, and obtains the approvals that rules require.
     async fn enter_approved(
         &self,
         request: &CallContext<'_>,
         client: &Client<'_>,
         deadline: Deadline,
     ) -> Result<(CallPermit, Option<Grant>), NotEntered> {
-        let needed = match self.try_enter(request, deadline).await {
-            Ok(permit) => return Ok((permit, None)),
-            Err(CallRefused::NeedsApproval(needed)) => needed,
-            Err(refused) => return Err(refused.into_error(request.server, request.subject()).into()),
-        };
-        let refused = |code, reason| {
-            let gate = self.gate();
-            gate.record_refusal(request, Some(needed.rule.id), code, Vec::new());
-            held(request, code, reason)
-        };
-        let failed = |error: ApprovalError| refused(error.code(), error.to_string());
-        let approvals = self.gate().asking();
-        let approvals = approvals
-            .ok_or_else(|| refused(Code::ApprovalNeeded, "the call requires approval".to_owned()))?;
-        let lets_caller_approve = needed.rule.definition.lets_caller_approve();
-        let grant = if lets_caller_approve && request.source.is_chat() {
-            // The chat has already asked its user.
-            Grant::of_caller(&needed, request)
-        } else {
-            let tool = request.name().unwrap_or_default();
-            let wish = Wish {
-                needed: &needed,
-                context: request,
-                tool: &tool,
+        // The end of the wait for approvers. A change of the access rules begins another round, but does not extend the wait.
+        let mut wait_until = None;
+        let (approvals, grant) = loop {
+            let needed = match self.try_enter(request, deadline).await {
+                Ok(permit) => return Ok((permit, None)),
+                Err(CallRefused::NeedsApproval(needed)) => needed,
+                Err(refused) => return Err(refused.into_error(request.server, request.subject()).into()),
             };
-            let mut approval = approvals.ask(&wish).await.map_err(failed)?;
-            if approval.is_pending() && lets_caller_approve {
-                match ask_client(client, approval.approval()).await {
+            let refused = |code, reason| {
+                let gate = self.gate();
+                gate.record_refusal(request, Some(needed.rule), code, Vec::new());
+                held(request, code, reason)
+            };
+            let failed = |error: ApprovalError| refused(error.code(), error.to_string());
+            let approvals = self.gate().asking();
+            let approvals = approvals
+                .ok_or_else(|| refused(Code::ApprovalNeeded, "the call requires approval".to_owned()))?;
+            // A chat has asked its user before the call, but not for rules that were added during the wait.
+            let has_asked = request.source.is_chat() && wait_until.is_none();
+            if has_asked && needed.lets_chat_approve {
+                break (approvals, Grant::of_caller(&needed, request));
+            }
+            let Some(mut approval) = approvals.ask(&needed, request).await.map_err(failed)? else {
+                continue;
+            };
+            let mut is_form_closed = false;
+            if has_asked {
+                let answered = approvals.answer_chat(&mut approval, request.principal);
+                answered.await.map_err(failed)?;
+            } else if approval.asks_caller() {
+                let shown = approval.approval();
+                match ask_client(client, &shown).await {
                     Asked::Answer(answer) => {
-                        let decided = approvals.answer_form(approval, answer, request.principal);
-                        approval = decided.await.map_err(failed)?;
+                        let answered = approvals.answer_form(&mut approval, answer, request.principal);
+                        answered.await.map_err(failed)?;
                     }
                     Asked::Later(result) => return Err(NotEntered::Answered(result)),
                     Asked::Impossible => {}
                 }
+                is_form_closed = client.answer_about(&shown) == Some(FormAnswer::Nothing);
             }
-            if approval.is_pending() && client.answer_about(approval.approval()).is_none() {
-                let decided = approvals.decided(approval, request, deadline);
-                approval = decided.await.map_err(failed)?;
+            let until = *wait_until.get_or_insert_with(|| wait_deadline(request.source, deadline));
+            let decided = match is_form_closed {
+                true => Some(approval),
+                false => approvals
+                    .decided(approval, request, until)
+                    .await
+                    .map_err(failed)?,
+            };
+            if let Some(approval) = decided {
+                break (approvals, self.granted(approvals, &approval, &refused).await?);
             }
-            if approval.is_void() {
-                // The other access rules decide.
-                return match self.try_enter(request, deadline).await {
-                    Ok(permit) => Ok((permit, None)),
-                    Err(CallRefused::NeedsApproval(other)) => {
-                        let (gate, code) = (self.gate(), Code::ApprovalNeeded);
-                        gate.record_refusal(request, Some(other.rule.id), code, Vec::new());
-                        let reason =
-                            "another access rule requires approval; repeat the call to request the approval";
-                        Err(held(request, code, reason.to_owned()).into())
-                    }
-                    Err(error) => Err(error.into_error(request.server, request.subject()).into()),
-                };
-            }
-            self.granted(approvals, &approval, &refused).await?
         };
         let approved = CallContext {
             approved: Some(&grant.approved),
