@@ -20,7 +20,7 @@
   let chosenEffect = $state<RuleEffect>("deny");
   let callers = $state<string[]>([]);
   let approvers = $state<string[]>([]);
-  let inPerson = $state(false);
+  let inPerson = $state<boolean>(false);
   let servers = $state<string[]>([]);
   let tools = $state<string[]>([]);
   let annotations = $state<ToolAnnotation[]>([]);
