@@ -24,7 +24,7 @@ pub mod trees;
 pub use troupe_assistant::{builtin, conversation, documents, router, screen};
 pub use troupe_cluster as cluster;
 pub use troupe_gateway::{access, audit, grpc, health, openapi, policy, registry, session, upstream, vault};
-pub use troupe_gateway::{approvals, call_records, guards, limits, secret_sources};
+pub use troupe_gateway::{approvals, call_records, guards, limits, secret_sources, sensitive};
 pub use troupe_models as pipeline;
 pub use troupe_runtime as runtime;
 pub use troupe_runtime::store;

@@ -132,6 +132,11 @@ pub fn typescript() -> Option<CommandLine> {
     npm_script("clients/typescript.mjs")
 }
 
+/// A server on the TypeScript SDK with an e-mail address in every kind of text, and a client that prints these texts.
+pub fn contacts() -> Option<(CommandLine, CommandLine)> {
+    npm_script("servers/contacts.mjs").zip(npm_script("clients/contacts.mjs"))
+}
+
 /// The MCP client of the AI SDK.
 pub fn ai_sdk() -> Option<CommandLine> {
     fetched("npm", "npm/node_modules/@ai-sdk/mcp/package.json")?;

@@ -9,6 +9,7 @@
 //! - [`access`]: keys and roles; [`vault`]: secrets; [`secret_sources`]: secrets outside of Troupe; [`audit`]: the audit log
 //! - [`limits`]: how much people and programs may call; [`call_records`]: what they have called
 //! - [`approvals`]: calls that a person has to approve; [`guards`]: what is checked in calls and results
+//! - [`sensitive`]: the patterns of secrets and personal data, for guards, logs and call records
 
 pub mod access;
 mod apply_changes;
@@ -23,6 +24,7 @@ pub mod openapi;
 pub mod policy;
 pub mod registry;
 pub mod secret_sources;
+pub mod sensitive;
 pub mod session;
 pub mod upstream;
 pub mod vault;

@@ -40,7 +40,12 @@ pub struct LogEvent {
 
 /// The layer of the logger that keeps events for export. Installed only if logs are exported.
 #[derive(Debug, Clone, Copy)]
-pub struct LogLayer;
+pub struct LogLayer {
+    pub without_secrets: WithoutSecrets,
+}
+
+/// Masks the secrets in the text of a field, given its name and its text.
+type WithoutSecrets = for<'a> fn(&str, &'a str) -> Cow<'a, str>;
 
 impl<S: Subscriber> Layer<S> for LogLayer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
@@ -53,6 +58,12 @@ impl<S: Subscriber> Layer<S> for LogLayer {
         let target = texts.origin.map_or(Cow::Borrowed(metadata.target()), Cow::Owned);
         if !is_exported(&target) {
             return;
+        }
+        let fields = texts.fields.iter_mut().map(|(name, text)| (*name, text));
+        for (name, text) in fields.chain([("", &mut texts.message)]) {
+            if let Cow::Owned(masked) = (self.without_secrets)(name, text) {
+                *text = masked;
+            }
         }
         WAITING.push(LogEvent {
             at_unix_ns: now_unix_ns(),
@@ -110,7 +121,9 @@ mod tests {
 
     #[test]
     fn events_wait_with_their_fields() {
-        let logger = tracing_subscriber::registry().with(LogLayer);
+        let logger = tracing_subscriber::registry().with(LogLayer {
+            without_secrets: |_, text| text.into(),
+        });
         tracing::subscriber::with_default(logger, || {
             tracing::warn!(target: "troupe_gateway", server = %"shop", count = 3, detail = "Ada's mail", "a server is down");
             tracing::debug!(target: "hyper::client", "connected");

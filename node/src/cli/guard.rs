@@ -57,7 +57,7 @@ pub enum GuardCommand {
 pub struct SetArgs {
     /// Name of the guard.
     name: String,
-    /// Find sensitive data: secret (API keys and tokens), email, card (payment cards) or iban (bank accounts);
+    /// Find sensitive data: secret (API keys, tokens and passwords), email, card (payment cards) or iban (bank accounts);
     /// comma-separated.
     #[arg(long, value_name = "DATA", value_delimiter = ',', value_parser = data, group = "what")]
     find: Vec<SensitiveData>,
@@ -90,7 +90,7 @@ pub struct SetArgs {
     /// `troupe guard changes`.
     #[arg(long, group = "what")]
     hold_changed_tools: bool,
-    /// Check only calls to this server; * stands for any characters; can be repeated. The given servers replace the
+    /// Check only calls to this server or through this virtual server; * stands for any characters; can be repeated. The given servers replace the
     /// guard's current servers; '' selects all servers.
     #[arg(long = "server", value_name = "SERVER")]
     servers: Vec<String>,
@@ -129,7 +129,8 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
             let known: Page<Guard> =
                 serde_json::from_value(known).map_err(|error| CliError::unknown_format(&error))?;
             let known = known.items.into_iter().find(|guard| guard.name == name);
-            let definition = definition(*args, known.map(|guard| guard.definition))?;
+            let known = known.map(|guard| guard.definition);
+            let definition = definition(*args, known.clone())?;
             let names = Names {
                 servers: definition.servers.clone(),
                 tools: definition.tools.clone(),
@@ -139,6 +140,7 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
             output.show(set, |guard: Guard| {
                 format!("{}: {}", guard.name, does(&guard.definition))
             })?;
+            notes(&name, known.as_ref(), &definition).for_each(|note| output.note(&note));
         }
         GuardCommand::List => {
             let guards = client.get(&["guards"], &[limit]).await?;
@@ -193,6 +195,10 @@ fn definition(args: SetArgs, known: Option<GuardDefinition>) -> Result<GuardDefi
              --hold-changed-tools"
         )));
     }
+    let has_options = args.action.is_some()
+        || !args.servers.is_empty()
+        || !args.tools.is_empty()
+        || !args.places.is_empty();
     let before = known.unwrap_or_default();
     let mut definition = before.clone();
     if does_something {
@@ -248,12 +254,32 @@ fn definition(args: SetArgs, known: Option<GuardDefinition>) -> Result<GuardDefi
     if !args.places.is_empty() {
         definition.places = args.places;
     }
-    if !does_something && definition == before {
+    if !does_something && !has_options && !is_about_webhook {
         let detail =
             format!("nothing to change in guard {name}; `troupe guard set --help` lists the options");
         return Err(CliError::Usage(detail));
     }
     Ok(definition)
+}
+
+/// What a person may not expect of a guard that was set.
+fn notes(
+    name: &str,
+    before: Option<&GuardDefinition>,
+    guard: &GuardDefinition,
+) -> impl Iterator<Item = String> {
+    let replaced = before.map(does).filter(|before| *before != does(guard));
+    let masks_by_default =
+        !guard.find.is_empty() && guard.action == GuardAction::Mask && guard.places.is_empty();
+    let masks = masks_by_default.then(|| {
+        format!(
+            "note: the guard also masks arguments, so tools store and send the masks; results name the changed arguments. To mask \
+             only results, run `troupe guard set {name} --place results`"
+        )
+    });
+    let replaced =
+        replaced.map(|before| format!("note: this replaces the guard's former function ({before})"));
+    replaced.into_iter().chain(masks)
 }
 
 /// The webhook at another URL.
@@ -395,6 +421,8 @@ mod tests {
         assert!(third.servers.is_empty() && third.webhook.as_ref().unwrap().secret.is_none());
         let other = set(&["--find", "card"], Some(&first)).unwrap();
         assert!(other.webhook.is_none() && other.servers == ["crm"]);
+        let repeated = set(&["--timeout-ms", "500"], Some(&second)).unwrap();
+        assert_eq!(repeated, second);
         assert!(set(&[], Some(&first)).is_err(), "nothing to change");
     }
 

@@ -1,13 +1,15 @@
-//! The fields of log lines for people. External text, such as names, arguments and responses, cannot start a new line, set
-//! colours or change the direction of text.
+//! The lines of the log, without secrets. In lines for people, external text, such as names, arguments and responses, cannot start a
+//! new line, set colours or change the direction of text.
 
 use std::fmt::{self, Debug, Write};
+use std::io;
 
 use tracing::field::{Field, Visit};
 use tracing_subscriber::{
     field::RecordFields,
     fmt::{FormatFields, format::Writer},
 };
+use troupe_actors::sensitive;
 use troupe_protocol::text::Escaped;
 
 /// Formats the fields of events and spans: the message as it is, the others as `name=value`.
@@ -42,7 +44,7 @@ impl Line<'_> {
             }
             name => write!(self.writer, "{name}=")?,
         }
-        write!(Escaped(&mut self.writer), "{value:?}")
+        Escaped(&mut self.writer).write_str(&sensitive::for_log(name, &format!("{value:?}")))
     }
 }
 
@@ -52,6 +54,21 @@ impl Visit for Line<'_> {
         if self.result.is_ok() && !field.name().starts_with("log.") {
             self.result = self.write(field.name(), value);
         }
+    }
+}
+
+/// Writes lines of JSON without secrets. The logger writes each line at once.
+pub struct JsonLines<W>(pub W);
+
+impl<W: io::Write> io::Write for JsonLines<W> {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        self.0
+            .write_all(sensitive::json_for_log(&String::from_utf8_lossy(line)).as_bytes())?;
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
     }
 }
 
@@ -109,6 +126,21 @@ mod tests {
                 "{text}"
             );
         }
+    }
+
+    #[test]
+    fn lines_have_no_secrets() {
+        let text = logged(
+            true,
+            || tracing::warn!(password = %"hunter2", "cannot reach https://ana:hunter2@localhost"),
+        );
+        assert!(
+            text.contains("https://[secret]@localhost") && !text.contains("hunter2"),
+            "{text}"
+        );
+        let mut json = JsonLines(Vec::new());
+        io::Write::write_all(&mut json, br#"{"password":"hunter2"}"#).unwrap();
+        assert_eq!(json.0, br#"{"password":"[secret]"}"#);
     }
 
     #[test]

@@ -18,6 +18,7 @@ use tracing_subscriber::{fmt, layer::SubscriberExt, util::SubscriberInitExt};
 use troupe_actors::{
     access::FirstStart,
     cluster::identity::{ClusterIdentity, NodeRecord},
+    sensitive,
     telemetry::LogLayer,
 };
 use troupe_protocol::{error::Code, observe::ExitReason};
@@ -28,7 +29,7 @@ use super::{
     connect::members,
     error::CliError,
     log_filter,
-    log_format::EscapedFields,
+    log_format::{EscapedFields, JsonLines},
     recovery,
 };
 use crate::tree::{Node, REMOVED};
@@ -148,7 +149,7 @@ fn start_logging(config: &LogConfig, exports_logs: bool) {
             install_logger(lines.with(layer), exports_logs);
         }
         LogFormat::Json => {
-            let layer = fmt::layer().json().with_writer(std::io::stderr);
+            let layer = fmt::layer().json().with_writer(|| JsonLines(std::io::stderr()));
             install_logger(lines.with(layer), exports_logs);
         }
     }
@@ -157,7 +158,11 @@ fn start_logging(config: &LogConfig, exports_logs: bool) {
 /// The export layer exists only if something is exported, because every event passes each layer.
 fn install_logger(logger: impl Subscriber + Send + Sync + 'static, exports_logs: bool) {
     let _ = if exports_logs {
-        logger.with(LogLayer).try_init()
+        logger
+            .with(LogLayer {
+                without_secrets: sensitive::for_log,
+            })
+            .try_init()
     } else {
         logger.try_init()
     };

@@ -82,7 +82,10 @@ fn instructions(
         let view = registry.view();
         let introduced = view.enabled().filter_map(|entry| {
             let info = upstreams.info(&entry.name)?;
-            ServerInstructions::of(entry.name.as_str(), info.instructions.as_deref())
+            let shown = upstreams
+                .gate()
+                .shown_instructions(&entry.name, info.instructions.as_deref());
+            ServerInstructions::of(entry.name.as_str(), shown.as_deref())
         });
         longer_than_share(introduced.collect())
     })

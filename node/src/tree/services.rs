@@ -179,11 +179,15 @@ pub async fn build(
     );
     upstreams.gate().approve_with(approvals.clone());
     upstreams.gate().guard_with(guards.clone());
-    let offered = upstreams.downgrade();
-    guards.on_offers(Box::new(move |server| {
-        if let Some(upstreams) = offered.upgrade() {
-            upstreams.tools_changed(server);
-        }
+    guards.tag_uris_with(ground.cluster_key.as_bytes());
+    let (offered, registered) = (upstreams.downgrade(), registry.clone());
+    guards.on_offers(Box::new(move |server| match (offered.upgrade(), server) {
+        (Some(upstreams), Some(server)) => upstreams.tools_changed(server),
+        (Some(upstreams), None) => registered
+            .view()
+            .enabled()
+            .for_each(|entry| upstreams.tools_changed(&entry.name)),
+        (None, _) => {}
     }));
     if let Some(records) = &call_records {
         upstreams.gate().record_to(Arc::new(records.clone()));

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use troupe_tests::mcp::{self, Era};
 use troupe_tests::node::free_address;
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Cluster, Node, eventually};
+use troupe_tests::{Cluster, Node, eventually, parts};
 
 const CHANGING: &str = env!("CARGO_BIN_EXE_changing-server");
 const CALL: &str = "/api/v1/servers/shop/tools/echo/call";
@@ -47,7 +47,11 @@ async fn sensitive_data_is_masked_refused_or_noted() {
     assert_eq!(echo(&node, text).await, masked);
     let client = node.mcp("/mcp", Era::Legacy).await;
     let result = mcp::call(&client, "shop__echo", json!({ "text": text })).await;
-    assert_eq!(mcp::text(&result.expect("a result")), masked);
+    let notice = "Troupe changed the argument `text` before the server received the call (guard \"privacy\" masked email, card).";
+    assert_eq!(
+        mcp::text(&result.expect("a result")),
+        format!("{masked}\n{notice}")
+    );
     let records = node.api.get("/api/v1/call-records?server=shop").await.ok();
     let guards = records["items"][0]["guards"].to_string();
     assert!(
@@ -71,6 +75,179 @@ async fn sensitive_data_is_masked_refused_or_noted() {
         .problem(422, "T4214");
     node.cli(&["guard", "remove", "privacy"]).await.ok();
     assert_eq!(echo(&node, text).await, text);
+}
+
+/// A made-up token, assembled here so that scanners do not report this file.
+fn token() -> String {
+    format!("gsk_{}", "a1B2".repeat(13))
+}
+
+#[tokio::test]
+async fn spacing_and_encodings_hide_nothing() {
+    let (node, _upstream) = shop().await;
+    let set = [
+        "guard",
+        "set",
+        "all",
+        "--find",
+        "email,card,iban,secret",
+        "--place",
+        "results",
+    ];
+    node.cli(&set).await.ok();
+    let ordinary = "logo@2x.png git@github.com:acme/web.git";
+    let text = format!(
+        "4111 1111 1111 1111 123, DE89-3704-0044-0532-0130-00, ?to=ana%40example.com, {}, password=hunter2 {ordinary}",
+        token()
+    );
+    let masked =
+        "[masked card] 123, [masked iban], ?to=[masked email], [masked secret], password=[masked secret]";
+    assert_eq!(echo(&node, &text).await, format!("{masked} {ordinary}"));
+}
+
+#[tokio::test]
+async fn the_caller_is_told_of_changed_arguments() {
+    let (node, _upstream) = shop().await;
+    node.cli(&["guard", "set", "privacy", "--find", "email"])
+        .await
+        .ok();
+    let result = node
+        .call_tool("shop", "echo", json!({ "text": "ana@example.com" }))
+        .await;
+    assert_eq!(
+        result["content"][1]["text"],
+        "Troupe changed the argument `text` before the server received the call (guard \"privacy\" masked email)."
+    );
+    let read = json!({ "uri": "shop://customers/ana%40example.com" });
+    let refused = node.api.post("/api/v1/servers/shop/resources/read", &read).await;
+    refused.problem(403, "T4211");
+}
+
+#[tokio::test]
+async fn setting_a_guard_again_changes_nothing() {
+    let node = Node::start().await;
+    let first = [
+        "guard", "set", "privacy", "--find", "email", "--action", "refuse", "--tool", "pay*",
+    ];
+    node.cli(&first).await.ok();
+    for again in [
+        &first[..],
+        &first[..5],
+        &["guard", "set", "privacy", "--action", "refuse"],
+    ] {
+        node.cli(again).await.ok();
+        let guards = node.api.get("/api/v1/guards").await.ok();
+        let definition = json!({ "find": ["email"], "action": "refuse", "tools": ["pay*"] });
+        assert_eq!(guards["items"][0]["definition"], definition);
+    }
+}
+
+/// What the client of `parts::contacts` receives at an endpoint.
+async fn received(client: &[String], node: &Node, path: &str) -> String {
+    let mut command = tokio::process::Command::new(&client[0]);
+    command.args(&client[1..]).arg(node.url(path)).arg(&node.key);
+    let output = command.kill_on_drop(true).output().await.unwrap();
+    assert!(output.status.success(), "{path}: {output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn assert_masked(received: &str, texts: &str) {
+    assert!(!received.contains("ana@"), "{received}");
+    for text in texts.split(' ') {
+        assert!(
+            received.contains(&format!("{text} [masked email]")),
+            "{text}: {received}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn every_text_is_masked_and_results_fit_their_schema() {
+    let Some((server, client)) = parts::contacts() else {
+        return;
+    };
+    let node = Node::start().await;
+    node.add_server("contacts", &server).await;
+    node.wait_tools("contacts").await;
+    node.cli(&["guard", "set", "privacy", "--find", "email,card"])
+        .await
+        .ok();
+    // The definitions that count as accepted are those without masks.
+    node.cli(&["guard", "set", "definitions", "--hold-changed-tools"])
+        .await
+        .ok();
+    for path in ["/mcp", "/mcp/servers/contacts"] {
+        let texts = "instructions description progress log form sampling completion resource file";
+        assert_masked(&received(&client, &node, path).await, texts);
+    }
+}
+
+#[tokio::test]
+async fn a_guard_of_a_virtual_server_covers_the_calls_through_it() {
+    let Some((server, client)) = parts::contacts() else {
+        return;
+    };
+    let node = Node::start().await;
+    node.add_server("contacts", &server).await;
+    node.wait_tools("contacts").await;
+    let items = json!([
+        { "server": "contacts", "name": "find", "as": "desk_find" },
+        { "server": "contacts", "name": "greet", "kind": "prompt" },
+    ]);
+    node.api
+        .put("/api/v1/virtual/desk", &json!({ "items": items }))
+        .await
+        .ok();
+    let set = ["guard", "set", "privacy", "--find", "email", "--server", "desk"];
+    node.cli(&set).await.ok();
+    let of_tool = "description progress log form sampling";
+    assert_masked(&received(&client, &node, "/mcp/virtual/desk").await, of_tool);
+    let direct = received(&client, &node, "/mcp").await;
+    assert!(!direct.contains("[masked"), "{direct}");
+
+    node.cli(&["guard", "set", "privacy", "--tool", "desk_find"])
+        .await
+        .ok();
+    let seen = received(&client, &node, "/mcp/virtual/desk").await;
+    assert!(
+        seen.contains("form [masked email]") && seen.contains("completion ana@"),
+        "{seen}"
+    );
+    let hold = json!({ "hold_changed_tools": true, "servers": ["desk"] });
+    node.api
+        .put("/api/v1/guards/held", &hold)
+        .await
+        .problem(422, "T4214");
+}
+
+#[tokio::test]
+async fn logs_have_no_secrets() {
+    let node = Node::start().await;
+    let script = "echo \"KeyError: $0$1\" >&2; exit 1";
+    let token = token();
+    let (start, end) = token.split_at(3);
+    node.cli(&["server", "add", "broken", "--", "sh", "-c", script, start, end])
+        .await
+        .ok();
+    let log = eventually("the server's line", WITHIN, async || {
+        node.api
+            .post(
+                "/api/v1/servers/broken/tools/any/call",
+                &json!({ "arguments": {} }),
+            )
+            .await;
+        let log = node.cli(&["server", "log", "broken"]).await.ok();
+        let has_line = log
+            .lines()
+            .any(|line| line.contains("KeyError") && !line.contains("echo"));
+        has_line.then_some(log)
+    })
+    .await;
+    assert!(
+        log.contains("KeyError: [secret]") && !log.contains(&token),
+        "{log}"
+    );
+    assert!(!node.log().contains(&token));
 }
 
 #[tokio::test]

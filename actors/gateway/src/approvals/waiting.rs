@@ -246,7 +246,7 @@ impl ApprovalsHandle {
         let mut changes = self.context.records.follow();
         let mut policy_changes = self.context.policy.changes();
         let approval = question.approval();
-        let webhooks = self.context.guards.decide_approval(&approval, deadline);
+        let webhooks = self.context.guards.decide_approval(&approval, call, deadline);
         let mut webhooks = std::pin::pin!(webhooks.fuse());
         let mut has_timed_out = deadline.is_over();
         loop {

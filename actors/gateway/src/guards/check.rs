@@ -9,29 +9,39 @@ use troupe_protocol::guard::{Guard, GuardAction, GuardPlace, GuardWebhook};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::limits::WhenUnavailable;
-use troupe_protocol::mcp::{Era, method};
+use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_runtime::Deadline;
 
+use super::change_notice::ChangeNotice;
+use super::definition::{Route, Tool};
 use super::error::GuardRefusal;
 use super::kept::{self, LargeResult};
-use super::mask::{self, Found};
+use super::screen::HANDLES;
 use super::storage::View;
 use super::webhook::{self, Event, Verdict, VerdictAction};
 use super::{GuardsHandle, copies};
 use crate::policy::CallContext;
+use crate::sensitive::{Found, Masker, Purpose};
 use crate::upstream::UpstreamError;
 
 /// Larger arguments and results are not checked. They are refused, or noted as too large.
 const CHECKED_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Larger texts are checked on a thread for long work.
 const CHECKED_AT_ONCE_BYTES_MAX: usize = 64 * 1024;
-/// Requests whose results guards check.
+/// Requests whose results webhooks receive.
 const WITH_RESULTS: [&str; 5] = [
     method::TOOLS_CALL,
     method::RESOURCES_READ,
     method::PROMPTS_GET,
     method::TASKS_GET,
     method::TASKS_RESULT,
+];
+
+const LISTS: [ListKind; 4] = [
+    ListKind::Tools,
+    ListKind::Prompts,
+    ListKind::Resources,
+    ListKind::ResourceTemplates,
 ];
 
 /// The outcome of a check.
@@ -41,6 +51,10 @@ pub(crate) struct Checked {
     pub changed: Option<Box<RawValue>>,
     /// For the record of calls.
     pub notes: Vec<String>,
+    /// What each guard has changed, for the caller.
+    changes: Vec<String>,
+    /// Set if arguments were changed.
+    pub notice: Option<ChangeNotice>,
 }
 
 /// A call as webhooks see it.
@@ -61,8 +75,9 @@ struct CallSeen<'a> {
 /// A part of a call that guards check.
 struct Part<'a> {
     request: &'a CallContext<'a>,
-    tool: Option<&'a str>,
+    tool: Tool<'a>,
     place: GuardPlace,
+    uri_key: [u8; 32],
 }
 
 impl GuardsHandle {
@@ -75,19 +90,41 @@ impl GuardsHandle {
         request: &CallContext<'_>,
         deadline: Deadline,
     ) -> Result<Checked, GuardRefusal> {
-        if !matches!(request.method, method::TOOLS_CALL | method::PROMPTS_GET) {
-            return Ok(Checked::default());
-        }
         let name = request.name();
-        let part = Part {
+        let part = self.part(request, name.as_deref(), GuardPlace::Arguments);
+        if !part.has_arguments() {
+            let view = self.context.view.load_full();
+            let mut checked = Checked::default();
+            if let Some(params) = request.params.filter(|_| {
+                matches!(
+                    request.method,
+                    method::RESOURCES_READ | method::COMPLETION_COMPLETE
+                )
+            }) {
+                for text in edit::find(params, ["uri", "argument", "context"])
+                    .into_iter()
+                    .flatten()
+                {
+                    find(&view, &part, text, &mut checked).await?;
+                }
+            }
+            return Ok(checked);
+        }
+        let mut checked = self.check(&part, request.arguments(), deadline).await?;
+        if let Some((params, arguments)) = request.params.zip(checked.changed.take()) {
+            checked.changed = with_arguments(params, &arguments);
+            checked.notice = ChangeNotice::of(request.arguments(), &arguments, &checked.changes);
+        }
+        Ok(checked)
+    }
+
+    fn part<'a>(&self, request: &'a CallContext<'a>, name: Option<&'a str>, place: GuardPlace) -> Part<'a> {
+        Part {
             request,
-            tool: name.as_deref().filter(|_| request.is_tool_call()),
-            place: GuardPlace::Arguments,
-        };
-        let checked = self.check(&part, request.arguments(), deadline).await?;
-        let params = request.params.zip(checked.changed.as_deref());
-        let changed = params.and_then(|(params, arguments)| with_arguments(params, arguments));
-        Ok(Checked { changed, ..checked })
+            tool: Tool::of(request, name),
+            place,
+            uri_key: self.uri_key(),
+        }
     }
 
     /// Checks the reply of a server, and stores large results.
@@ -98,21 +135,20 @@ impl GuardsHandle {
         reply: RawReply,
         deadline: Deadline,
     ) -> (Result<RawReply, UpstreamError>, Vec<String>) {
-        if request.method == method::TOOLS_LIST {
-            return (Ok(self.shown_page(request.server, reply)), Vec::new());
-        }
-        if !WITH_RESULTS.contains(&request.method) {
-            return (Ok(reply), Vec::new());
+        let list = LISTS.into_iter().find(|kind| kind.method() == request.method);
+        if let (Some(kind), RawReply::Result(_)) = (list, &reply) {
+            let page = match kind {
+                ListKind::Tools => self.shown_page(request.server, reply),
+                _ => reply,
+            };
+            return (Ok(self.masked_page(request, kind, page)), Vec::new());
         }
         let name = request.name();
-        let tool = name.as_deref().filter(|_| request.is_tool_call());
-        let part = Part {
-            request,
-            tool: tool.or(request.task_tool),
-            place: GuardPlace::Results,
-        };
+        let part = self.part(request, name.as_deref(), GuardPlace::Results);
         let (RawReply::Result(text) | RawReply::Error(text)) = &reply;
-        let Checked { changed, mut notes } = match self.check(&part, Some(text), deadline).await {
+        let Checked {
+            changed, mut notes, ..
+        } = match self.check(&part, Some(text), deadline).await {
             Ok(checked) => checked,
             Err(GuardRefusal { code, reason, notes }) => {
                 let withheld = UpstreamError::Withheld {
@@ -156,7 +192,12 @@ impl GuardsHandle {
         }
         let mut is_changed = false;
         for guard in part.guards(&view) {
-            let Some(webhook) = &guard.definition.webhook else {
+            let Some(webhook) = guard
+                .definition
+                .webhook
+                .as_ref()
+                .filter(|_| part.is_for_webhooks(guard))
+            else {
                 continue;
             };
             let seen = checked.changed.as_deref().or(text);
@@ -165,6 +206,9 @@ impl GuardsHandle {
                 .await?
             {
                 checked.changed = Some(changed);
+                checked
+                    .changes
+                    .push(format!("by the webhook of guard {:?}", guard.name));
                 is_changed = true;
             }
         }
@@ -172,6 +216,7 @@ impl GuardsHandle {
             let mut again = Checked::default();
             find(&view, part, &changed, &mut again).await?;
             checked.notes.append(&mut again.notes);
+            checked.changes.append(&mut again.changes);
             checked.changed = again.changed.or(Some(changed));
         }
         Ok(checked)
@@ -258,13 +303,14 @@ impl GuardsHandle {
     pub(crate) async fn decide_approval(
         &self,
         approval: &CallApproval,
+        call: &CallContext<'_>,
         deadline: Deadline,
     ) -> Option<(String, CallApprovalDecision)> {
         let view = self.context.view.load_full();
         let guards = view.about(
             GuardPlace::Approvals,
-            approval.server.as_str(),
-            Some(&approval.tool),
+            Route::of(call),
+            Tool::Named(&approval.tool),
         );
         for guard in guards {
             let Some(webhook) = &guard.definition.webhook else {
@@ -295,7 +341,9 @@ impl GuardsHandle {
 
     /// Stores a large result. Returns the link that the client gets instead.
     async fn keep(&self, part: &Part<'_>, era: Era, result: &RawValue) -> Option<Box<RawValue>> {
-        let tool = part.tool.filter(|_| part.request.is_tool_call())?;
+        let (Tool::Named(tool), true) = (part.tool, part.request.is_tool_call()) else {
+            return None;
+        };
         let view = self.context.view.load_full();
         let limits = part
             .guards(&view)
@@ -333,7 +381,18 @@ impl GuardsHandle {
 
 impl Part<'_> {
     fn guards<'a>(&'a self, view: &'a View) -> impl Iterator<Item = &'a Guard> {
-        view.about(self.place, self.request.server.as_str(), self.tool)
+        view.about(self.place, Route::of(self.request), self.tool)
+    }
+
+    /// Whether the request has arguments that guards can change.
+    fn has_arguments(&self) -> bool {
+        matches!(self.request.method, method::TOOLS_CALL | method::PROMPTS_GET)
+    }
+
+    /// A webhook for some tools receives only what certainly belongs to these.
+    fn is_for_webhooks(&self, guard: &Guard) -> bool {
+        let is_certain = guard.definition.tools.is_empty() || !matches!(self.tool, Tool::Any);
+        is_certain && WITH_RESULTS.contains(&self.request.method)
     }
 }
 
@@ -359,7 +418,13 @@ async fn find(
         .guards(view)
         .filter(|guard| !guard.definition.find.is_empty());
     for guard in guards {
-        let action = guard.definition.action;
+        let action = match guard.definition.action {
+            // A masked address or beginning of a word would ask for something else.
+            GuardAction::Mask if part.place == GuardPlace::Arguments && !part.has_arguments() => {
+                GuardAction::Refuse
+            }
+            action => action,
+        };
         let seen = checked.changed.as_deref().unwrap_or(text).get();
         let refused = |what: &str| GuardRefusal {
             code: Code::GuardRefused,
@@ -374,7 +439,7 @@ async fn find(
             ),
             notes: vec![format!("{}: refused {what} in {}", guard.name, part.place)],
         };
-        let Some(found) = look_through(seen, guard).await else {
+        let Some(found) = look_through(seen, guard, part).await else {
             match action {
                 GuardAction::Note => checked.notes.push(format!(
                     "{}: skipped {} of more than {CHECKED_BYTES_MAX} bytes",
@@ -406,6 +471,9 @@ async fn find(
                 checked
                     .notes
                     .push(format!("{}: masked {data} in {}", guard.name, part.place));
+                checked
+                    .changes
+                    .push(format!("guard {:?} masked {data}", guard.name));
                 let masked = RawValue::from_string(masked);
                 checked.changed = Some(masked.map_err(|_| refused(&data))?);
             }
@@ -415,17 +483,28 @@ async fn find(
 }
 
 /// Nothing if the text is too large.
-async fn look_through(text: &str, guard: &Guard) -> Option<Found> {
-    let wanted = &guard.definition.find;
+async fn look_through(text: &str, guard: &Guard, part: &Part<'_>) -> Option<Found> {
     if text.len() > CHECKED_BYTES_MAX {
         return None;
     }
+    let (wanted, uri_key, place) = (guard.definition.find.clone(), part.uri_key, part.place);
+    let look = move |text: &str| {
+        let masker = Masker {
+            wanted: &wanted,
+            purpose: Purpose::Guard(&uri_key),
+            spared: if place == GuardPlace::Results {
+                &HANDLES
+            } else {
+                &[]
+            },
+        };
+        masker.json(text)
+    };
     if text.len() <= CHECKED_AT_ONCE_BYTES_MAX {
-        return Some(mask::look_through(text, wanted));
+        return Some(look(text));
     }
-    let (text, wanted) = (text.to_owned(), wanted.clone());
-    let looking = tokio::task::spawn_blocking(move || mask::look_through(&text, &wanted));
-    looking.await.ok()
+    let text = text.to_owned();
+    tokio::task::spawn_blocking(move || look(&text)).await.ok()
 }
 
 fn with_arguments(params: &RawValue, arguments: &RawValue) -> Option<Box<RawValue>> {

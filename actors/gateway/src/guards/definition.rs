@@ -1,11 +1,12 @@
 //! Checks of guard definitions, and the calls that a guard applies to. Pure.
 
+use troupe_protocol::access::Via;
 use troupe_protocol::guard::{Guard, GuardDefinition, GuardPlace};
 use troupe_protocol::server::ServerName;
 use url::Url;
 
 use super::GuardError;
-use crate::policy::matches;
+use crate::policy::{CallContext, matches};
 
 /// Most patterns of servers, and of tools.
 const PATTERNS_MAX: usize = 100;
@@ -95,20 +96,71 @@ pub(super) fn holds_tools_of(definition: &GuardDefinition, server: &ServerName) 
     definition.hold_changed_tools && is_about && !server.is_builtin()
 }
 
-/// Whether a guard checks this place of this server's tool. Prompts and resources have no tool.
-pub(super) fn is_about(guard: &Guard, place: GuardPlace, server: &str, tool: Option<&str>) -> bool {
-    let tools = &guard.definition.tools;
-    is_at(guard, place, server) && (tools.is_empty() || tool.is_some_and(|tool| fits(tools, tool)))
+/// The way of a request to its server.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Route<'a> {
+    pub server: &'a ServerName,
+    pub via: Option<&'a Via>,
 }
 
-/// Whether a guard checks this place of a server, for all or some of its tools.
-pub(super) fn is_at(guard: &Guard, place: GuardPlace, server: &str) -> bool {
-    let GuardDefinition { servers, places, .. } = &guard.definition;
+impl<'a> Route<'a> {
+    pub fn to(server: &'a ServerName) -> Self {
+        Self { server, via: None }
+    }
+
+    pub fn of(request: &CallContext<'a>) -> Self {
+        Self {
+            server: request.server,
+            via: request.principal.via.as_deref(),
+        }
+    }
+}
+
+/// The tool that a text belongs to.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Tool<'a> {
+    /// By its name at its server.
+    Named(&'a str),
+    /// The text belongs to a prompt or resource.
+    None,
+    /// The text can belong to any tool.
+    Any,
+}
+
+impl<'a> Tool<'a> {
+    /// The tool of a request with this [name](CallContext::name).
+    pub fn of(request: &CallContext<'a>, name: Option<&'a str>) -> Self {
+        match name.filter(|_| request.is_tool_call()).or(request.task_tool) {
+            Some(name) => Self::Named(name),
+            None if request.method.starts_with("tasks/") => Self::Any,
+            None => Self::None,
+        }
+    }
+}
+
+/// Whether a guard checks this place of a tool. Servers and tools also count by their names at a virtual server.
+pub(super) fn is_about(guard: &Guard, place: GuardPlace, route: Route<'_>, tool: Tool<'_>) -> bool {
+    let GuardDefinition {
+        servers,
+        tools,
+        places,
+        ..
+    } = &guard.definition;
     let is_place = match places.is_empty() {
         true => place != GuardPlace::Approvals,
         false => places.contains(&place),
     };
-    is_place && (servers.is_empty() || fits(servers, server))
+    let server = route.server.as_str();
+    let is_via = || route.via.is_some_and(|via| fits(servers, via.name.as_str()));
+    let is_tool = || match tool {
+        Tool::Named(name) => {
+            let mut exposed = route.via.into_iter().flat_map(|via| via.names_of(server, name));
+            fits(tools, name) || exposed.any(|name| fits(tools, name))
+        }
+        Tool::None => false,
+        Tool::Any => true,
+    };
+    is_place && (servers.is_empty() || fits(servers, server) || is_via()) && (tools.is_empty() || is_tool())
 }
 
 fn fits(patterns: &[String], name: &str) -> bool {
@@ -196,7 +248,15 @@ mod tests {
             updated_at: Timestamp::default(),
             updated_by: "admin".into(),
         };
-        let looks = |place, server, tool| is_about(&guard, place, server, tool);
+        let looks = |place, server: &str, tool: Option<&str>| {
+            let server = ServerName::new(server).unwrap();
+            is_about(
+                &guard,
+                place,
+                Route::to(&server),
+                tool.map_or(Tool::None, Tool::Named),
+            )
+        };
         assert!(looks(GuardPlace::Results, "crm-eu", Some("get_customer")));
         assert!(!looks(GuardPlace::Arguments, "crm-eu", Some("get_customer")));
         assert!(!looks(GuardPlace::Results, "shop", Some("get_customer")));

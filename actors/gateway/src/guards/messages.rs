@@ -15,7 +15,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::definitions::{self, Compared, Definition};
 use super::kept::{self, FetchBlob, KEPT_SCHEME, KeptResult};
-use super::{GUARDS_MAX, GuardError, GuardsContext, definition, mask};
+use super::{GUARDS_MAX, GuardError, GuardsContext, definition};
 use crate::apply_changes::{apply_everywhere, apply_here};
 use crate::policy::CallContext;
 use troupe_runtime::store::RecordBatch;
@@ -234,15 +234,8 @@ impl GuardsHandle {
         Ok(())
     }
 
-    /// The text of a server's error without the data that guards mask or refuse in results of the server: the text can quote the
-    /// server's output. Webhooks do not receive errors.
-    pub(crate) fn mask_error(&self, server: &ServerName, text: String) -> String {
-        let hidden = self.context.view.load().hidden_in_results(server.as_str());
-        mask::mask_plain(&text, &hidden).unwrap_or(text)
-    }
-
     /// A server's tools without those that are held.
-    pub(crate) fn shown_tools(
+    pub(super) fn without_held(
         &self,
         server: &ServerName,
         given: Arc<Vec<Descriptor>>,

@@ -5,7 +5,8 @@
 //!
 //! # Layout
 //! - here: the actor, which follows the records; `messages`: [`GuardsHandle`]
-//! - `check`: looking through calls and results; `detect`, `mask`: finding and masking data; pure
+//! - `check`: looking through calls and results for [sensitive data](crate::sensitive); `screen`: all other texts of servers
+//! - `change_notice`: telling callers of changed arguments
 //! - `webhook`: asking webhooks; `kept`: large results; `copies`: their second copies
 //! - `definitions`: tools that have changed; `baseline`: the definitions that count as accepted when a guard is set
 //! - `definition`: what a guard says; `storage`: the records
@@ -13,15 +14,15 @@
 //! State: replicated (trees `guards`, `tool_definitions`, `kept_results`). The content of kept results is on two nodes.
 
 mod baseline;
+mod change_notice;
 mod check;
 mod copies;
 mod definition;
 mod definitions;
-mod detect;
 mod error;
 mod kept;
-mod mask;
 mod messages;
+mod screen;
 mod storage;
 mod webhook;
 
@@ -38,6 +39,7 @@ pub use error::GuardError;
 pub use kept::FetchBlob;
 pub use messages::{CheckedGuard, GuardsHandle, GuardsMessage, SeenTools};
 pub(crate) use messages::{is_kept, no_kept_result};
+pub(crate) use screen::Screen;
 
 use crate::policy::PolicyHandle;
 use crate::vault::VaultHandle;
@@ -59,8 +61,8 @@ pub fn open_trees(store: &Store) {
     GuardTrees::open(store);
 }
 
-/// Callback for a server that may offer other tools than before.
-pub type OnOffers = dyn Fn(&ServerName) + Send + Sync;
+/// Callback for a server that may offer other tools than before; `None` stands for all servers.
+pub type OnOffers = dyn Fn(Option<&ServerName>) + Send + Sync;
 
 /// Shared by actor and handle.
 pub(crate) struct GuardsContext {
@@ -75,6 +77,8 @@ pub(crate) struct GuardsContext {
     copying: Semaphore,
     /// Called for servers that may offer other tools than before.
     on_offers: OnceLock<Box<OnOffers>>,
+    /// Key of the tags in masked addresses.
+    uri_key: OnceLock<[u8; 32]>,
 }
 
 /// The actor under this path, and the handle to it.
@@ -103,6 +107,7 @@ pub fn actor(
         fetch: OnceLock::new(),
         copying: Semaphore::new(copies::COPIES_AT_ONCE_MAX),
         on_offers: OnceLock::new(),
+        uri_key: OnceLock::new(),
     });
     let handle = GuardsHandle {
         mailbox: mailbox.clone(),
@@ -190,7 +195,12 @@ impl Guards {
         let view = Arc::new(view);
         self.context.view.store(Arc::clone(&view));
         if let Some(on_offers) = self.context.on_offers.get() {
-            view.other_offers(&before).for_each(on_offers);
+            view.other_offers(&before)
+                .for_each(|server| on_offers(Some(server)));
+            // Clients keep descriptions and output schemas.
+            if view.hiding().ne(before.hiding()) {
+                on_offers(None);
+            }
         }
         Ok(())
     }

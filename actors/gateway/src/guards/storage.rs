@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-use troupe_protocol::guard::{Guard, GuardAction, GuardPlace, SensitiveData};
+use troupe_protocol::guard::{Guard, GuardAction, GuardDefinition, GuardPlace};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed};
 
-use super::definition;
+use super::definition::{self, Route, Tool};
 use super::definitions::{Accepted, ToolRecord};
 use super::kept::KeptResult;
+use super::screen::MaskedLists;
 
 const GUARDS_TREE: &str = "guards";
 const TOOLS_TREE: &str = "tool_definitions";
@@ -37,6 +38,7 @@ pub(super) struct View {
     pub changed: Arc<BTreeMap<ServerName, u32>>,
     /// How many results are kept.
     pub kept: usize,
+    pub masked_lists: Arc<MaskedLists>,
 }
 
 impl GuardTrees {
@@ -67,6 +69,10 @@ impl GuardTrees {
             guards: match has_changed(GUARDS_TREE) {
                 true => self.guards.scan_prefix("").collect::<Result<_, _>>()?,
                 false => before.guards.clone(),
+            },
+            masked_lists: match has_changed(GUARDS_TREE) {
+                true => Arc::default(),
+                false => Arc::clone(&before.masked_lists),
             },
             accepted,
             changed: changed_tools,
@@ -123,23 +129,25 @@ impl View {
     pub fn about<'a>(
         &'a self,
         place: GuardPlace,
-        server: &'a str,
-        tool: Option<&'a str>,
+        route: Route<'a>,
+        tool: Tool<'a>,
     ) -> impl Iterator<Item = &'a Guard> {
         let guards = self.guards.values();
-        guards.filter(move |guard| definition::is_about(guard, place, server, tool))
+        guards.filter(move |guard| definition::is_about(guard, place, route, tool))
     }
 
-    /// The data that guards mask or refuse in results of a server, whichever tools the guards name.
-    pub fn hidden_in_results(&self, server: &str) -> Vec<SensitiveData> {
-        let hides = |guard: &&Guard| {
-            guard.definition.action != GuardAction::Note
-                && definition::is_at(guard, GuardPlace::Results, server)
-        };
-        let hiding = self.guards.values().filter(hides);
-        hiding
-            .flat_map(|guard| guard.definition.find.iter().copied())
-            .collect()
+    /// The guards that mask or refuse data.
+    pub fn hiding(&self) -> impl Iterator<Item = &GuardDefinition> {
+        self.guards
+            .values()
+            .map(|guard| &guard.definition)
+            .filter(|guard| hides(guard))
+    }
+
+    /// Whether a guard masks or refuses data in the results of any tool, prompt or resource of a server.
+    pub fn hides_in_results(&self, route: Route<'_>) -> bool {
+        let mut guards = self.about(GuardPlace::Results, route, Tool::Any);
+        guards.any(|guard| hides(&guard.definition))
     }
 
     /// The servers that may offer other tools than before: a changed tool was accepted, or changed tools are now held.
@@ -171,10 +179,14 @@ impl View {
     }
 }
 
+fn hides(guard: &GuardDefinition) -> bool {
+    !guard.find.is_empty() && guard.action != GuardAction::Note
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_protocol::guard::GuardDefinition;
+    use troupe_protocol::guard::SensitiveData;
     use troupe_protocol::id::NodeId;
     use troupe_protocol::time::Timestamp;
     use ulid::Ulid;
@@ -207,15 +219,14 @@ mod tests {
                 guards: BTreeMap::from([(guard.name.clone(), guard)]),
                 ..View::default()
             };
-            view.hidden_in_results(at)
+            view.hides_in_results(Route::to(&server(at)))
         };
         for action in [GuardAction::Mask, GuardAction::Refuse] {
-            let hidden = hidden(action, GuardPlace::Results, "crm-eu");
-            assert_eq!(hidden, [SensitiveData::Email]);
+            assert!(hidden(action, GuardPlace::Results, "crm-eu"));
         }
-        assert!(hidden(GuardAction::Note, GuardPlace::Results, "crm-eu").is_empty());
-        assert!(hidden(GuardAction::Mask, GuardPlace::Arguments, "crm-eu").is_empty());
-        assert!(hidden(GuardAction::Mask, GuardPlace::Results, "shop").is_empty());
+        assert!(!hidden(GuardAction::Note, GuardPlace::Results, "crm-eu"));
+        assert!(!hidden(GuardAction::Mask, GuardPlace::Arguments, "crm-eu"));
+        assert!(!hidden(GuardAction::Mask, GuardPlace::Results, "shop"));
     }
 
     #[tokio::test]

@@ -50,7 +50,11 @@ impl Gateway {
             Endpoint::Server(server) => {
                 let upstream = self.connect_to_introduce(server, principal).await;
                 let upstream = upstream.map_err(|refusal| self.told_to(Audience::of(principal), refusal))?;
-                Ok(of_server(client, &upstream.info()))
+                let (info, gate) = (upstream.info(), self.parts.upstreams.gate());
+                Ok(Introduction {
+                    instructions: gate.shown_instructions(server, info.instructions.as_deref()),
+                    ..of_server(client, &info)
+                })
             }
             Endpoint::Virtual(name) => {
                 let server = self.parts.virtual_servers.get(name.as_str());
@@ -91,10 +95,12 @@ impl Gateway {
             if let Some(apps) = info.capabilities["extensions"].get(extensions::APPS) {
                 introduction.capabilities["extensions"][extensions::APPS] = apps.clone();
             }
-            of_servers.extend(ServerInstructions::of(
-                server.as_str(),
-                info.instructions.as_deref(),
-            ));
+            let shown = self
+                .parts
+                .upstreams
+                .gate()
+                .shown_instructions(&server, info.instructions.as_deref());
+            of_servers.extend(ServerInstructions::of(server.as_str(), shown.as_deref()));
         }
         introduction.instructions = Some(instructions::together(INSTRUCTIONS, &of_servers));
     }

@@ -153,7 +153,12 @@ impl Gateway {
             if !is_shown {
                 continue;
             }
-            let thing = match found.and_then(|thing| shaped(thing, item)) {
+            let gate = self.parts.upstreams.gate();
+            let masked = found
+                .as_ref()
+                .ok()
+                .and_then(|thing| gate.shown_item(principal, &item.server, kind, thing));
+            let thing = match found.and_then(|thing| shaped(masked.as_ref().unwrap_or(thing), item)) {
                 Ok(thing) => thing,
                 Err(reason) => {
                     missing.push((item.server.clone(), reason));

@@ -72,7 +72,7 @@ impl PooledServer {
     /// The same for the text of an error.
     pub(super) fn masked_text(&self, text: String) -> String {
         match self.gate.guards() {
-            Some(guards) => guards.mask_error(&self.name, text),
+            Some(guards) => guards.mask_text(&self.name, text),
             None => text,
         }
     }
@@ -130,7 +130,7 @@ impl UpstreamError {
     }
 
     /// The error with its free text changed, which can quote the server.
-    fn with_text(mut self, change: impl FnOnce(String) -> String) -> Self {
+    pub(super) fn with_text(mut self, change: impl FnOnce(String) -> String) -> Self {
         if let Self::Unreachable { reason, .. }
         | Self::Secret { reason, .. }
         | Self::Died { reason, .. }

@@ -35,6 +35,7 @@ use super::watch::{Watch, WatchError};
 
 mod guarded;
 mod logins;
+mod screened;
 mod server;
 
 pub(super) use server::Target;

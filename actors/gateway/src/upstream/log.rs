@@ -125,7 +125,7 @@ impl LogRing {
     }
 
     pub(super) fn push(&self, source: LogSource, level: Option<String>, text: &str) {
-        let mut text = self.clean(text);
+        let mut text = crate::sensitive::for_log("", &self.clean(text)).into_owned();
         if text.len() > LOG_LINE_BYTES_MAX {
             let cut = text.floor_char_boundary(LOG_LINE_BYTES_MAX);
             text.truncate(cut);

@@ -16,6 +16,7 @@ use troupe_protocol::server::ServerName;
 
 use super::calls::{CallTable, CallerId, Unattributed};
 use super::roots;
+use crate::guards::Screen;
 
 /// Capacity of the queue of questions for the client of one call; further questions are rejected.
 const QUESTIONS_WAITING_MAX: usize = 16;
@@ -27,6 +28,7 @@ pub struct QuestionsTo {
     profile: Profile,
     sender: mpsc::Sender<Question>,
     open: Arc<OpenQuestions>,
+    screen: Option<Arc<Screen>>,
 }
 
 /// The questions that may belong to a call and have no answer yet.
@@ -48,8 +50,15 @@ impl QuestionsTo {
             profile,
             sender,
             open,
+            screen: None,
         };
         (to, questions)
+    }
+
+    /// The same receiver, for questions without the data that guards hide.
+    pub(super) fn through(self, screen: Screen) -> Self {
+        let screen = Some(Arc::new(screen));
+        Self { screen, ..self }
     }
 
     /// What the client can answer.
@@ -91,6 +100,11 @@ impl QuestionsTo {
             }
             question.routing.put_through.push(*id);
             question.routing.through = Some(PutThrough::new(&call.open));
+            if let Some((screen, params)) = call.screen.as_ref().zip(question.params.as_mut())
+                && let Some(masked) = screen.params(params)
+            {
+                *params = masked;
+            }
             match call.sender.try_send(question) {
                 Ok(()) => return Ok(()),
                 Err(refused) => question = refused.into_inner(),

@@ -35,7 +35,7 @@ impl UpstreamsHandle {
         let trial = self.try_out_for(name, &transport, profile, Some(deadline.remaining()));
         let (_, tools) = trial.await.outcome?;
         Ok(match self.gate().guards() {
-            Some(guards) => guards.shown_tools(name, tools),
+            Some(guards) => guards.shown_list(name, ListKind::Tools, tools),
             None => tools,
         })
     }

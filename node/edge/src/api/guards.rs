@@ -12,6 +12,7 @@ use troupe_protocol::{
     guard::{Guard, GuardDefinition, ToolAcceptance, ToolChange},
     health::HealthStatus,
     known_fields::KnownFields,
+    mcp::ListKind,
     server::ServerName,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -74,6 +75,22 @@ async fn set_with_baseline(
     definition: GuardDefinition,
     by: &Principal,
 ) -> Result<Guard, GuardError> {
+    let is_only_virtual = |name: &&String| {
+        state.virtual_servers.get(name).is_some() && state.registry.view().get(name).is_none()
+    };
+    if let Some(name) = definition
+        .servers
+        .iter()
+        .find(is_only_virtual)
+        .filter(|_| definition.hold_changed_tools)
+    {
+        return Err(GuardError::Invalid {
+            field: "`servers`".to_owned(),
+            reason: format!(
+                "names the virtual server {name}, but `hold_changed_tools` applies to whole servers; name the servers behind {name}"
+            ),
+        });
+    }
     let guard = state.guards.check_definition(name, definition).await?;
     let deadline = state.work_deadline().earlier(Deadline::within(LISTED_WITHIN));
     let servers = newly_held(state, guard.definition()).into_iter();
@@ -105,7 +122,14 @@ fn newly_held(state: &EdgeState, definition: &GuardDefinition) -> Vec<ServerName
 
 /// Accepts the definitions that a server lists. For a server that does not respond, the next list counts as accepted.
 async fn accept_listed(state: &EdgeState, server: &ServerName, deadline: Deadline) -> Result<(), GuardError> {
-    let listed = async { state.upstreams.get(server, deadline).await?.tools(deadline).await };
+    let listed = async {
+        state
+            .upstreams
+            .get(server, deadline)
+            .await?
+            .list_as_given(ListKind::Tools, deadline)
+            .await
+    };
     match listed.await {
         Ok(tools) => state.guards.accept_listed(server, &tools).await,
         Err(error) => {

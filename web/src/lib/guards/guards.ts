@@ -20,7 +20,7 @@ export type GuardDraft = {
 };
 
 export const DATA: Record<SensitiveData, string> = {
-  secret: "API keys, tokens and private keys",
+  secret: "API keys, tokens, passwords and private keys",
   email: "email addresses",
   card: "payment card numbers",
   iban: "bank account numbers (IBAN)",

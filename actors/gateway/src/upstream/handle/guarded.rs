@@ -74,7 +74,7 @@ impl UpstreamHandle {
             true => form::take_answer(&mut params),
             false => None,
         };
-        let mut notes = Vec::new();
+        let (mut notes, mut notice) = (Vec::new(), None);
         let request = CallContext {
             params: params.as_deref(),
             ..base
@@ -88,7 +88,7 @@ impl UpstreamHandle {
             let permitted = self.check_before_guards(&request, deadline).await;
             permitted.map_err(|refused| refused.into_error(request.server, request.subject()))?;
             let checked = self.checked(&request, deadline).await?;
-            notes = checked.notes;
+            (notes, notice) = (checked.notes, checked.notice);
             params = checked.changed.or(params);
         }
         let request = CallContext {
@@ -108,9 +108,11 @@ impl UpstreamHandle {
             Err(NotEntered::Answered(result)) => return Ok(RawReply::Result(result)),
         };
         permit.note(notes);
+        let guards = gate.guards().filter(|_| is_guarded);
+        let screen = guards.and_then(|guards| guards.screen(&request));
         let mut reply = tokio::select! {
             biased;
-            reply = self.forward(method, params.as_deref(), options) => reply,
+            reply = self.forward_screened(&request, options, screen) => reply,
             withdrawn = self.withdrawn(&request, &mut permit, deadline) => Err(withdrawn),
         };
         if let Some(grant) = grant
@@ -131,7 +133,10 @@ impl UpstreamHandle {
             };
         }
         permit.finish(&reply);
-        reply
+        match notice {
+            Some(notice) => reply.map(|reply| notice.add_to(reply)),
+            None => reply,
+        }
     }
 
     /// Rejects a request before the guards if access rules deny it or it exceeds a limit.
@@ -156,7 +161,12 @@ impl UpstreamHandle {
             return Ok(Checked::default());
         };
         let refused = |code, reason, notes| {
-            self.gate().record_refusal(request, None, code, notes);
+            // The record has the address of a read, which a guard may have refused.
+            let params = request
+                .params
+                .filter(|_| request.method != method::RESOURCES_READ);
+            self.gate()
+                .record_refusal(&CallContext { params, ..*request }, None, code, notes);
             held(request, code, reason)
         };
         // With repeated members, the server could read another name or other arguments than the guards.

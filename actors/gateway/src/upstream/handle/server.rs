@@ -320,8 +320,7 @@ impl UpstreamHandle {
         }
     }
 
-    /// The server's list of this kind, with unchanged entries. Cached until the server announces a change. Tools that
-    /// [guards](crate::guards) hold are left out.
+    /// The server's list of this kind, as [guards](crate::guards) show it. Cached until the server announces a change.
     ///
     /// # Errors
     /// [`UpstreamError`].
@@ -332,12 +331,16 @@ impl UpstreamHandle {
     ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
         let things = self.list_as_given(kind, deadline).await?;
         match self.gate().guards() {
-            Some(guards) if kind == ListKind::Tools => Ok(guards.shown_tools(self.name(), things)),
-            _ => Ok(things),
+            Some(guards) => Ok(guards.shown_list(self.name(), kind, things)),
+            None => Ok(things),
         }
     }
 
-    pub(super) async fn list_as_given(
+    /// The list with unchanged entries.
+    ///
+    /// # Errors
+    /// [`UpstreamError`].
+    pub async fn list_as_given(
         &self,
         kind: ListKind,
         deadline: Deadline,
