@@ -265,7 +265,7 @@ async fn add(
         servers: rule.servers.clone(),
         tools: rule.tools.clone(),
     };
-    unknown_names::warn(client, &[names], output).await;
+    unknown_names::warn_of_access(client, names, output).await;
     tool_details::warn_of_condition(client, &rule, output).await;
     let preview = Preview::of(client, &AccessChange::Add(rule.clone()), args.dry_run, output).await?;
     if !args.dry_run {

@@ -151,7 +151,7 @@ pub async fn run(
                 tools: new.scope.tools.clone(),
             };
             let virtual_servers = &new.scope.virtual_servers;
-            unknown_names::warn(client, &[names], output).await;
+            unknown_names::warn_of_access(client, names, output).await;
             unknown_names::warn_of_virtual_servers(client, virtual_servers, output).await;
             tool_details::warn_of_read_only(client, &new.scope, output).await;
             let made = client.post(&["keys"], &new).await?;

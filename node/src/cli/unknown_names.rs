@@ -89,6 +89,18 @@ pub async fn warn_of_tools(client: &Client, server: &str, tools: Vec<String>, ou
 
 /// Prints a warning for each unknown server and tool. Without a response of the node, there are none.
 pub async fn warn(client: &Client, names: &[Names], output: Output) {
+    warn_by(client, names, |name, _, tool| name == tool, output).await;
+}
+
+/// As [`warn`], for access rules and keys, which also take a tool as `SERVER__TOOL`.
+pub async fn warn_of_access(client: &Client, names: Names, output: Output) {
+    warn_by(client, &[names], names_tool, output).await;
+}
+
+/// Whether a name means this server's tool.
+type NamesTool = fn(&str, &str, &str) -> bool;
+
+async fn warn_by(client: &Client, names: &[Names], means: NamesTool, output: Output) {
     if output.json || !names.iter().any(Names::has_exact) {
         return;
     }
@@ -105,7 +117,7 @@ pub async fn warn(client: &Client, names: &[Names], output: Output) {
             .iter()
             .map(|tool| (tool.server.clone(), tool.name().to_owned()));
         let tools: Vec<(String, String)> = tools.collect();
-        for warning in warnings(names, &servers, &tools) {
+        for warning in warnings(names, &servers, &tools, means) {
             output.note(&warning);
         }
     }
@@ -291,13 +303,13 @@ async fn tools_of_virtual(client: &Client, server: &str) -> Vec<ListedTool> {
     names.map(tool).collect()
 }
 
-fn warnings(names: &Names, servers: &[String], tools: &[(String, String)]) -> Vec<String> {
+fn warnings(names: &Names, servers: &[String], tools: &[(String, String)], means: NamesTool) -> Vec<String> {
     let known_servers: Vec<&str> = servers.iter().map(String::as_str).collect();
     let known_tools = tools.iter().filter(|(server, _)| names.is_about(server));
     let is_known = |name: &&String| {
         known_tools
             .clone()
-            .any(|(server, tool)| names_tool(name, server, tool))
+            .any(|(server, tool)| means(name, server, tool))
     };
     let own_names: Vec<&str> = known_tools.clone().map(|(_, tool)| tool.as_str()).collect();
     let of_servers = names.servers.iter();
@@ -342,7 +354,7 @@ mod tests {
             servers: owned(servers),
             tools: owned(tools),
         };
-        warnings(&names, &owned(&["shop", "crm", "offline"]), &known)
+        warnings(&names, &owned(&["shop", "crm", "offline"]), &known, names_tool)
     }
 
     #[test]
