@@ -21,6 +21,27 @@ pub enum LiveRequest {
     Unsubscribe(Vec<String>),
 }
 
+/// A topic to which clients subscribe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::VariantNames)]
+#[strum(serialize_all = "snake_case")]
+pub enum LiveTopic {
+    /// Changes of servers.
+    Servers,
+    /// The state of all actors.
+    Actors,
+    /// The steps of all turns.
+    Events,
+    /// The node's status.
+    Status,
+    /// Changes of the subscriber's documents.
+    Documents,
+    /// Changes of the subscriber's approvals.
+    Approvals,
+    /// The events of one of the subscriber's conversations.
+    #[strum(serialize = "conversations/ID")]
+    Conversation,
+}
+
 /// An event for clients of `/api/v1/live`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(tag = "topic", rename_all = "snake_case")]
@@ -43,7 +64,7 @@ pub enum LiveEvent {
         /// State of the actors.
         reports: Vec<ActorReport>,
     },
-    /// A step of a turn.
+    /// A step of a turn. Steps of other people's turns have no texts, arguments or results.
     Flow {
         /// The step.
         event: Box<FlowEvent>,

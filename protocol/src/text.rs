@@ -9,6 +9,9 @@ use std::fmt::Write;
 pub use escape::{Escaped, escaped, is_invisible};
 pub use sentence::is_sentence_end;
 
+/// Replaces text that only its owner may read.
+pub const PRIVATE: &str = "[private]";
+
 /// The first `chars_max` characters of a text. An ellipsis replaces the rest.
 pub fn shortened(text: &str, chars_max: usize) -> String {
     match text.char_indices().nth(chars_max) {

@@ -7,6 +7,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::id::{ActorPath, CorrelationId, NodeId, SpanId};
+use crate::mcp::method;
 use crate::time::Timestamp;
 
 /// The trace context of a message: the request, and the step that sent the message.
@@ -64,8 +65,17 @@ impl fmt::Display for TraceParent {
 /// The error of a step whose tool returned a result with `isError`. The trace does not contain the result itself.
 pub const TOOL_ERROR: &str = "the tool reported an error";
 
+/// Follows the code in the error of a step whose server returned a JSON-RPC error.
+pub const SERVER_ERROR: &str = "the server returned an error";
+
 /// The kind of a step that forwards a request for an MCP server to the node that runs the server.
 pub const FORWARD_STEP: &str = "forward";
+
+/// Whether operators see what a request with this method names. They see tools and prompts; addresses of resources and
+/// IDs of tasks are private.
+pub fn has_public_name(requested: &str) -> bool {
+    matches!(requested, method::TOOLS_CALL | method::PROMPTS_GET)
+}
 
 /// Outcome of a step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]

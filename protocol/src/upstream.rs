@@ -47,7 +47,7 @@ pub struct CallInFlight {
     pub server: ServerName,
     /// MCP method, such as `tools/call`.
     pub method: String,
-    /// Name of the tool, prompt or resource, if the call has one.
+    /// Name of the tool or prompt, if the call has one.
     pub name: Option<String>,
     /// Caller; absent for calls of Troupe itself.
     pub principal: Option<String>,

@@ -61,9 +61,21 @@ test("an account is connected by a login at the service", async () => {
 });
 
 test("a question that requires an account leads there and back", async () => {
-  await eventually("the tools of the tracker", 60_000, async () => (await node.get("/api/v1/servers/tracker")).tools_count > 0);
   await node.cli("user", "add", "ada");
   const { key } = await node.cli("key", "add", "ada-laptop", "--user", "ada");
+  // People without an account see the tools of the administrator's login.
+  const started = await fetch(`${node.base}/api/v1/servers/tracker/oauth/start`, {
+    method: "POST",
+    headers: { authorization: `Bearer ${node.key}`, "content-type": "application/json" },
+    body: JSON.stringify({ origin: node.base }),
+  });
+  const login = await open(browser);
+  await login.goto((await started.json()).url);
+  await allow(login, "service");
+  await eventually("the tools of the tracker", 60_000, async () => {
+    const tools = await fetch(`${node.base}/api/v1/tools?server=tracker`, { headers: { authorization: `Bearer ${key}` } });
+    return (await tools.text()).includes("list_my_issues");
+  });
   const page = await loggedIn(browser, node, {}, key);
   await page.getByRole("textbox", { name: "Message" }).fill("list my open issues");
   await page.keyboard.press("Enter");

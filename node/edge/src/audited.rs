@@ -41,6 +41,11 @@ impl Audited {
         }
     }
 
+    /// Names a subject that the action has created.
+    pub fn set_subject(&mut self, subject: impl Display) {
+        self.event = self.event.take().map(|event| event.about(subject));
+    }
+
     /// Logs the result.
     pub fn ended<T, E: Display>(mut self, outcome: &Result<T, E>) {
         if let Some(event) = self.event.take() {

@@ -6,6 +6,7 @@
 //! - `address`, `lan`: the addresses at which people and clients reach the node; `client_address`: the addresses of clients;
 //! - `origin`, `cors`, `auth`, `rules`, `audited`: access checks and the audit log; `resource`: OAuth metadata;
 //! - `withdrawals`: nodes that have not confirmed a change, and nodes that are out of date;
+//! - `viewer`: what a caller may see of events, logs, lists and names;
 //! - `trace`, `headers`, `problem`, `body`, `extract`: common parts of all requests and responses;
 //! - `pages`: the router, built on first use;
 //! - `api`: `/api/v1`, with its OpenAPI document; `live`: its WebSocket; `everywhere`: merged responses of all nodes; `owners`: users of
@@ -56,6 +57,7 @@ mod stall;
 pub mod state;
 pub mod tls;
 pub mod trace;
+mod viewer;
 mod vouching;
 mod withdrawals;
 

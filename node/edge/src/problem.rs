@@ -77,7 +77,12 @@ impl IntoResponse for ApiError {
         self.problem.correlation_id = super::trace::current_id();
         let status = StatusCode::from_u16(self.problem.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
         if status.is_server_error() {
-            tracing::warn!(code = %self.problem.code, detail = %self.problem.detail, "request failed");
+            // Errors of servers and models can quote the request, which is private.
+            let detail = match status.as_u16() {
+                502..=504 => &self.problem.title,
+                _ => &self.problem.detail,
+            };
+            tracing::warn!(code = %self.problem.code, %detail, "request failed");
         }
         let mut response = (status, self.headers, axum::Json(&*self.problem)).into_response();
         response.headers_mut().insert(header::CONTENT_TYPE, PROBLEM_JSON);

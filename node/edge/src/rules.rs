@@ -176,6 +176,7 @@ pub const RULES: &[Rule] = &[
     rule("PUT", "/api/v1/accounts/{server}", USER),
     rule("DELETE", "/api/v1/accounts/{server}", USER),
     rule("POST", "/api/v1/accounts/{server}/login", USER),
+    rule("GET", "/api/v1/accounts/{server}/log", USER),
     // users, groups and what they may call
     rule("GET", "/api/v1/users", ADMIN),
     rule("POST", "/api/v1/users", ADMIN),

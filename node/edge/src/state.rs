@@ -27,20 +27,18 @@ use troupe_actors::{
     language_model::LanguageModelHandle,
     limits::LimitsHandle,
     pipeline::{models::Models, speech::Speech, vision::Vision},
-    policy::Action,
     registry::{RegistryHandle, VirtualServersHandle},
     router::{RouterHandle, outcomes::Outcomes},
     runtime::{ActorPath, Deadline, OpaqueArc, System, Timers},
-    session::{Endpoint, Gateway, SessionsHandle},
+    session::{Gateway, SessionsHandle},
     store::{Store, StoreError},
     upstream::UpstreamsHandle,
     vault::VaultHandle,
 };
 use troupe_protocol::{
-    access::{Account, Principal, Role},
+    access::{Account, Principal},
     cluster::{Epoch, NodeName},
     id::NodeId,
-    server::ServerName,
 };
 
 use super::mcp::OpenStreams;
@@ -369,17 +367,6 @@ impl EdgeState {
             None => user.is_none_or(|user| principal.role <= user.role),
         };
         has_role && self.still_knows(principal)
-    }
-
-    /// Whether the principal may see a server: operators see all servers, others those of which they may use something.
-    pub fn shows_server(&self, principal: &Principal, server: &str) -> bool {
-        principal.may(Role::Operator) || self.upstreams.gate().allows(principal, server, &Action::Anything)
-    }
-
-    /// The same for a virtual server.
-    pub fn shows_virtual_server(&self, principal: &Principal, name: &ServerName) -> bool {
-        let endpoint = Endpoint::Virtual(name.clone());
-        principal.may(Role::Operator) || self.gateway.admit(principal, &endpoint).is_ok()
     }
 
     /// The principal of a browser session. A session with an account is valid only while the settings of the account's

@@ -162,9 +162,8 @@ fn outcome_of(response: &Response) -> Outcome {
     }
     let problem = response.extensions().get::<Box<Problem>>();
     let error = match problem {
-        // The details repeat parts of the request, which may contain a misplaced secret.
-        Some(problem) if status.is_client_error() => format!("{}: {}", problem.code, problem.title),
-        Some(problem) => problem.to_string(),
+        // The details repeat parts of the request, which are private.
+        Some(problem) => format!("{}: {}", problem.code, problem.title),
         None => format!("HTTP {status}"),
     };
     Outcome::Failed { error }

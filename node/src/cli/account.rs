@@ -16,6 +16,7 @@ use super::{
     error::CliError,
     output::{Output, Table, ago, or_dash},
     secret::read_value,
+    server::log::{self, LogArgs},
 };
 
 const LOGIN_POLL: Duration = Duration::from_millis(500);
@@ -33,6 +34,8 @@ pub enum AccountCommand {
     /// If the server uses OAuth, the command prints a link to log in with a browser. Otherwise, the command reads the
     /// credentials, such as a token, from standard input or a prompt.
     Connect(ConnectArgs),
+    /// Print the log of your own connection to a server. Only you can read this log.
+    Log(LogArgs),
     /// Disconnect your account at a server, and delete its credentials.
     Disconnect {
         /// Name of the server.
@@ -66,6 +69,7 @@ pub async fn run(client: &Client, command: AccountCommand, output: Output) -> Re
             output.show(accounts, |page: Page<ServerAccount>| list_in_words(page.items))?;
         }
         AccountCommand::Connect(args) => return connect(client, args, output).await,
+        AccountCommand::Log(args) => return log::run(client, "accounts", args, output).await,
         AccountCommand::Disconnect { server, user } => {
             let answer = client
                 .delete_with(&["accounts", &server], &query_of(user))

@@ -4,7 +4,7 @@
 
 mod grpc;
 mod import;
-mod log;
+pub(super) mod log;
 mod login;
 mod openapi_document;
 pub mod separator;
@@ -241,7 +241,7 @@ pub async fn run(client: &Client, command: ServerCommand, output: Output) -> Res
         }
         ServerCommand::Set(args) => set::run(client, *args, output).await,
         ServerCommand::Restart { name } => restart(client, &name, output).await,
-        ServerCommand::Log(args) => log::run(client, args, output).await,
+        ServerCommand::Log(args) => log::run(client, "servers", args, output).await,
         ServerCommand::Remove { name } => {
             let detail = client.get(&["servers", &name], &[]).await.ok();
             let detail: Option<ServerDetail> = detail.and_then(|detail| serde_json::from_value(detail).ok());

@@ -170,22 +170,6 @@ impl SecretSource for KeptSecrets {
         Box::pin(async move { self.keep(login_secret(server)?, login, in_place_of).await })
     }
 
-    fn tool_list<'a>(&'a self, server: &'a ServerName) -> BoxFuture<'a, Option<String>> {
-        let (documents, server) = (self.documents.clone(), server.clone());
-        Box::pin(async move {
-            let reading = tokio::task::spawn_blocking(move || documents.tool_list(&server));
-            reading.await.ok().flatten()
-        })
-    }
-
-    fn keep_tool_list<'a>(&'a self, server: &'a ServerName, tools: String) -> BoxFuture<'a, ()> {
-        Box::pin(async move {
-            if let Err(error) = self.documents.put_tool_list(server, &tools).await {
-                tracing::warn!(%server, %error, "cannot store the server's list of tools");
-            }
-        })
-    }
-
     fn document<'a>(
         &'a self,
         server: &'a ServerName,

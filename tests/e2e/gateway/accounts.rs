@@ -147,7 +147,7 @@ async fn two_users_see_their_own_issues_and_their_tokens_stay_secret() {
     for node in &cluster.nodes {
         node.wait_tools("tracker").await;
     }
-    // Ben sees the tool in the list, and a call returns the link to connect an account.
+    // Ben has no account, so a call returns the link to connect an account.
     let client = mcp::connect(&cluster.nodes[1].url("/mcp"), Some(&keys[1]), Era::Legacy).await;
     let refused = mcp::call(&client, "tracker__list_my_issues", json!({})).await;
     let refused = mcp::text(&refused.unwrap());
@@ -204,6 +204,46 @@ async fn a_shared_login_is_completed_at_another_node() {
     assert_eq!(completed.status, 200, "{completed:?}");
     let state = first.get(login).await.ok();
     assert!(state["received_at_s"].is_number(), "{state}");
+}
+
+#[tokio::test]
+async fn people_without_an_account_see_the_tools_of_the_administrators_login() {
+    let (tracker, node) = (IssueTracker::start().await, Node::start().await);
+    let add = [
+        "server",
+        "add",
+        "tracker",
+        "--url",
+        &tracker.url,
+        "--accounts",
+        "personal",
+    ];
+    node.cli(&add).await.ok();
+    let ben = node.api.with_key(Some(&key_of(&node, "ben").await));
+    let wait_listed = async |tool: &str| {
+        eventually(tool, SETTLED_WITHIN, async || {
+            let listed = ben.get("/api/v1/tools?server=tracker").await.ok();
+            (listed["total"] == 1 && listed["items"][0]["tool"] == tool).then_some(())
+        })
+        .await;
+    };
+    wait_listed("connect_account").await;
+    let question = json!({ "text": "connect my tracker account" });
+    let answer = ben.post("/api/v1/ask", &question).await.text;
+    assert!(answer.contains(LINK), "{answer}");
+
+    let origin = json!({ "origin": node.api.base });
+    let started = node
+        .api
+        .post("/api/v1/servers/tracker/oauth/start", &origin)
+        .await;
+    let page = format!("{}&login=service", started.ok()["url"].as_str().unwrap());
+    let agreed = browser().get(page).send().await.unwrap();
+    let completed = Answer::of(browser().get(agreed.headers()["location"].to_str().unwrap())).await;
+    assert_eq!(completed.status, 200, "{completed:?}");
+    wait_listed("list_my_issues").await;
+    let called = ben.post(CALL, &json!({ "arguments": {} })).await;
+    called.problem(409, "T3018");
 }
 
 /// Waits until ada's calls use the token that she has just entered.

@@ -18,6 +18,7 @@ mod limits;
 mod matrix;
 mod oauth;
 mod openapi;
+mod privacy;
 mod resumption;
 mod rule_effects;
 mod servers;

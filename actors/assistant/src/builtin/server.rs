@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Era, ToolDescriptor};
-use troupe_protocol::server::{Audience, ServerName, ServerQuery, ServerSummary};
+use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
@@ -107,9 +107,10 @@ impl Builtin {
         }
     }
 
-    fn list_servers(&self, arguments: Value, principal: &Principal) -> Result<Value, BuiltinError> {
+    async fn list_servers(&self, arguments: Value, principal: &Principal) -> Result<Value, BuiltinError> {
         let mut query: ServerQuery = read(arguments)?;
         query.limit = Some(LISTED_SERVERS_MAX);
+        let router = self.services.router.with_accounts_of(principal).await;
         let registered = self.services.registry.view();
         let page = registered
             .list_shown(
@@ -121,10 +122,12 @@ impl Builtin {
             )
             .map_err(|error| BuiltinError::InvalidArguments(error.to_string()))?;
         // Access rules can deny the caller some of the tools that a server reports.
-        let permitted = LazyCell::new(|| self.services.router.tools_counts(principal));
+        let permitted = LazyCell::new(|| router.tools_counts(principal));
         let tools_count = |server: &ServerSummary| {
             let shows_all = (self.services.shows_all_tools)(principal, &server.name);
-            match shows_all {
+            let entry = registered.get(server.name.as_str());
+            let is_personal = entry.is_some_and(|entry| entry.operation.accounts == Accounts::Personal);
+            match shows_all && !is_personal {
                 true => server.tools_count,
                 false => permitted.get(server.name.as_str()).copied(),
             }
@@ -155,11 +158,8 @@ impl Builtin {
     ) -> Result<Value, BuiltinError> {
         let FindTools { query, limit } = read(arguments)?;
         let limit = limit.unwrap_or(FOUND_TOOLS_DEFAULT);
-        let found = self
-            .services
-            .router
-            .find_tools(&query, principal, limit, deadline)
-            .await;
+        let router = self.services.router.with_accounts_of(principal).await;
+        let found = router.find_tools(&query, principal, limit, deadline).await;
         if found.is_empty() {
             return Ok(said("No matching tool."));
         }
@@ -204,7 +204,8 @@ impl Builtin {
                 "call_tool cannot call tools of the server {SERVER_NAME}; call these tools directly"
             )));
         }
-        match self.services.router.tool(&server, &tool, principal) {
+        let router = self.services.router.with_accounts_of(principal).await;
+        match router.tool(&server, &tool, principal) {
             Some(known) => {
                 let faults = schema::faults(&known.input_schema.read(), &arguments);
                 if !faults.is_empty() {
@@ -248,6 +249,8 @@ impl Builtin {
             Some(entry) if !entry.operation.enabled => Some(format!(
                 "server {server} is disabled; an administrator can enable it with `troupe server enable {server}`"
             )),
+            // Only the caller's account knows its tools, and a call without an account returns the link to connect one.
+            Some(entry) if entry.operation.accounts == Accounts::Personal => None,
             Some(_) if self.services.router.has_tool(server, tool) => None,
             _ => Some(format!(
                 "tool {server}/{tool} does not exist; search for tools with find_tools"
@@ -263,7 +266,7 @@ impl Builtin {
         deadline: Deadline,
     ) -> Result<Value, BuiltinError> {
         match tool {
-            "list_servers" => self.list_servers(arguments, principal),
+            "list_servers" => self.list_servers(arguments, principal).await,
             "find_tools" => self.find_tools(arguments, principal, deadline).await,
             "call_tool" => self.call_tool(arguments, principal, deadline).await,
             "search_documents" => {
@@ -306,9 +309,10 @@ impl BuiltinServer for Builtin {
         Box::pin(async move {
             let mut arguments = arguments;
             if tool == "call_tool" {
+                let router = self.services.router.with_accounts_of(principal).await;
                 let registered = self.services.registry.view();
                 let by_short_name = |short_name: &str| {
-                    let tools = self.services.router.tools(principal).into_iter();
+                    let tools = router.tools(principal).into_iter();
                     let mut names = tools.map(|tool| (tool.server.to_string(), tool.name.clone()));
                     names.find(|(server, tool)| names::listed_tool_name(server, tool) == short_name)
                 };

@@ -93,8 +93,9 @@ impl ConversationsHandle {
     /// Questions that work with the tools which the principal may use now.
     pub async fn examples(&self, principal: &Principal) -> Vec<String> {
         let services = &self.shared.services;
+        let router = services.router.with_accounts_of(principal).await;
         let around = Surroundings {
-            router: &services.router,
+            router: &router,
             policy: &services.settings.approval,
             principal,
             context: &PlanContext::default(),
@@ -111,6 +112,7 @@ impl ConversationsHandle {
         principal: &Principal,
     ) -> Vec<String> {
         let (router, _) = self.shared.within(scope);
+        let router = router.with_accounts_of(principal).await;
         let around = Surroundings {
             router: &router,
             policy: &self.shared.approval_within(scope),

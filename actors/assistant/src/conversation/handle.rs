@@ -262,13 +262,18 @@ impl ConversationsHandle {
         id: ConversationId,
         principal: &Principal,
     ) -> Result<EventReceiver, ConversationError> {
-        let is_own = |record: ConversationRecord| Owner::all_of(principal).contains(&record.owner);
-        if !self.shared.record(id).is_some_and(is_own) {
+        if !self.belongs_to(id, principal) {
             return Err(ConversationError::NotFound(id));
         }
         let events = self.shared.receiver(id);
         self.shared.follow(id);
         Ok(events)
+    }
+
+    /// Whether this node knows the conversation as one of the principal's.
+    pub fn belongs_to(&self, id: ConversationId, principal: &Principal) -> bool {
+        let is_own = |record: ConversationRecord| Owner::all_of(principal).contains(&record.owner);
+        self.shared.record(id).is_some_and(is_own)
     }
 
     /// The steps of all conversations on this node from now on.

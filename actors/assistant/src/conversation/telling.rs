@@ -100,7 +100,7 @@ impl ConversationActor {
         };
         let outcome = match problem {
             Some(problem) => Outcome::Failed {
-                error: format!("{} ({})", problem.detail, problem.code),
+                error: format!("{}: {}", problem.code, problem.title),
             },
             None => Outcome::Done,
         };

@@ -75,6 +75,7 @@ impl ConversationActor {
             if is_resumed {
                 wait_for_servers(&router).await;
             }
+            let router = router.with_accounts_of(&principal).await;
             let around = Surroundings {
                 router: &router,
                 policy: &policy,
@@ -123,6 +124,7 @@ impl ConversationActor {
             if is_resumed {
                 wait_for_servers(&router).await;
             }
+            let router = router.with_accounts_of(&principal).await;
             let mut task = task;
             task.question = router.corrected(&task.question);
             let around = Surroundings {
@@ -182,6 +184,7 @@ impl ConversationActor {
             if is_resumed {
                 wait_for_servers(&router).await;
             }
+            let router = router.with_accounts_of(&principal).await;
             let tool = router.tool(&submission.server, &submission.tool, &principal);
             let routed = tool.map(|tool| Box::new(fill::submitted(&submission, &tool, &policy)));
             ConversationMessage::Routed { turn_id, routed }
@@ -207,7 +210,7 @@ impl ConversationActor {
             return;
         };
         let (router, _) = self.shared.within(&current.scope);
-        let thinking = Thinking {
+        let mut thinking = Thinking {
             model,
             router,
             policy: self.shared.approval_within(&current.scope),
@@ -229,6 +232,7 @@ impl ConversationActor {
             if is_resumed {
                 wait_for_servers(&thinking.router).await;
             }
+            thinking.router = thinking.router.with_accounts_of(&thinking.principal).await;
             let thought = Box::new(thinking.think().await);
             ConversationMessage::Thought { turn_id, thought }
         };
@@ -265,16 +269,12 @@ impl ConversationActor {
                 .position(|call| call.answers(&server, &tool, &arguments));
             place.map(|place| made.swap_remove(place))
         };
-        let known = router.tool(&server, &tool, &principal);
         // A language model reads results itself.
-        let is_picked = services.router.planner().chat().is_none()
-            && known.as_deref().is_some_and(|tool| !may_change_something(tool));
+        let is_picked = services.router.planner().chat().is_none();
         let asked = turn
             .and_then(|turn| asked_last(turn, number))
             .filter(|_| is_picked);
         let reranker = services.reranker.clone();
-        let forbidden =
-            known.and_then(|tool| approval.refuses_start(&tool, &arguments, &principal, planned_at));
         let (cluster, id) = (services.cluster.clone(), self.id);
         let mailbox = ctx.mailbox().clone();
         let report = Arc::new(move |progress| {
@@ -287,6 +287,11 @@ impl ConversationActor {
             let _ = mailbox.tell(message);
         });
         let work = async move {
+            let router = router.with_accounts_of(&principal).await;
+            let known = router.tool(&server, &tool, &principal);
+            let asked = asked.filter(|_| known.as_deref().is_some_and(|tool| !may_change_something(tool)));
+            let forbidden =
+                known.and_then(|tool| approval.refuses_start(&tool, &arguments, &principal, planned_at));
             ConversationsHandle::until_here(&cluster, id).await;
             let began = Instant::now();
             let (outcome, duration) = match (forbidden, made) {

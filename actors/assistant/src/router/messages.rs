@@ -11,10 +11,11 @@ use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::routing::{IndexProgress, IndexStatus, ToolMatch};
 use troupe_protocol::server::ServerName;
 
+use super::accounts::PersonalIndexes;
 use super::index::dense::QuantizedVector;
 use super::index::document::{ContentHash, ToolDocument};
 use super::index::meaning::QuestionTexts;
-use super::index::{Catalog, Query, ToolIndex};
+use super::index::{Catalog, Query, ToolIndex, Vectors};
 use super::planner::rules::RulesPlanner;
 use super::planner::{PlanContext, Planner};
 use super::route::{self, RouteRequest, Routing};
@@ -22,7 +23,7 @@ use super::selection::{self, Ranked};
 use super::sources::{ToolChange, ToolSource};
 use super::wording::{search_text, spelling};
 use troupe_models::embedding::Embedder;
-use troupe_runtime::{Deadline, Message};
+use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 
 /// How long a question waits for its vectors before it is routed by words alone.
 const QUESTION_VECTOR_WITHIN: Duration = Duration::from_millis(500);
@@ -87,6 +88,8 @@ pub enum RouterMessage {
     Recalled(Option<Catalog>),
     /// Tools were stored, except those of these servers.
     KeepingEnded(Vec<(ServerName, Vec<Arc<ToolDocument>>)>),
+    /// Replies with what the index is built from.
+    Sources(Reply<(Catalog, Arc<Vectors>)>),
     /// The embedding model is ready.
     ModelReady,
     Embedded(Vec<(ContentHash, QuantizedVector)>),
@@ -114,12 +117,16 @@ pub(super) struct RouterContext {
     pub servers: Arc<dyn ToolSource>,
     /// Servers whose tools are not read yet.
     pub servers_unread: AtomicU32,
+    pub personal: PersonalIndexes,
+    pub mailbox: Mailbox<RouterMessage>,
 }
 
-/// Finds tools and routes questions. Cheap to clone; nothing here waits for the actor.
+/// Finds tools and routes questions. Cheap to clone; searches do not wait for the actor.
 #[derive(Clone)]
 pub struct RouterHandle {
     pub(super) shared: Arc<RouterContext>,
+    /// Replaces the shared index: see [`with_accounts_of`](Self::with_accounts_of).
+    pub(super) personal: Option<Arc<ToolIndex>>,
     pub(super) lens: Option<Arc<dyn ToolLens>>,
     /// Whether rules fill in arguments, whatever else could.
     pub(super) by_rules: bool,
@@ -185,7 +192,7 @@ impl RouterHandle {
     ) -> Routing {
         let now = jiff::Zoned::now();
         let search_text = {
-            let index = self.shared.index.load();
+            let index = self.index();
             search_text::of(question, &now, |word| index.knows(word))
         };
         let ranked = self.ranked(&search_text, principal, RANKED_MAX, deadline).await;
@@ -207,12 +214,12 @@ impl RouterHandle {
 
     /// Whether a tool uses this word.
     pub fn knows(&self, word: &str) -> bool {
-        self.shared.index.load().knows(word)
+        self.index().knows(word)
     }
 
     /// A question with typing errors corrected, but for the words that tools use.
     pub fn corrected(&self, question: &str) -> String {
-        let index = self.shared.index.load();
+        let index = self.index();
         spelling::corrected(question, |word| index.knows(word)).into_owned()
     }
 
@@ -222,7 +229,7 @@ impl RouterHandle {
 
     /// A tool by its names, if the principal may use it.
     pub fn tool(&self, server: &str, tool: &str, principal: &Principal) -> Option<Arc<ToolDocument>> {
-        let index = self.shared.index.load();
+        let index = self.index();
         index
             .tool(server, tool)
             .filter(|tool| self.allows(principal, tool))
@@ -231,7 +238,7 @@ impl RouterHandle {
 
     /// All tools that the principal may use, by server.
     pub fn tools(&self, principal: &Principal) -> Vec<Arc<ToolDocument>> {
-        let index = self.shared.index.load();
+        let index = self.index();
         index
             .tools()
             .filter(|tool| self.allows(principal, tool))
@@ -246,12 +253,12 @@ impl RouterHandle {
 
     /// Whether a server has this tool. Ignores permissions.
     pub fn has_tool(&self, server: &str, tool: &str) -> bool {
-        self.shared.index.load().tool(server, tool).is_some()
+        self.index().tool(server, tool).is_some()
     }
 
     /// How many tools of each server the principal may use. Servers whose tools are unknown are left out.
     pub fn tools_counts(&self, principal: &Principal) -> HashMap<Arc<str>, u32> {
-        let index = self.shared.index.load();
+        let index = self.index();
         let mut counts = HashMap::new();
         for tool in index.tools() {
             let count: &mut u32 = counts.entry(Arc::clone(&tool.server)).or_default();
@@ -274,7 +281,7 @@ impl RouterHandle {
         deadline: Deadline,
     ) -> Vec<Ranked> {
         let query = self.query(question, deadline).await;
-        let index = self.shared.index.load_full();
+        let index = self.index();
         let allowed = |tool: &ToolDocument| self.allows(principal, tool);
         self.shown_of(selection::rank(&index, &query, limit, allowed))
     }
@@ -282,6 +289,11 @@ impl RouterHandle {
     /// What turns texts into vectors.
     pub fn embedder(&self) -> &Embedder {
         &self.shared.embedder
+    }
+
+    fn index(&self) -> Arc<ToolIndex> {
+        let personal = self.personal.clone();
+        personal.unwrap_or_else(|| self.shared.index.load_full())
     }
 
     fn allows(&self, principal: &Principal, tool: &ToolDocument) -> bool {
@@ -339,7 +351,7 @@ impl RouterHandle {
         deadline: Deadline,
     ) -> Vec<Ranked> {
         let query = self.query(question, deadline).await;
-        let index = self.shared.index.load_full();
+        let index = self.index();
         let allowed = |tool: &ToolDocument| self.allows(principal, tool);
         let mut ranked = selection::rank(&index, &query, limit, allowed);
         selection::break_ties(&mut ranked, |tool| (self.shared.tool_prior)(tool));

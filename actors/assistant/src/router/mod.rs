@@ -14,6 +14,7 @@
 //! - [`sources`]: where servers and tools are learned from; [`node_servers`]: the node's own
 //! - [`storage`]: the replicated tools and vectors; `recall`: how the actor reads and writes them; `embedding`: computes missing
 //!   vectors
+//! - `accounts`: the private index of each person with accounts at servers
 //! - [`outcomes`]: what came of calls; [`tool_prior`]: that, and how servers fare
 //! - [`tool_effect`]: whether a tool may change something; [`wording`]: everyday English
 //! - [`messages`]: the actor's messages, and the handle
@@ -23,6 +24,7 @@
 //! The router decides whether a tool fits, by the calibrated score of the index; the planner only fills in arguments.
 //! A missing required argument is asked for, never guessed.
 
+mod accounts;
 pub mod bench;
 mod embedding;
 pub mod index;
@@ -116,6 +118,8 @@ impl RouterHandle {
             tool_prior: Arc::clone(&services.tool_prior),
             servers: Arc::clone(&services.servers),
             servers_unread: AtomicU32::new(0),
+            personal: accounts::PersonalIndexes::default(),
+            mailbox: mailbox.clone(),
         });
         let of_actor = Arc::clone(&shared);
         let spec = ChildSpec::actor(mailbox, move || {
@@ -123,6 +127,7 @@ impl RouterHandle {
         });
         let handle = Self {
             shared,
+            personal: None,
             lens: None,
             by_rules: false,
         };
@@ -347,6 +352,10 @@ impl Actor for Router {
                     .map(|tools| tools.as_slice())
                     .map_err(Clone::clone),
             ),
+            RouterMessage::Sources(reply) => {
+                reply.send(self.state.sources());
+                Vec::new()
+            }
             RouterMessage::ModelReady => self.state.model_ready(),
             RouterMessage::Embedded(vectors) => self.state.embedded(vectors),
             RouterMessage::EmbeddingEnded => {

@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
 use futures::stream::{BoxStream, StreamExt, select_all};
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_protocol::access::Principal;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::mcp::{ListKind, ToolDescriptor};
-use troupe_protocol::server::{Audience, ServerName, Transport};
+use troupe_protocol::server::{Accounts, Audience, ServerName, Transport};
 use troupe_protocol::upstream::UpstreamState;
 
-use super::sources::{LiveServer, ToolChange, ToolSource};
+use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource};
 use troupe_gateway::health::HealthHandle;
+use troupe_gateway::policy::Action;
 use troupe_gateway::registry::{RegistryEvent, RegistryHandle};
 use troupe_gateway::upstream::{UpstreamEvent, UpstreamsHandle};
 use troupe_runtime::Deadline;
@@ -65,6 +66,37 @@ impl ToolSource for NodeServers {
             let upstream = self.upstreams.get(server, deadline).await.map_err(for_others)?;
             upstream.tools(deadline).await.map_err(for_others)
         })
+    }
+
+    fn has_personal_accounts(&self, server: &ServerName) -> bool {
+        self.upstreams.has_personal_accounts(server)
+    }
+
+    fn account_tools<'a>(
+        &'a self,
+        principal: &'a Principal,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Vec<AccountTools>> {
+        let (registered, upstreams) = (self.registry.view(), &self.upstreams);
+        let personal = registered.enabled().filter(|entry| {
+            entry.operation.accounts == Accounts::Personal
+                && upstreams
+                    .gate()
+                    .allows(principal, entry.name.as_str(), &Action::Anything)
+        });
+        let lists = join_all(personal.map(|entry| {
+            let (server, description) = (entry.name.clone(), entry.manifest.description.clone());
+            async move {
+                let listed = upstreams.list_of_account(&server, principal, ListKind::Tools, deadline);
+                let tools = listed.await.transpose()?.ok();
+                Some(AccountTools {
+                    server,
+                    description,
+                    tools,
+                })
+            }
+        }));
+        Box::pin(async move { lists.await.into_iter().flatten().collect() })
     }
 
     fn repository(&self, server: &str, principal: &Principal) -> Option<String> {

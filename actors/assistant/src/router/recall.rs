@@ -53,6 +53,10 @@ impl Router {
         let Some(kept) = self.services.kept.as_ref().map(|kept| kept.tools.clone()) else {
             return self.to_recall.clear();
         };
+        // Release 0.2 stored tools that were listed to a person's account.
+        let source = &self.services.servers;
+        self.to_recall
+            .retain(|server, _| !source.has_personal_accounts(server));
         if self.is_recalling || self.to_recall.is_empty() {
             return;
         }

@@ -22,6 +22,16 @@ pub struct LiveServer {
     pub is_connected: bool,
 }
 
+/// The tools that a server lists to one account.
+#[derive(Debug, Clone)]
+pub struct AccountTools {
+    pub server: ServerName,
+    /// What the server is for.
+    pub description: String,
+    /// `None` if the server does not answer.
+    pub tools: Option<Arc<Vec<ToolDescriptor>>>,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ToolChange {
     /// Which servers are live may be different.
@@ -45,6 +55,20 @@ pub trait ToolSource: Send + Sync + 'static {
         server: &'a ServerName,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Arc<Vec<ToolDescriptor>>, String>>;
+
+    /// Whether each person uses a separate account at a server.
+    fn has_personal_accounts(&self, _server: &ServerName) -> bool {
+        false
+    }
+
+    /// The tools of the servers at which the principal has an account.
+    fn account_tools<'a>(
+        &'a self,
+        _principal: &'a Principal,
+        _deadline: Deadline,
+    ) -> BoxFuture<'a, Vec<AccountTools>> {
+        Box::pin(std::future::ready(Vec::new()))
+    }
 
     /// The repository for which a server was started, if the principal may see its command line.
     fn repository(&self, _server: &str, _principal: &Principal) -> Option<String> {

@@ -280,7 +280,8 @@ impl RouterState {
     }
 }
 
-fn document(server: &ServerName, description: &str, tools: &[ToolDescriptor]) -> ServerDocument {
+/// A server with the tools that it lists.
+pub(super) fn document(server: &ServerName, description: &str, tools: &[ToolDescriptor]) -> ServerDocument {
     let name: Arc<str> = server.as_str().into();
     let tools = tools
         .iter()

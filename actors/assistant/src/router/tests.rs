@@ -57,13 +57,17 @@ impl ToolSource for Servers {
             .map(|name| LiveServer {
                 name: name.clone(),
                 description: String::new(),
-                is_connected: true,
+                is_connected: !name.as_str().starts_with("idle"),
             })
             .collect()
     }
 
     fn is_registered(&self, server: &ServerName) -> bool {
         self.tools.lock().contains_key(server)
+    }
+
+    fn has_personal_accounts(&self, server: &ServerName) -> bool {
+        server.as_str().ends_with("personal")
     }
 
     fn tools<'a>(
@@ -160,4 +164,40 @@ async fn the_index_follows_the_servers() {
         "current_time",
         "a fresh node answers by itself"
     );
+}
+
+#[tokio::test]
+async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
+    let (system, folder) = (System::new(SystemConfig::default()), tempfile::tempdir().unwrap());
+    let store = Store::open(folder.path()).unwrap();
+    let embedder = Embedder::start(OwnModel::English, Vec::new());
+    let kept = RouterStorage::new(
+        &store,
+        embedder.kind(),
+        Arc::new(|| WorkShare { place: 0, of: 1 }),
+    );
+    let servers = Arc::new(Servers {
+        tools: Mutex::default(),
+        changes: broadcast::Sender::new(64),
+    });
+    for name in ["idle-personal", "idle-shared"] {
+        servers.set(name, &[("search", "Signed in as Ada")]);
+        let name: ServerName = name.parse().unwrap();
+        let tools = state::document(&name, "", &servers.tools.lock()[&name]).tools;
+        kept.tools.keep(vec![(name, tools)]).await.unwrap();
+    }
+    let services = RouterServices {
+        servers,
+        embedder,
+        kept: Some(kept),
+        planner: Arc::new(RulesPlanner),
+        policy: Arc::new(|_, _| true),
+        tool_prior: Arc::new(|_| 0.0),
+    };
+    let (router, spec) = RouterHandle::build(&system, ActorPath::new("node/router"), services);
+    let _root = start(&system, vec![spec]).await.unwrap();
+    // Both are looked up together.
+    let recalled = eventually(PATIENCE, || router.has_tool("idle-shared", "search"));
+    recalled.await.unwrap();
+    assert!(!router.has_tool("idle-personal", "search"));
 }

@@ -219,8 +219,10 @@ impl Actor for Connector {
                     }
                     _ => "none",
                 };
+                // Operators read the state, and the text of an error can quote the screen.
+                let reason = troupe_protocol::error::Coded::code(&error).entry().title;
                 self.state
-                    .end(identity, Err((source.to_owned(), error.to_string())));
+                    .end(identity, Err((source.to_owned(), reason.to_owned())));
                 reply.send(Err(error));
             }
             GlazyrMessage::PictureSent { identity, context } => self.state.remember(identity, context),

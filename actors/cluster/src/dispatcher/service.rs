@@ -115,7 +115,7 @@ impl Answerer {
         let outcome_of = |result: &Result<T, ServiceError>| match result {
             Ok(_) => Outcome::Done,
             Err(error) => Outcome::Failed {
-                error: error.detail.clone(),
+                error: format!("{}: {}", error.code, error.detail),
             },
         };
         let correlation_id = cause.correlation_id;

@@ -64,6 +64,13 @@ impl NewAuditEvent {
         }
     }
 
+    /// The same action on this subject.
+    #[must_use]
+    pub fn about(self, subject: impl Display) -> Self {
+        let subject = shortened(&subject.to_string(), SUBJECT_CHARS_MAX);
+        Self { subject, ..self }
+    }
+
     /// The action failed.
     #[must_use]
     pub fn failed(self, error: impl Display) -> Self {

@@ -18,9 +18,6 @@ const SCHEMA: u16 = 1;
 /// The most bytes of a piece; a record may have 96 KiB, and text can take more there than it has bytes.
 const PIECE_BYTES_MAX: usize = 40 * 1024;
 
-/// What the last known list of tools is called in place of a digest.
-const TOOL_LIST: &str = "tools";
-
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Piece {
     /// How many there are.
@@ -91,26 +88,6 @@ impl Documents {
                 return Ok(text);
             }
         }
-    }
-
-    /// Keeps a server's list of tools in place of the former one.
-    ///
-    /// # Errors
-    /// [`WriteError`] as for [`Documents::put`].
-    pub async fn put_tool_list(&self, server: &ServerName, text: &str) -> Result<(), WriteError> {
-        let pieces = pieces_of(text);
-        let count = u32::try_from(pieces.len()).unwrap_or(u32::MAX);
-        for (number, piece) in pieces.into_iter().enumerate() {
-            let text = piece.to_owned();
-            let piece = Piece { count, text };
-            self.tree.put(&key(server, TOOL_LIST, number), &piece).await?;
-        }
-        Ok(())
-    }
-
-    /// A server's last known list of tools. It may be in parts of two lists while it is being replaced. Reads the disk.
-    pub fn tool_list(&self, server: &ServerName) -> Option<String> {
-        self.get(server, TOOL_LIST).ok()
     }
 
     /// Forgets the documents of a server but for the one of this digest.

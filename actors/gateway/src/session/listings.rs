@@ -171,12 +171,10 @@ impl Gateway {
         let deadline = Deadline::within(LIST_TIME_MAX);
         let upstreams = &self.parts.upstreams;
         let reading = async {
-            let own = whose
-                .as_ref()
-                .map(|client| OnBehalfOf::principal(&client.principal));
-            if let Some(own) = own.filter(|own| self.uses_own_account(&server, own))
-                && let Ok(upstream) = upstreams.get_as(&server, &own, deadline).await
-                && let Ok(items) = upstream.list(kind, deadline).await
+            if let Some(ListClient { principal, .. }) = &whose
+                && let Some(items) = upstreams
+                    .list_of_account(&server, principal, kind, deadline)
+                    .await?
             {
                 return Ok(items);
             }
@@ -210,12 +208,6 @@ impl Gateway {
         });
         let ttl = upstreams.list_ttl(&server, kind);
         (server, items.map(|items| (items, ttl)))
-    }
-
-    /// Whether the caller has an own account at a server, which may list other things to it.
-    fn uses_own_account(&self, server: &ServerName, caller: &OnBehalfOf<'_>) -> bool {
-        let upstreams = &self.parts.upstreams;
-        upstreams.has_personal_accounts(server) && upstreams.has_account(server, caller)
     }
 
     fn not_in_time(&self, server: &ServerName, kind: ListKind) -> Items {

@@ -82,12 +82,11 @@ impl Gateway {
         let mut unreachable = None;
         for server in candidates {
             let deadline = self.deadline(&server);
-            let tools = async {
-                let upstream = self.parts.upstreams.get(&server, deadline).await?;
-                upstream.tools(deadline).await
-            };
-            let tools: Result<_, UpstreamError> = tools.await;
-            match tools {
+            let upstreams = &self.parts.upstreams;
+            match upstreams
+                .list_for(&server, principal, ListKind::Tools, deadline)
+                .await
+            {
                 Ok(tools) => {
                     let is_called = |name: &str| names::listed_tool_name(server.as_str(), name) == called;
                     if let Some(tool) = tools.iter().find(|tool| is_called(&tool.name)) {

@@ -12,11 +12,10 @@ use tokio::time::Instant;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::observe::ExitReason;
-use troupe_protocol::server::Audience;
 
 use troupe_runtime::{Actor, ActorError, Context, Deadline};
 
-use super::account::{connect_without_account, keep_tools, may_lack_account};
+use super::account::{connect_without_account, may_lack_account};
 use super::calls::HELD_FOR;
 use super::circuit::CircuitTransition;
 use super::connect::{ConnectFailure, ConnectionDependencies, connect};
@@ -133,8 +132,7 @@ impl UpstreamActor {
                 Err(SecretFailure { code, reason }) => {
                     *pooled_server.secrets_in_use.lock() = None;
                     if code == Code::AccountNeeded && pooled_server.is_without_account() {
-                        let connection =
-                            connect_without_account(&pooled_server, &*secrets, &dependencies).await;
+                        let connection = connect_without_account(&pooled_server, &dependencies);
                         let outcome = Ok(Box::new(connection));
                         return UpstreamMessage::Connected { attempt, outcome };
                     }
@@ -151,7 +149,7 @@ impl UpstreamActor {
             let lacks_account =
                 |failure: &ConnectFailure| may_lack_account(failure, pooled_server.is_process());
             if pooled_server.is_without_account() && connected.as_ref().is_err_and(lacks_account) {
-                connected = Ok(connect_without_account(&pooled_server, &*secrets, &dependencies).await);
+                connected = Ok(connect_without_account(&pooled_server, &dependencies));
             }
             if !pooled_server.connection_key.profile.is_none() {
                 let rejects = |failure: &ConnectFailure| failure.is_rejection(pooled_server.is_process());
@@ -301,15 +299,13 @@ impl UpstreamActor {
                 }
                 let reason = self.pooled_server.masked_text(reason);
                 let server = self.pooled_server.name.clone();
-                let logged = {
-                    let transport = self.pooled_server.transport.lock();
-                    Audience::Others.message(&reason, Some(&transport))
-                };
-                tracing::warn!(%server, reason = logged, "connection lost");
-                self.last_error = Some(UpstreamError::Unreachable {
+                let error = UpstreamError::Unreachable {
                     server: server.clone(),
                     reason: reason.clone(),
-                });
+                };
+                let logged = self.pooled_server.for_others(error.clone());
+                tracing::warn!(%server, reason = %logged, "connection lost");
+                self.last_error = Some(error);
                 let todo = self.lifecycle.lost(Instant::now(), fastrand::f64());
                 self.carry_out(todo, ctx);
                 self.emit(UpstreamEvent::Down { server, reason });
@@ -424,13 +420,6 @@ impl Actor for UpstreamActor {
                 let todo = self.lifecycle.retry_due(attempt);
                 self.carry_out(todo, ctx);
             }
-            UpstreamMessage::ToolsLearned(tools) => {
-                let (name, secrets) = (self.pooled_server.name.clone(), Arc::clone(&self.secrets));
-                ctx.spawn("keep the list of tools", async move {
-                    keep_tools(&*secrets, &name, tools).await
-                });
-                self.list_changed(ListKind::Tools, ctx);
-            }
             UpstreamMessage::Settled(reply) => reply.send(()),
             UpstreamMessage::Turned(turn) => self.circuit_changed(turn),
             UpstreamMessage::Reconfigured(transport) => {
@@ -485,8 +474,8 @@ impl Actor for UpstreamActor {
             "for": pooled_server.connection_key.identity.to_string(),
             "clients_can": pooled_server.connection_key.profile.to_string(),
             "transport": pooled_server.transport.lock().kind(),
-            "connection": pooled_server.state_for(Audience::Others),
-            "info": pooled_server.info.load_full(),
+            "connection": pooled_server.state_with(|error| pooled_server.for_others(error)),
+            "info": pooled_server.info.load_full().filter(|_| !pooled_server.is_private()),
             "calls_in_flight": pooled_server.calls.len(),
             "calls": pooled_server.calls.begun(),
             "failures": self.lifecycle.failures(),

@@ -10,7 +10,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamInfo;
 
-use super::account::{AccountBearers, Exchanges, KnownTools, RejectedAccounts};
+use super::account::{AccountBearers, Exchanges, KnownAccountSecrets, RejectedAccounts};
 use super::builtin::Builtin;
 use super::connection_key::ConnectionKey;
 use super::endpoint::UpstreamSettings;
@@ -70,8 +70,7 @@ pub(super) struct UpstreamConnectionPool {
     pub account_bearers: AccountBearers,
     pub rejected_accounts: RejectedAccounts,
     pub exchanges: Exchanges,
-    /// Tools that servers have listed for personal accounts.
-    pub known_tools: Arc<KnownTools>,
+    pub account_secrets: KnownAccountSecrets,
     /// The base URL of the web UI.
     pub ui_url: OnceLock<String>,
     pub starter: Mailbox<StarterMessage>,

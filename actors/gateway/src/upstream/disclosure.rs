@@ -2,7 +2,9 @@
 //!
 //! An [`UpstreamError`] contains the full text. Convert it here before it leaves the node's own log.
 
+use troupe_protocol::access::Principal;
 use troupe_protocol::server::{Audience, ServerName, Transport};
+use troupe_protocol::text::PRIVATE;
 use troupe_protocol::upstream::{LogLine, UpstreamState};
 
 use super::error::UpstreamError;
@@ -42,6 +44,11 @@ impl UpstreamsHandle {
         }
     }
 
+    /// The last lines from the connections to a server that only this principal uses, on this node, oldest first.
+    pub fn private_log(&self, server: &ServerName, principal: &Principal) -> Vec<LogLine> {
+        self.connection_pool.logs.private_lines(server, principal)
+    }
+
     /// Log lines as this audience may read them.
     #[must_use]
     pub fn lines_for(&self, audience: Audience, server: &ServerName, lines: Vec<LogLine>) -> Vec<LogLine> {
@@ -77,8 +84,16 @@ impl PooledServer {
         }
     }
 
-    /// The error as people read it who do not administer servers, for logs and snapshots.
-    pub(super) fn for_others(&self, error: UpstreamError) -> UpstreamError {
+    /// Whether one principal or session uses this connection, so that the server's output is private.
+    pub(super) fn is_private(&self) -> bool {
+        !self.connection_key.identity.is_shared()
+    }
+
+    /// The error for the node's log and for snapshots, which operators read.
+    pub(super) fn for_others(&self, mut error: UpstreamError) -> UpstreamError {
+        if self.is_private() {
+            error = error.with_text(|_| PRIVATE.to_owned());
+        }
         error.for_audience(Audience::Others, Some(&self.transport.lock()))
     }
 }

@@ -137,7 +137,7 @@ impl UpstreamsHandle {
             account_bearers: AccountBearers::default(),
             rejected_accounts: RejectedAccounts::default(),
             exchanges: Exchanges::default(),
-            known_tools: Arc::default(),
+            account_secrets: Default::default(),
             ui_url: OnceLock::new(),
             starter: starter.clone(),
             open_sessions: OnceLock::new(),
@@ -469,7 +469,7 @@ impl UpstreamsHandle {
             .collect()
     }
 
-    /// The last lines of a server's log on this node, oldest first. Other nodes that run the server, ran it or are
+    /// The last lines of a server's shared log on this node, oldest first. Other nodes that run the server, ran it or are
     /// connected to it may have more.
     pub fn log(&self, name: &ServerName) -> Vec<LogLine> {
         self.connection_pool.logs.lines(name)

@@ -265,9 +265,6 @@ impl PooledServer {
                 .for_each(|refused| self.log.note(refused));
         }
         let items = Arc::new(items);
-        if kind == ListKind::Tools && !is_private {
-            self.learn_tools(&items);
-        }
         let kept_for = ttl_ms.map(Duration::from_millis).or_else(|| {
             // Over HTTP, an announcement may be missed while the stream is reopened.
             let may_be_missed = self.transport.lock().kind() != "stdio" || !announces(info, kind);

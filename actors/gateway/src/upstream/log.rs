@@ -1,19 +1,27 @@
 //! The last lines of a server's output, and Troupe's notes about the server. Lost when the node stops.
+//!
+//! A connection of one person has a private log, which stays on its node. All other connections to a server share one log.
 
 use std::collections::{HashMap, VecDeque};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::{LogLine, LogSource};
 
+use super::connection_key::Identity;
 use super::crash::{SEARCHED_LINES_MAX, explanation, missing_variable};
 
 /// Maximum number of lines per server; the oldest is removed first.
 pub const LOG_LINES_MAX: usize = 1_000;
+/// The same for a private log.
+const PRIVATE_LINES_MAX: usize = 200;
+/// Maximum number of private logs whose connection has ended; the oldest is removed first.
+const ENDED_LOGS_MAX: usize = 128;
 /// Maximum length of a line in bytes; the rest is cut off.
 pub const LOG_LINE_BYTES_MAX: usize = 4_096;
 /// Maximum number and total size of the lines of one server that other nodes copy.
@@ -22,8 +30,10 @@ const COPIED_BYTES_MAX: usize = 12 * 1024;
 /// Minimum length of secrets to redact: shorter ones would match ordinary words.
 const REDACTED_SECRET_BYTES_MIN: usize = 6;
 
-/// Number of tokens of one server that are redacted: the current one and its predecessors.
+/// Number of tokens that one log redacts: the current one and its predecessors.
 const TOKENS_MAX: usize = 4;
+/// Number of secrets of earlier connections that one log redacts. A replaced process still finishes its calls.
+const EARLIER_SECRETS_MAX: usize = 64;
 
 /// The logs of all servers. A log outlives the connections to its server, and stays when the server moves to another
 /// node.
@@ -31,6 +41,8 @@ const TOKENS_MAX: usize = 4;
 pub(super) struct ServerLogs {
     /// The logs of servers that this node has run or reached.
     own: Mutex<HashMap<ServerName, Arc<LogRing>>>,
+    /// The logs of connections that one principal or session uses, in the order of their last connection.
+    private: Mutex<Vec<(ServerName, Identity, Arc<LogRing>)>>,
     /// The last lines from other nodes, for when such a node is down.
     copies: Mutex<HashMap<ServerName, HashMap<NodeId, Vec<LogLine>>>>,
 }
@@ -41,7 +53,40 @@ impl ServerLogs {
         Arc::clone(self.own.lock().entry(server.clone()).or_default())
     }
 
-    /// The lines in the log of a server, oldest first.
+    /// The log of a connection with this identity. Creates it if necessary.
+    pub fn of_connection(&self, server: &ServerName, identity: &Identity) -> Arc<LogRing> {
+        if identity.is_shared() {
+            return self.of(server);
+        }
+        let mut logs = self.private.lock();
+        let known = logs.iter().position(|log| log.0 == *server && log.1 == *identity);
+        let log = known.map_or_else(Arc::default, |at| logs.remove(at).2);
+        if let Identity::Principal(owner) = identity {
+            log.set_owner(|| owner.clone());
+        }
+        let has_ended = |log: &Arc<LogRing>| Arc::strong_count(log) == 1;
+        let ended = logs.iter().filter(|(.., log)| has_ended(log)).count();
+        let mut surplus = ended.saturating_sub(ENDED_LOGS_MAX);
+        logs.retain(|(.., log)| {
+            let is_removed = surplus > 0 && has_ended(log);
+            surplus -= usize::from(is_removed);
+            !is_removed
+        });
+        logs.push((server.clone(), identity.clone(), Arc::clone(&log)));
+        log
+    }
+
+    /// The lines in the principal's private logs of a server, oldest first.
+    pub fn private_lines(&self, server: &ServerName, principal: &Principal) -> Vec<LogLine> {
+        let is_own = |log: &LogRing| log.owner.get().is_some_and(|owner| principal.has_identity(owner));
+        let logs = self.private.lock();
+        let own = logs.iter().filter(|(name, _, log)| name == server && is_own(log));
+        let mut lines: Vec<LogLine> = own.flat_map(|(.., log)| log.lines()).collect();
+        lines.sort_by_key(|line| line.at);
+        lines
+    }
+
+    /// The lines in the shared log of a server, oldest first.
     pub fn lines(&self, server: &ServerName) -> Vec<LogLine> {
         let own = self.own.lock().get(server).map(Arc::clone);
         let mut lines = own.map(|log| log.lines()).unwrap_or_default();
@@ -75,6 +120,7 @@ impl ServerLogs {
     /// Removes servers that are no longer registered.
     pub fn retain(&self, is_registered: impl Fn(&ServerName) -> bool) {
         self.own.lock().retain(|server, _| is_registered(server));
+        self.private.lock().retain(|(server, ..)| is_registered(server));
         self.copies.lock().retain(|server, _| is_registered(server));
     }
 }
@@ -83,6 +129,9 @@ impl ServerLogs {
 #[derive(Default)]
 pub struct LogRing {
     lines: Mutex<VecDeque<LogLine>>,
+    /// The identity of the only principal who may read a private log.
+    owner: OnceLock<String>,
+    /// Those of the latest connection come first.
     secrets: Mutex<Vec<SecretString>>,
     /// Total number of lines so far.
     pushed: AtomicU64,
@@ -91,13 +140,19 @@ pub struct LogRing {
 }
 
 impl LogRing {
-    /// Sets the values to redact in all further lines.
+    /// Names the owner of a private log. Only the first call counts.
+    pub(super) fn set_owner(&self, identity: impl FnOnce() -> String) {
+        self.owner.get_or_init(identity);
+    }
+
+    /// Redacts the values of a new connection in all further lines.
     pub(super) fn redact(&self, secrets: impl IntoIterator<Item = SecretString>) {
         let long_enough = |secret: &SecretString| secret.expose_secret().len() >= REDACTED_SECRET_BYTES_MIN;
-        let mut secrets: Vec<SecretString> = secrets.into_iter().filter(long_enough).collect();
-        // The longest first: one may be a part of another.
-        secrets.sort_by_key(|secret| std::cmp::Reverse(secret.expose_secret().len()));
-        *self.secrets.lock() = secrets;
+        let mut new: Vec<SecretString> = secrets.into_iter().filter(long_enough).collect();
+        let mut known = self.secrets.lock();
+        known.retain(|known| new.iter().all(|new| new.expose_secret() != known.expose_secret()));
+        new.extend(known.drain(..).take(EARLIER_SECRETS_MAX));
+        *known = new;
     }
 
     /// Redacts another token. The oldest tokens are no longer redacted, because they have expired.
@@ -115,13 +170,16 @@ impl LogRing {
 
     /// The text without the server's secrets.
     pub(super) fn clean(&self, text: &str) -> String {
-        let mut text = text.to_owned();
-        for secret in self.secrets.lock().iter().chain(self.tokens.lock().iter()) {
-            if text.contains(secret.expose_secret()) {
-                text = text.replace(secret.expose_secret(), "[secret]");
-            }
-        }
-        text
+        let (secrets, tokens) = (self.secrets.lock(), self.tokens.lock());
+        let all = secrets
+            .iter()
+            .chain(tokens.iter())
+            .map(ExposeSecret::expose_secret);
+        let mut found: Vec<&str> = all.filter(|secret| text.contains(*secret)).collect();
+        // The longest first: one may be a part of another.
+        found.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+        let replace = |text: String, secret: &str| text.replace(secret, "[secret]");
+        found.into_iter().fold(text.to_owned(), replace)
     }
 
     pub(super) fn push(&self, source: LogSource, level: Option<String>, text: &str) {
@@ -133,7 +191,8 @@ impl LogRing {
         }
         self.pushed.fetch_add(1, Ordering::Relaxed);
         let mut lines = self.lines.lock();
-        if lines.len() == LOG_LINES_MAX {
+        let lines_max = self.owner.get().map_or(LOG_LINES_MAX, |_| PRIVATE_LINES_MAX);
+        while lines.len() >= lines_max {
             lines.pop_front();
         }
         lines.push_back(LogLine {
@@ -197,6 +256,9 @@ impl LogRing {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use troupe_protocol::access::{KeyId, Role};
+    use ulid::Ulid;
+
     use super::*;
 
     #[test]
@@ -240,6 +302,38 @@ mod tests {
         ring.redact([SecretString::from("hunter2hunter2"), SecretString::from("abc")]);
         ring.push(LogSource::Stderr, None, "using hunter2hunter2 for abc");
         assert_eq!(ring.lines()[0].text, "using [secret] for abc");
+    }
+
+    #[test]
+    fn the_secrets_of_a_replaced_connection_stay_hidden() {
+        let ring = LogRing::default();
+        ring.redact([SecretString::from("first-secret-and-more")]);
+        for _ in 0..=EARLIER_SECRETS_MAX {
+            ring.redact([SecretString::from("first-secret")]);
+        }
+        assert_eq!(
+            ring.clean("first-secret-and-more, first-secret"),
+            "[secret], [secret]"
+        );
+    }
+
+    #[test]
+    fn each_of_many_people_reads_only_their_own_lines_without_tokens() {
+        let (logs, server) = (ServerLogs::default(), ServerName::new("mail").unwrap());
+        let person =
+            |number: usize| Principal::of_key("ada", Role::Admin, KeyId::from_ulid(Ulid(number as u128)));
+        let log_of = |number| logs.of_connection(&server, &Identity::Principal(person(number).identity()));
+        let in_use = log_of(0);
+        for number in 0..ENDED_LOGS_MAX + 3 {
+            log_of(number).redact_also(SecretString::from(format!("token-{number}")));
+        }
+        in_use.push(LogSource::Stderr, None, "using token-0");
+        let lines = logs.private_lines(&server, &person(0));
+        assert_eq!(lines[0].text, "using [secret]");
+        assert_eq!(logs.private_lines(&server, &person(5)), []);
+        assert_eq!(logs.lines(&server), []);
+        assert!(logs.news(&mut HashMap::new()).is_empty());
+        assert_eq!(logs.private.lock().len(), ENDED_LOGS_MAX + 2);
     }
 
     #[test]

@@ -157,8 +157,6 @@ pub(super) enum UpstreamMessage {
     SecretsRead { fingerprint: Option<u64> },
     /// The circuit breaker has opened or closed.
     Turned(CircuitTransition),
-    /// The server has listed other tools for a personal account: a JSON array of them.
-    ToolsLearned(String),
     /// Replies when all earlier messages have been handled.
     Settled(Reply<()>),
 }

@@ -78,7 +78,7 @@ mod trial;
 mod watch;
 mod web_server;
 
-pub use account::{AccountKey, TokenExchange, is_secret_at_server, is_secret_of_owner};
+pub use account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_at_server, is_secret_of_owner};
 pub use builtin::{BuiltinError, BuiltinServer};
 pub use call_timeout::CallTimeout;
 pub(crate) use calls::CallerId;

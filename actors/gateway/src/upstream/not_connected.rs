@@ -24,8 +24,7 @@ impl UpstreamsHandle {
         };
         if let Some(step) = trace::current() {
             let path = connection_pool.supervisor.path().child(call.server);
-            let transport = || connection_pool.servers.find(call.server)?.transport;
-            let outcome = outcome_of(&Err(error.clone()), transport);
+            let outcome = outcome_of(&Err(error.clone()));
             let traces = connection_pool.system.traces();
             traces.note(step.correlation_id, &path, "upstream", method, outcome);
         }

@@ -22,7 +22,7 @@ use troupe_cluster::shared_status::SharedStatus;
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{Deadline, Mailbox, OpaqueArc, System};
 
-use super::account::{AccountKey, KnownTools};
+use super::account::AccountKey;
 use super::calls::{CallTable, CallerId};
 use super::circuit::Circuit;
 use super::connection::Connection;
@@ -85,9 +85,6 @@ pub(super) struct PooledServer {
     pub is_personal: bool,
     /// The personal account that the connection uses.
     pub account: Option<AccountKey>,
-    /// The actor of the shared connection, for connections with a personal account.
-    pub shared: Option<Mailbox<UpstreamMessage>>,
-    pub known_tools: Arc<KnownTools>,
     /// Has the guards that mask errors.
     pub gate: OpaqueArc<CallGate>,
     pub system: System,
@@ -151,21 +148,18 @@ impl PooledServer {
         let restarted_at = connection_pool.restarted_at(&name);
         let is_personal = connection_pool.is_personal(&name);
         let account = AccountKey::of_connection(&connection_key.identity, &name).filter(|_| is_personal);
-        let shared = account
-            .as_ref()
-            .and_then(|_| connection_pool.pooled_server(&name));
         Self {
             is_personal,
             account,
-            shared: shared.map(|shared| shared.mailbox.clone()),
-            known_tools: Arc::clone(&connection_pool.known_tools),
             gate: OpaqueArc::from(Arc::clone(&connection_pool.gate)),
             calls: Arc::new(CallTable::for_clients(
                 name.clone(),
                 settings.calls_in_flight_max,
                 connection_key.profile,
             )),
-            log: connection_pool.logs.of(&name),
+            log: connection_pool
+                .logs
+                .of_connection(&name, &connection_key.identity),
             start_timeout: Mutex::new(connection_pool.servers.start_timeout(&name)),
             single_process: Arc::default(),
             start_progress: Mutex::default(),
@@ -457,7 +451,8 @@ impl PooledServer {
         self.state_with(|error| error.for_audience(audience, Some(&self.transport.lock())))
     }
 
-    fn state_with(&self, for_reader: impl FnOnce(UpstreamError) -> UpstreamError) -> UpstreamState {
+    /// The state, with the reason of a failure converted for its reader.
+    pub fn state_with(&self, for_reader: impl FnOnce(UpstreamError) -> UpstreamError) -> UpstreamState {
         match self.state() {
             ConnectionState::Idle => UpstreamState::Idle,
             ConnectionState::Connecting => UpstreamState::Connecting {

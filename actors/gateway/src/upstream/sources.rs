@@ -180,16 +180,6 @@ pub trait SecretSource: Send + Sync + 'static {
         Box::pin(std::future::ready(Err(failure)))
     }
 
-    /// The last known list of tools of a server that lists tools to accounts only: a JSON array.
-    fn tool_list<'a>(&'a self, _server: &'a ServerName) -> BoxFuture<'a, Option<String>> {
-        Box::pin(std::future::ready(None))
-    }
-
-    /// Stores such a list.
-    fn keep_tool_list<'a>(&'a self, _server: &'a ServerName, _tools: String) -> BoxFuture<'a, ()> {
-        Box::pin(std::future::ready(()))
-    }
-
     /// The OpenAPI document or the gRPC descriptors of a server, whose entry contains the digest.
     fn document<'a>(
         &'a self,

@@ -288,6 +288,7 @@ impl Starter {
 
     /// Informs the actors whose servers use a changed secret.
     fn follow_secrets(&self, change: &SecretChange, ctx: &Context<Self>) {
+        self.connection_pool.announce_tools_of_account(change);
         for pooled_server in self.connection_pool.all() {
             let account = pooled_server.account.as_ref();
             if let Some(account) = account.filter(|account| change.is_of_account(account)) {

@@ -91,9 +91,13 @@ async fn add_document(
     ApiQuery(query): ApiQuery<NewDocumentQuery>,
     request: Request,
 ) -> ApiResult<Response> {
-    let audited = state.auditing(&caller, "document.add", &query.name);
+    // The name of the file is private, and errors repeat it.
+    let mut audited = state.auditing(&caller, "document.add", "");
     let added = add(&state, &caller, query, request).await;
-    audited.ended(&added.as_ref().map_err(|error| &error.problem().detail));
+    if let Ok(document) = &added {
+        audited.set_subject(document.id);
+    }
+    audited.ended(&added.as_ref().map_err(|error| &error.problem().title));
     Ok((StatusCode::ACCEPTED, Json(added?)).into_response())
 }
 

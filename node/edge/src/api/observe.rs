@@ -7,9 +7,9 @@ use troupe_actors::runtime::Deadline;
 use troupe_protocol::{
     api::{ActorCommandRequest, ActorCommandResponse, Page, PageQuery},
     error::Code,
-    id::{ActorId, ActorPath, CorrelationId, NodeId},
+    id::{ActorId, ActorPath, CorrelationId},
     observe::{ActorCommand, ActorDetail, ActorReport, ActorTree, DeadLetters},
-    trace::{Trace, TraceSummary},
+    trace::{Span, Trace, TraceSummary},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -205,14 +205,14 @@ async fn show_trace(
 ) -> ApiResult<Json<Trace>> {
     let others = scope.ask_others::<Trace>(&state, &caller, as_it_is).await;
     let found = id.parse().ok().and_then(|id| {
-        let here = state
-            .system
-            .traces()
-            .get(id)
-            .map(|trace| trace_on(trace, state.node_id));
+        let node = Some(state.node_id);
+        let here = state.system.traces().get(id);
+        let here = here.map(|trace| with_spans(trace, |span| Span { node, ..span }));
         let parts = here
             .into_iter()
             .chain(others.answers.into_iter().map(|(_, part)| part));
+        let viewer = state.viewer(&caller.principal);
+        let parts = parts.map(|part| with_spans(part, |span| viewer.span(span)));
         everywhere::trace(id, parts.collect(), others.unanswered)
     });
     found.map(Json).ok_or_else(|| {
@@ -223,9 +223,9 @@ async fn show_trace(
     })
 }
 
-fn trace_on(trace: Trace, node: NodeId) -> Trace {
+fn with_spans(trace: Trace, change: impl Fn(Span) -> Span) -> Trace {
     let (id, dropped) = (trace.correlation_id, trace.spans_dropped);
-    Trace::from_spans(id, located(trace.into_spans(), node), dropped)
+    Trace::from_spans(id, trace.into_spans().into_iter().map(change).collect(), dropped)
 }
 
 /// Lists the dead letters of all nodes: messages that could not be delivered.

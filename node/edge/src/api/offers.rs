@@ -1,6 +1,6 @@
 //! Tools, resources and prompts of servers, calls to them, and running calls.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use axum::{Json, extract::State};
 use http::StatusCode;
@@ -13,7 +13,6 @@ use troupe_actors::{
     upstream::{CallOptions, OnBehalfOf, UpstreamError, UpstreamHandle},
 };
 use troupe_protocol::{
-    access::Role,
     api::{CallToolRequest, CallToolResponse, GetPromptRequest, Page, ReadResourceRequest},
     error::Code,
     jsonrpc::{ErrorObject, RawReply},
@@ -51,6 +50,7 @@ pub fn routes() -> OpenApiRouter<EdgeState> {
         .routes(routes!(read_resource))
         .routes(routes!(get_prompt))
         .routes(routes!(show_log))
+        .routes(routes!(show_own_log))
         .routes(routes!(list_calls))
         .routes(routes!(cancel_call))
 }
@@ -102,24 +102,10 @@ async fn list(
 ) -> ApiResult<Json<Page<Descriptor>>> {
     let name = shown(state, caller, name).await?;
     let deadline = Deadline::within(LIST_TIMEOUT);
-    let for_caller = |error| state.upstreams.error_for(Audience::of(&caller.principal), error);
-    let upstream = state.upstreams.get(&name, deadline).await.map_err(for_caller)?;
-    // A server without the capability would respond with "method not found". It has no such items.
-    let items = match upstream.info().offers(kind) {
-        true => upstream.list(kind, deadline).await.map_err(for_caller)?,
-        false => Arc::default(),
-    };
-    // Administrators see everything, because they write the rules.
-    let gate = state.upstreams.gate();
-    let permitted = match caller.principal.may(Role::Admin) {
-        true => None,
-        false => gate.permitted(&caller.principal, name.as_str(), kind, &items),
-    };
-    let mut items = items.as_ref().clone();
-    if let Some(permitted) = permitted {
-        let mut permitted = permitted.into_iter();
-        items.retain(|_| permitted.next().unwrap_or_default());
-    }
+    let items = state
+        .viewer(&caller.principal)
+        .list(&name, kind, deadline)
+        .await?;
     Ok(Json(Page::whole(items)))
 }
 
@@ -240,6 +226,21 @@ struct LogQuery {
 }
 
 impl LogQuery {
+    /// The chosen lines of this node and of the other nodes.
+    async fn page(
+        &self,
+        here: Vec<LogLine>,
+        state: &EdgeState,
+        caller: &Caller,
+        scope: Scope,
+    ) -> Page<LogLine> {
+        let others = scope.ask_others(state, caller, as_it_is).await;
+        let mut page = log_lines(self.choose(here), others);
+        page.items = self.choose(page.items);
+        page.total = page.items.len() as u64;
+        page
+    }
+
     fn choose(&self, mut lines: Vec<LogLine>) -> Vec<LogLine> {
         lines.retain(|line| self.since.is_none_or(|since| line.at >= since));
         let first = lines.len().saturating_sub(self.lines.unwrap_or(usize::MAX));
@@ -248,7 +249,8 @@ impl LogQuery {
 }
 
 /// Returns the last lines of a server's log from all nodes: its standard error output, connection events and health
-/// checks. Operators do not see the parts of the log that repeat the server's arguments or URL.
+/// checks. Operators do not see the parts of the log that repeat the server's arguments or URL. The lines of a
+/// connection that one person uses are shown only to that person.
 #[utoipa::path(
     get, path = "/api/v1/servers/{name}/log", tag = "servers",
     params(
@@ -266,13 +268,30 @@ async fn show_log(
     scope: Scope,
 ) -> ApiResult<Json<Page<LogLine>>> {
     let name = reachable(&state, &name).await?;
-    let (upstreams, audience) = (&state.upstreams, Audience::of(&caller.principal));
-    let here = upstreams.lines_for(audience, &name, query.choose(upstreams.log(&name)));
-    let others = scope.ask_others(&state, &caller, as_it_is).await;
-    let mut page = log_lines(here, others);
-    page.items = query.choose(page.items);
-    page.total = page.items.len() as u64;
-    Ok(Json(page))
+    let here = state.viewer(&caller.principal).log(&name);
+    Ok(Json(query.page(here, &state, &caller, scope).await))
+}
+
+/// Returns the last lines from the caller's own connections to a server, from all nodes. No other caller can read them.
+#[utoipa::path(
+    get, path = "/api/v1/accounts/{server}/log", tag = "accounts",
+    params(
+        ("server" = ServerName, Path),
+        LogQuery,
+        ("node" = Option<String>, Query, description = "name or ID of a member, or all (default)"),
+    ),
+    responses((status = 200, body = Page<LogLine>))
+)]
+async fn show_own_log(
+    State(state): State<EdgeState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<LogQuery>,
+    scope: Scope,
+) -> ApiResult<Json<Page<LogLine>>> {
+    let name = shown(&state, &caller, &name).await?;
+    let here = state.viewer(&caller.principal).own_log(&name);
+    Ok(Json(query.page(here, &state, &caller, scope).await))
 }
 
 /// Lists the running calls of all nodes.
@@ -288,7 +307,9 @@ async fn list_calls(
 ) -> Json<Page<CallInFlight>> {
     let here = located(state.upstreams.calls(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
-    Json(joined(here, others))
+    let (mut page, viewer) = (joined(here, others), state.viewer(&caller.principal));
+    page.items = page.items.into_iter().map(|call| viewer.call(call)).collect();
+    Json(page)
 }
 
 /// Cancels a running call. The caller receives an error, and the server is notified.

@@ -10,14 +10,14 @@ use serde::Deserialize;
 use troupe_actors::{
     access::AccessError,
     runtime::Deadline,
-    upstream::{AccountKey, OnBehalfOf, Owner, UpstreamError},
+    upstream::{AccountKey, CONNECT_TOOL, OnBehalfOf, Owner, UpstreamError},
 };
 use troupe_protocol::{
     access::{Role, SecretInfo, SecretName},
     api::Page,
     error::Code,
     health::HealthStatus,
-    mcp::Profile,
+    mcp::{ListKind, Profile},
     server::{
         AccountLogin, AccountLoginStarted, AccountValue, AccountValues, Accounts, Audience, ServerAccount,
         ServerEntry, ServerName, ServerSummary, Transport,
@@ -142,20 +142,14 @@ async fn list_server_accounts(
     Ok(Json(Page::whole(accounts.collect())))
 }
 
-/// Counts the tools of servers with personal accounts. Health checks have no account, so they may find none; the number is that of the
-/// tools that accounts have received, and is unknown before the first account is connected.
-pub async fn count_tools(state: &EdgeState, servers: &mut [ServerSummary]) {
-    let view = state.registry.view();
-    let is_uncounted = |server: &&mut ServerSummary| {
-        let entry = view.get(server.name.as_str());
-        server.tools_count == Some(0)
-            && entry.is_some_and(|entry| entry.operation.accounts == Accounts::Personal)
-    };
-    let uncounted = servers.iter_mut().filter(is_uncounted);
-    let counted = uncounted.map(|server| async move {
+/// Counts the tools of servers with personal accounts as the caller sees them. Health checks have no account, so their
+/// number may be wrong.
+pub async fn count_tools(state: &EdgeState, caller: &Caller, servers: &mut [ServerSummary]) {
+    let is_personal = |server: &&mut ServerSummary| state.upstreams.has_personal_accounts(&server.name);
+    let counted = servers.iter_mut().filter(is_personal).map(|server| async move {
         let is_online = matches!(server.status, HealthStatus::Online | HealthStatus::Degraded);
         let count = match is_online {
-            true => tools_count(state, &server.name).await,
+            true => tools_count(state, caller, &server.name).await,
             false => None, // the request would start the server
         };
         server.tools_count = count.filter(|count| *count > 0);
@@ -163,11 +157,10 @@ pub async fn count_tools(state: &EdgeState, servers: &mut [ServerSummary]) {
     join_all(counted).await;
 }
 
-async fn tools_count(state: &EdgeState, server: &ServerName) -> Option<u32> {
-    let deadline = Deadline::within(COUNT_TIMEOUT);
-    let upstream = state.upstreams.get(server, deadline).await.ok()?;
-    let tools = upstream.tools(deadline).await.ok()?;
-    u32::try_from(tools.len()).ok()
+async fn tools_count(state: &EdgeState, caller: &Caller, server: &ServerName) -> Option<u32> {
+    let (viewer, deadline) = (state.viewer(&caller.principal), Deadline::within(COUNT_TIMEOUT));
+    let tools = viewer.list(server, ListKind::Tools, deadline).await.ok()?;
+    u32::try_from(tools.iter().filter(|tool| tool.name != CONNECT_TOOL).count()).ok()
 }
 
 /// The account without its credentials.
@@ -298,7 +291,7 @@ fn checked(
     Ok(secrets)
 }
 
-/// Lists the tools for a new account, so that all callers know them and the server is running at the first call.
+/// Lists the tools for a new account, so that the server is running at the first call.
 pub async fn first_use(state: &EdgeState, identity: &str, server: &ServerName) {
     let owner = OnBehalfOf {
         profile: Profile::NONE,

@@ -64,9 +64,9 @@ async fn list_servers(
     };
     let health = state.health.view();
     let mut page = view.list_shown(&query, &health, audience, is_shown, shows_all_tools)?;
-    server_accounts::count_tools(&state, &mut page.items).await;
     builtin::add_to(&mut page, &query, &state).await;
     tools::count_permitted(&state, &caller, &mut page.items);
+    server_accounts::count_tools(&state, &caller, &mut page.items).await;
     Ok(Json(page))
 }
 
@@ -327,8 +327,8 @@ async fn detail_of(state: &EdgeState, name: &ServerName, caller: &Caller) -> Api
     };
     if let Some(detail) = &mut detail {
         let summary = std::slice::from_mut(&mut detail.summary);
-        server_accounts::count_tools(state, summary).await;
         tools::count_permitted(state, caller, summary);
+        server_accounts::count_tools(state, caller, summary).await;
     }
     Ok(detail.ok_or_else(|| RegistryError::NotFound {
         name: name.to_string(),

@@ -61,7 +61,8 @@ async fn list_tools(
         .split_whitespace()
         .map(str::to_lowercase)
         .collect();
-    let mut tools = state.router.tools(&caller.principal);
+    let router = state.viewer(&caller.principal).router().await;
+    let mut tools = router.tools(&caller.principal);
     tools.retain(|tool| {
         let of_server = query
             .server
@@ -138,8 +139,8 @@ async fn find_tools(
         return Err(ApiError::new(Code::InvalidField, detail));
     }
     let limit = query.limit.unwrap_or(FOUND_DEFAULT).clamp(1, FOUND_MAX);
-    let found = state
-        .router
+    let router = state.viewer(&caller.principal).router().await;
+    let found = router
         .find_tools(&query.q, &caller.principal, limit, Deadline::within(FIND_TIMEOUT))
         .await;
     Ok(Json(Page::whole(found)))

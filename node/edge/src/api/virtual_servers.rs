@@ -34,8 +34,11 @@ async fn list_virtual_servers(
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<VirtualSummary>> {
     let view = state.virtual_servers.view();
-    let mut found: Vec<VirtualSummary> = view.values().map(|server| server.summary()).collect();
-    found.retain(|server| state.shows_virtual_server(&caller.principal, &server.name));
+    let viewer = state.viewer(&caller.principal);
+    let shown = view
+        .values()
+        .filter_map(|server| viewer.virtual_server(server.summary()));
+    let mut found: Vec<VirtualSummary> = shown.collect();
     if let Some(search) = &query.search {
         let search = search.to_lowercase();
         let has = |text: &str| text.to_lowercase().contains(&search);

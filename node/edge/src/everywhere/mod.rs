@@ -68,6 +68,7 @@ const OBSERVED: &[(&str, Default)] = &[
     ("/api/v1/call-statistics", Default::All),
     ("/api/v1/audit", Default::All),
     ("/api/v1/servers/{name}/log", Default::All),
+    ("/api/v1/accounts/{server}/log", Default::All),
     ("/api/v1/status", Default::ThisNode),
     ("/api/v1/secret-sources", Default::ThisNode),
 ];

@@ -9,24 +9,19 @@ use axum::{
     },
     response::{IntoResponse, Response},
 };
-use futures::{Stream, StreamExt, future::ready, stream::select};
-use serde::Deserialize;
-use tokio::sync::broadcast;
+use futures::{Stream, StreamExt, stream::select_all};
+use strum::VariantNames;
 use tokio::time::{Instant, MissedTickBehavior, interval};
-use tokio_stream::{
-    StreamMap,
-    wrappers::{BroadcastStream, errors::BroadcastStreamRecvError},
-};
+use tokio_stream::{StreamMap, wrappers::BroadcastStream};
 use troupe_protocol::{
-    access::Role,
     error::Code,
     id::ConversationId,
-    live::{LiveEvent, LiveRequest},
+    live::{LiveEvent, LiveRequest, LiveTopic},
     server::Audience,
 };
 
-use super::{Text, approvals, documents, text_of};
-use crate::{ApiError, ApiResult, Caller, EdgeState, state::LiveClient};
+use super::{Text, approvals, documents, lagged, shown, text_of};
+use crate::{ApiError, ApiResult, Caller, EdgeState, state::LiveClient, viewer::Viewer};
 
 /// Maximum number of topics per client.
 const TOPICS_MAX: usize = 32;
@@ -206,44 +201,28 @@ impl Client {
         Ok(())
     }
 
-    fn events_of(&self, topic: &str) -> Result<Events, String> {
-        if let Some(id) = topic.strip_prefix("conversations/") {
-            return self.events_of_conversation(id);
+    fn events_of(&self, name: &str) -> Result<Events, String> {
+        let (state, principal) = (&self.state, &self.caller.principal);
+        let conversation = name.strip_prefix("conversations/");
+        let topic = conversation.map_or_else(|| name.parse(), |_| Ok(LiveTopic::Conversation));
+        let topic = topic.map_err(|_| {
+            let allowed = LiveTopic::VARIANTS.join(", ");
+            format!("unknown topic {name:?}; allowed: {allowed}")
+        })?;
+        let required = Viewer::role_for(topic);
+        if !principal.may(required) {
+            return Err(format!("the topic `{name}` requires the role `{required}`"));
         }
-        if topic == "documents" {
-            return Ok(documents::events(&self.state, &self.caller.principal).boxed());
+        match topic {
+            LiveTopic::Conversation => self.events_of_conversation(conversation.unwrap_or_default()),
+            LiveTopic::Documents => Ok(documents::events(state, principal).boxed()),
+            LiveTopic::Approvals => Ok(approvals::events(state, principal).boxed()),
+            LiveTopic::Servers | LiveTopic::Actors | LiveTopic::Events | LiveTopic::Status => {
+                let here = state.live.topic(topic, Audience::of(principal));
+                let channels = here.into_iter().chain(state.live.elsewhere.topic(topic));
+                Ok(select_all(channels.map(|channel| shown(channel, state, principal))).boxed())
+            }
         }
-        if topic == "approvals" {
-            return Ok(approvals::events(&self.state, &self.caller.principal).boxed());
-        }
-        let Some(channel) = self.state.live.topic(topic, Audience::of(&self.caller.principal)) else {
-            return Err(format!(
-                "unknown topic {topic:?}; allowed: servers, actors, events, status, documents, \
-                 approvals, conversations/ID"
-            ));
-        };
-        let required = if topic == "servers" {
-            Role::User
-        } else {
-            Role::Operator
-        };
-        if !self.caller.principal.may(required) {
-            return Err(format!("the topic `{topic}` requires the role `{required}`"));
-        }
-        let here = heard_of(channel);
-        let events = match self.state.live.elsewhere.topic(topic) {
-            Some(elsewhere) => select(here, heard_of(elsewhere)).boxed(),
-            None => here,
-        };
-        if topic != "servers" || self.caller.principal.may(Role::Operator) {
-            return Ok(events);
-        }
-        let (state, principal) = (self.state.clone(), self.caller.principal.clone());
-        let is_shown = move |event: &Text| {
-            let server = server_in(event);
-            ready(server.is_none_or(|server| state.shows_server(&principal, &server)))
-        };
-        Ok(events.filter(is_shown).boxed())
     }
 
     fn events_of_conversation(&self, id: &str) -> Result<Events, String> {
@@ -266,31 +245,6 @@ impl Client {
         });
         Ok(events.boxed())
     }
-}
-
-/// The server that an event is about.
-fn server_in(event: &str) -> Option<String> {
-    #[derive(Deserialize)]
-    struct Server {
-        name: String,
-    }
-    #[derive(Deserialize)]
-    struct About {
-        server: Option<Server>,
-        name: Option<String>,
-    }
-    let about: About = serde_json::from_str(event).ok()?;
-    about.server.map(|server| server.name).or(about.name)
-}
-
-fn heard_of(channel: &broadcast::Sender<Text>) -> Events {
-    BroadcastStream::new(channel.subscribe())
-        .filter_map(|event| async { event.map_or_else(lagged, Some) })
-        .boxed()
-}
-
-pub(super) fn lagged(BroadcastStreamRecvError::Lagged(events): BroadcastStreamRecvError) -> Option<Text> {
-    text_of(&LiveEvent::Lagged { events })
 }
 
 fn refused(detail: String) -> Option<Text> {

@@ -1,20 +1,25 @@
 //! Events of other nodes, requested only while a client of this node subscribes to them.
 
-use std::{collections::BTreeSet, io, time::Duration};
+use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
 use axum::body::Body;
 use futures::TryStreamExt;
 use http::{Method, Request, Uri};
-use serde::Deserialize;
 use tokio::{sync::broadcast, task::JoinSet};
 use tokio_util::{
     codec::{FramedRead, LinesCodec},
     io::StreamReader,
 };
 use troupe_actors::runtime::Deadline;
-use troupe_protocol::{access::Principal, cluster::MemberState, error::Code, id::NodeId};
+use troupe_protocol::{
+    access::Principal,
+    cluster::MemberState,
+    error::Code,
+    id::NodeId,
+    live::{LiveEvent, LiveTopic},
+};
 
-use super::Text;
+use super::{Channel, Published};
 use crate::{ApiError, ApiResult, EdgeState, peer};
 
 /// Interval at which subscribers and members are checked; also the pause before reconnecting to a lost node.
@@ -27,8 +32,8 @@ const EVENT_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Events of other nodes, by topic.
 #[derive(Debug, Clone)]
 pub struct Elsewhere {
-    actors: broadcast::Sender<Text>,
-    events: broadcast::Sender<Text>,
+    actors: Channel,
+    events: Channel,
 }
 
 impl Elsewhere {
@@ -41,10 +46,10 @@ impl Elsewhere {
     }
 
     /// The topics that include events of other nodes.
-    pub fn topic(&self, topic: &str) -> Option<&broadcast::Sender<Text>> {
+    pub(super) fn topic(&self, topic: LiveTopic) -> Option<&Channel> {
         match topic {
-            "actors" => Some(&self.actors),
-            "events" => Some(&self.events),
+            LiveTopic::Actors => Some(&self.actors),
+            LiveTopic::Events => Some(&self.events),
             _ => None,
         }
     }
@@ -60,20 +65,18 @@ impl Elsewhere {
     }
 
     fn put(&self, line: String) {
-        #[derive(Deserialize)]
-        struct Topic {
-            topic: String,
-        }
-        let Ok(Topic { topic }) = serde_json::from_str(&line) else {
+        // The viewer cannot judge an event that this release does not know.
+        let Ok(event) = serde_json::from_str(&line) else {
             return;
         };
-        let text = Text::from(line);
+        let text = line.into();
+        let published = Arc::new(Published { event, text });
         // A `lagged` event can be about either topic. The last subscriber may have left in the meantime.
-        if topic != "flow" {
-            let _ = self.actors.send(text.clone());
+        if !matches!(published.event, LiveEvent::Flow { .. }) {
+            let _ = self.actors.send(Arc::clone(&published));
         }
-        if topic != "actors" {
-            let _ = self.events.send(text);
+        if !matches!(published.event, LiveEvent::Actors { .. }) {
+            let _ = self.events.send(published);
         }
     }
 }

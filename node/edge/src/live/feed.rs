@@ -11,11 +11,10 @@ use bytes::{BufMut, Bytes, BytesMut};
 use futures::{StreamExt, stream::select_all};
 use http::{HeaderValue, header};
 use serde::Deserialize;
-use tokio_stream::wrappers::BroadcastStream;
 use troupe_protocol::{access::Principal, error::Code, live::LiveEvent, server::Audience};
 use utoipa::IntoParams;
 
-use super::{Text, client::lagged};
+use super::{Text, shown};
 use crate::{ApiError, ApiQuery, ApiResult, Caller, EdgeState, headers::UNBUFFERED};
 
 /// Interval at which the caller's credentials are checked, because they can expire.
@@ -42,16 +41,13 @@ pub async fn feed(
 ) -> ApiResult<Response> {
     let mut events = Vec::new();
     for topic in query.topics.split(',').map(str::trim) {
-        let channel = state.live.topic(topic, Audience::Others).ok_or_else(|| {
+        let known = topic.parse().ok();
+        let channel = known.and_then(|known| state.live.topic(known, Audience::Others));
+        let channel = channel.ok_or_else(|| {
             let detail = format!("unknown topic {topic:?}; allowed: servers, actors, events, status");
             ApiError::new(Code::InvalidField, detail)
         })?;
-        let heard = BroadcastStream::new(channel.subscribe());
-        events.push(
-            heard
-                .filter_map(|event| async { event.map_or_else(lagged, Some) })
-                .boxed(),
-        );
+        events.push(shown(channel, &state, &caller.principal));
     }
     let lines = select_all(events)
         .map(|text| Ok::<_, Infallible>(line_of(&text)))

@@ -4,7 +4,8 @@
 //! - here: the hub, an actor that turns news of other actors into events, once for all clients;
 //! - `client`: one WebSocket; `approvals`, `documents`: topics of their own for each client; `feed`: the same as lines, for other nodes; `elsewhere`: hearing theirs.
 //!
-//! Each event is serialised once and queued for every client; the queues are bounded. The state of all actors and the status of
+//! Each event is serialised once and queued for every client; the queues are bounded. An event leaves a queue only through
+//! `shown`, which asks the viewer. The state of all actors and the status of
 //! the node are read only while they have subscribers, at most twice and once per second.
 
 mod approvals;
@@ -13,14 +14,17 @@ mod documents;
 mod elsewhere;
 mod feed;
 
-use std::{sync::Arc, time::Duration};
+use std::{borrow::Cow, future::ready, sync::Arc, time::Duration};
 
+use futures::{StreamExt, stream::BoxStream};
 use serde_json::json;
 use tokio::sync::broadcast::{self, error::RecvError};
+use tokio_stream::wrappers::{BroadcastStream, errors::BroadcastStreamRecvError};
 use troupe_actors::registry::RegistryEvent;
 use troupe_actors::runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message};
 use troupe_protocol::{
-    live::LiveEvent,
+    access::Principal,
+    live::{LiveEvent, LiveTopic},
     server::{Audience, ServerName},
 };
 
@@ -38,15 +42,24 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 /// An event as it goes over the wire.
 pub type Text = Arc<str>;
 
+/// An event for several clients, with its text.
+#[derive(Debug)]
+struct Published {
+    event: LiveEvent,
+    text: Text,
+}
+
+type Channel = broadcast::Sender<Arc<Published>>;
+
 /// Queues of events. A queue holds as many events as the slowest client may lag behind.
 #[derive(Debug, Clone)]
 pub struct LiveChannels {
-    servers: broadcast::Sender<Text>,
+    servers: Channel,
     /// The same topic for administrators, who see more details of servers.
-    servers_administered: broadcast::Sender<Text>,
-    actors: broadcast::Sender<Text>,
-    events: broadcast::Sender<Text>,
-    status: broadcast::Sender<Text>,
+    servers_administered: Channel,
+    actors: Channel,
+    events: Channel,
+    status: Channel,
     /// Events of other nodes on some of these topics.
     elsewhere: Elsewhere,
 }
@@ -65,17 +78,18 @@ impl LiveChannels {
         }
     }
 
-    fn topic(&self, topic: &str, audience: Audience) -> Option<&broadcast::Sender<Text>> {
+    /// The queue of a topic; `None` if each subscriber has a source of its own.
+    fn topic(&self, topic: LiveTopic, audience: Audience) -> Option<&Channel> {
         match topic {
-            "servers" => Some(self.servers(audience)),
-            "actors" => Some(&self.actors),
-            "events" => Some(&self.events),
-            "status" => Some(&self.status),
-            _ => None,
+            LiveTopic::Servers => Some(self.servers(audience)),
+            LiveTopic::Actors => Some(&self.actors),
+            LiveTopic::Events => Some(&self.events),
+            LiveTopic::Status => Some(&self.status),
+            LiveTopic::Documents | LiveTopic::Approvals | LiveTopic::Conversation => None,
         }
     }
 
-    fn servers(&self, audience: Audience) -> &broadcast::Sender<Text> {
+    fn servers(&self, audience: Audience) -> &Channel {
         match audience {
             Audience::Administrators => &self.servers_administered,
             Audience::Others => &self.servers,
@@ -253,14 +267,32 @@ async fn look_at_status(state: &EdgeState) {
 }
 
 /// Creates and sends an event if the topic has subscribers.
-fn send(channel: &broadcast::Sender<Text>, event: impl FnOnce() -> LiveEvent) {
+fn send(channel: &Channel, event: impl FnOnce() -> LiveEvent) {
     if channel.receiver_count() == 0 {
         return;
     }
-    if let Some(text) = text_of(&event()) {
+    let event = event();
+    if let Some(text) = text_of(&event) {
         // The last subscriber may have left in the meantime.
-        let _ = channel.send(text);
+        let _ = channel.send(Arc::new(Published { event, text }));
     }
+}
+
+/// The events of a queue from now on, as the principal may see them.
+fn shown(channel: &Channel, state: &EdgeState, principal: &Principal) -> BoxStream<'static, Text> {
+    let (state, principal) = (state.clone(), principal.clone());
+    let text_for_viewer =
+        move |published: Arc<Published>| match state.viewer(&principal).event(&published.event)? {
+            Cow::Borrowed(_) => Some(published.text.clone()),
+            Cow::Owned(changed) => text_of(&changed),
+        };
+    BroadcastStream::new(channel.subscribe())
+        .filter_map(move |received| ready(received.map_or_else(lagged, &text_for_viewer)))
+        .boxed()
+}
+
+fn lagged(BroadcastStreamRecvError::Lagged(events): BroadcastStreamRecvError) -> Option<Text> {
+    text_of(&LiveEvent::Lagged { events })
 }
 
 fn text_of(event: &LiveEvent) -> Option<Text> {

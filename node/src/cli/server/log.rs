@@ -1,4 +1,4 @@
-//! `troupe server log`
+//! `troupe server log` and `troupe account log`
 
 use std::{process::ExitCode, time::Duration};
 
@@ -26,8 +26,9 @@ pub struct LogArgs {
     lines: u32,
 }
 
-pub async fn run(client: &Client, args: LogArgs, output: Output) -> Result<ExitCode, CliError> {
-    let path = ["servers", args.name.as_str(), "log"];
+/// Prints the log below this part of the API: `servers` or `accounts`.
+pub async fn run(client: &Client, part: &str, args: LogArgs, output: Output) -> Result<ExitCode, CliError> {
+    let path = [part, args.name.as_str(), "log"];
     let mut query = vec![("lines", args.lines.to_string())];
     if !args.follow {
         let page = client.get(&path, &query).await?;

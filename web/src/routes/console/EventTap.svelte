@@ -50,7 +50,7 @@
     <button type="button" class={["btn", until === null && "btn-primary"]} onclick={() => (until = until === null ? Date.now() + TAP_MS : null)}>{until === null ? "Record events" : "Stop recording"}</button>
   </div>
   {#if found.length === 0}
-    <Empty title={until === null ? "Not recording" : "Waiting for events"} icon={RadioTower}>{until === null ? "Press “Record events” to record each step of all questions for five minutes: question, selected tool, call and answer." : "Each step of all questions appears here: question, selected tool, call and answer."}</Empty>
+    <Empty title={until === null ? "Not recording" : "Waiting for events"} icon={RadioTower}>{until === null ? "Press “Record events” to record each step of all questions for five minutes. Texts, arguments and results appear only for your own questions." : "Each step of all questions appears here. Texts, arguments and results appear only for your own questions."}</Empty>
   {:else}
     <ol class="divide-line divide-y">
       {#each found as { id, event } (id)}

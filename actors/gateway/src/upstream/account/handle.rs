@@ -44,12 +44,6 @@ impl UpstreamsHandle {
         self.connection_pool.is_personal(server)
     }
 
-    /// Whether the caller has connected an account at this server.
-    pub fn has_account(&self, server: &ServerName, on_behalf_of: &OnBehalfOf<'_>) -> bool {
-        let account = AccountKey::new(&on_behalf_of.owner.identity(), server);
-        account.is_some_and(|account| self.connection_pool.has_account(&account))
-    }
-
     /// When the server rejected the credentials of an account in the last call through this node; `None` if it accepted them.
     pub fn credentials_rejected_at(&self, account: &AccountKey) -> Option<Timestamp> {
         self.connection_pool

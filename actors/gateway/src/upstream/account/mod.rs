@@ -8,7 +8,7 @@
 //! # Layout
 //! - this file: the names of an account's secrets
 //! - `secrets`: a [`SecretSource`](super::SecretSource) that sees one account
-//! - `tool_list`: the tools that such servers show to everyone: those that an account last received
+//! - `tool_list`: the lists of an account, and the list for callers without one
 //! - `handle`: connections for accounts, and the error for callers without one
 //! - `exchange`: tokens for a server in exchange for the caller's (RFC 8693)
 //!
@@ -28,7 +28,8 @@ pub(super) use exchange::Exchanges;
 pub use exchange::TokenExchange;
 pub(super) use handle::{AccountBearers, RejectedAccounts};
 use secrets::AccountSecrets;
-pub(super) use tool_list::{KnownTools, connect_without_account, keep as keep_tools, may_lack_account};
+pub use tool_list::CONNECT_TOOL;
+pub(super) use tool_list::{KnownAccountSecrets, connect_without_account, may_lack_account};
 
 /// The folder of all accounts' secrets. References in templates cannot lead there: `${secret:mine/…}` is always a
 /// value of the caller's account.
@@ -115,8 +116,11 @@ pub fn is_secret_of_owner(secret: &SecretName, identity: &str) -> bool {
 
 /// Whether a secret belongs to an account at this server, of any owner.
 pub fn is_secret_at_server(secret: &SecretName, server: &ServerName) -> bool {
-    let rest = secret.as_str().strip_prefix(ACCOUNTS);
-    rest.and_then(|rest| rest.split('/').nth(1)) == Some(server.as_str())
+    server_of(secret) == Some(server.as_str())
+}
+
+fn server_of(secret: &SecretName) -> Option<&str> {
+    secret.as_str().strip_prefix(ACCOUNTS)?.split('/').nth(1)
 }
 
 #[cfg(test)]

@@ -1,19 +1,18 @@
-//! The tools of servers that list them only to accounts, for everyone else: Troupe's index, and people who have not
-//! connected an account yet.
+//! The lists of servers with personal accounts. A list that an account receives can describe the account, so only its
+//! owner sees it.
 //!
-//! The shared connection has no account. If the server rejects it, a built-in server replaces it
-//! ([`ToolListServer`]), which lists the tools that an account last received. Lists that a server marks as private
-//! are left out.
+//! All other callers see the list of the shared connection, which has no account, or the login of an administrator. If
+//! the server rejects that connection, a built-in server replaces it ([`AccountNeeded`]), whose only tool asks for an
+//! account.
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use serde_json::value::RawValue;
+use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
-use tokio::time::Instant;
 use troupe_protocol::access::{Principal, SecretName};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, ToolDescriptor};
 use troupe_protocol::server::{ServerName, Transport};
@@ -25,90 +24,90 @@ use crate::upstream::builtin::{BuiltinError, BuiltinServer};
 use crate::upstream::connect::{ConnectFailure, ConnectionDependencies};
 use crate::upstream::connection::{Connection, Link};
 use crate::upstream::connection_context::ConnectionContext;
-use crate::upstream::error::Failure;
+use crate::upstream::connection_key::OnBehalfOf;
+use crate::upstream::connection_pool::UpstreamConnectionPool;
+use crate::upstream::error::{Failure, UpstreamError};
 use crate::upstream::frame::Dialect;
+use crate::upstream::handle::UpstreamsHandle;
 use crate::upstream::http::client;
-use crate::upstream::messages::UpstreamMessage;
+use crate::upstream::messages::UpstreamEvent;
 use crate::upstream::pooled_server::PooledServer;
-use crate::upstream::sources::{SecretChange, SecretSource};
+use crate::upstream::sources::SecretChange;
 
-/// Maximum size of a stored list, in bytes of JSON.
-const LIST_BYTES_MAX: usize = 1024 * 1024;
-/// How long tools stay that are missing in a later list: accounts may have different rights.
-const FORGET_AFTER: Duration = Duration::from_secs(3_600);
+/// The tool that stands for a server that lists its tools only to accounts. Like every call without an account, a call
+/// returns the link to connect one.
+pub const CONNECT_TOOL: &str = "connect_account";
 /// Timeout for checking whether a server answers.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
 
-struct KnownList {
-    tools: Arc<Vec<ToolDescriptor>>,
-    /// The last time at which one list contained all of them.
-    since: Instant,
-}
+/// The secrets of accounts that were set while this node ran. The vault bounds their number.
+pub(in crate::upstream) type KnownAccountSecrets = Mutex<HashSet<SecretName>>;
 
-/// The lists that accounts received.
-#[derive(Default)]
-pub(in crate::upstream) struct KnownTools(Mutex<HashMap<ServerName, KnownList>>);
-
-impl KnownTools {
-    fn get(&self, server: &ServerName) -> Option<Arc<Vec<ToolDescriptor>>> {
-        let known = self.0.lock();
-        known.get(server).map(|known| Arc::clone(&known.tools))
-    }
-
-    /// Adds a list that an account received; returns the list for everyone if it has changed.
-    fn learn(&self, server: &ServerName, listed: &[ToolDescriptor]) -> Option<Arc<Vec<ToolDescriptor>>> {
-        let now = Instant::now();
-        let mut all = self.0.lock();
-        let (before, since) = match all.get(server) {
-            Some(known) => (Arc::clone(&known.tools), known.since),
-            None => (Arc::default(), now),
+impl UpstreamsHandle {
+    /// The list that a server gives to the principal's own account; `None` if the principal has no valid account there.
+    ///
+    /// # Errors
+    /// As [`get`](Self::get).
+    pub async fn list_of_account(
+        &self,
+        server: &ServerName,
+        principal: &Principal,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Option<Arc<Vec<Descriptor>>>, UpstreamError> {
+        if !self.connection_pool.is_personal(server) {
+            return Ok(None);
+        }
+        let listed = async {
+            let owner = OnBehalfOf::principal(principal);
+            let upstream = self.get_as(server, &owner, deadline).await?;
+            upstream.list(kind, deadline).await
         };
-        let is_old = before.is_empty() || now.duration_since(since) >= FORGET_AFTER;
-        let tools = match is_old {
-            true => listed.to_vec(),
-            false => {
-                let is_new = |tool: &&ToolDescriptor| before.iter().all(|known| known.name != tool.name);
-                let new = listed.iter().filter(is_new);
-                before.iter().chain(new).cloned().collect()
-            }
-        };
-        let is_changed = text_of(&tools) != text_of(&before);
-        let tools = Arc::new(tools);
-        let since = if is_old { now } else { since };
-        let known = KnownList {
-            tools: Arc::clone(&tools),
-            since,
-        };
-        all.insert(server.clone(), known);
-        is_changed.then_some(tools)
-    }
-}
-
-fn text_of(tools: &[ToolDescriptor]) -> String {
-    let tools: Vec<&str> = tools.iter().map(|tool| tool.raw.get()).collect();
-    format!("[{}]", tools.join(","))
-}
-
-fn tools_in(text: &str) -> Vec<ToolDescriptor> {
-    let items: Vec<&RawValue> = serde_json::from_str(text).unwrap_or_default();
-    let items = items.into_iter();
-    items
-        .filter_map(|item| Descriptor::read(ListKind::Tools, item))
-        .collect()
-}
-
-impl PooledServer {
-    /// Adds a list that an account received to the list for everyone.
-    pub(in crate::upstream) fn learn_tools(&self, listed: &[ToolDescriptor]) {
-        let Some(shared) = self.shared.as_ref().filter(|_| self.account.is_some()) else {
-            return;
-        };
-        if let Some(tools) = self.known_tools.learn(&self.name, listed) {
-            // A rejected message is recorded as a dead letter; the next change is sent again.
-            let _ = shared.tell(UpstreamMessage::ToolsLearned(text_of(&tools)));
+        let listed = Box::pin(listed).await;
+        match listed.map_err(|error| self.connection_pool.for_account_owner(error)) {
+            Err(UpstreamError::NeedsAccount { .. }) => Ok(None),
+            listed => listed.map(Some),
         }
     }
 
+    /// The list of a server for this principal: that of the own account, or else the one for everyone.
+    ///
+    /// # Errors
+    /// As [`get`](Self::get).
+    pub async fn list_for(
+        &self,
+        server: &ServerName,
+        principal: &Principal,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+        match self.list_of_account(server, principal, kind, deadline).await? {
+            Some(items) => Ok(items),
+            None => self.get(server, deadline).await?.list(kind, deadline).await,
+        }
+    }
+}
+
+impl UpstreamConnectionPool {
+    /// Makes the clients of this node list a server's tools again after an account was connected or disconnected. Renewed
+    /// tokens change no list.
+    pub fn announce_tools_of_account(&self, change: &SecretChange) {
+        let SecretChange::One(secret) = change else { return };
+        let Some(server) = super::server_of(secret).and_then(|server| server.parse().ok()) else {
+            return;
+        };
+        if !self.secrets.contains(secret) {
+            self.account_secrets.lock().remove(secret);
+        } else if !self.account_secrets.lock().insert(secret.clone()) {
+            return;
+        }
+        let kind = ListKind::Tools;
+        // Sending fails only without a subscriber.
+        let _ = self.events.send(UpstreamEvent::ListChanged { server, kind });
+    }
+}
+
+impl PooledServer {
     /// Whether this is the shared connection to a server with separate accounts: calls never use it.
     pub(in crate::upstream) fn is_without_account(&self) -> bool {
         self.is_personal && self.account.is_none()
@@ -130,13 +129,6 @@ impl PooledServer {
     }
 }
 
-/// Stores a list for the next start of the node.
-pub(in crate::upstream) async fn keep(secrets: &dyn SecretSource, server: &ServerName, tools: String) {
-    if tools.len() <= LIST_BYTES_MAX {
-        secrets.keep_tool_list(server, tools).await;
-    }
-}
-
 /// Whether a connection may have failed because it has no account.
 pub(in crate::upstream) fn may_lack_account(failure: &ConnectFailure, is_process: bool) -> bool {
     match failure {
@@ -153,21 +145,15 @@ pub(in crate::upstream) fn may_lack_account(failure: &ConnectFailure, is_process
     }
 }
 
-/// The shared connection without the server: it lists the known tools.
-pub(in crate::upstream) async fn connect_without_account(
+/// The shared connection without the server.
+pub(in crate::upstream) fn connect_without_account(
     pooled_server: &PooledServer,
-    secrets: &dyn SecretSource,
     dependencies: &ConnectionDependencies,
 ) -> Connection {
-    let (name, known) = (&pooled_server.name, &pooled_server.known_tools);
-    if known.get(name).is_none()
-        && let Some(text) = secrets.tool_list(name).await
-    {
-        known.learn(name, &tools_in(&text));
-    }
+    let name = &pooled_server.name;
     dependencies
         .log
-        .note("the server requires an account; using the last known list of tools");
+        .note("the server requires an account; only callers with an account see its tools");
     let url = match &*pooled_server.transport.lock() {
         Transport::StreamableHttp { url, .. } | Transport::Sse { url, .. } => Url::parse(url).ok(),
         Transport::OpenApi { base_url, .. } => Url::parse(base_url).ok(),
@@ -175,10 +161,9 @@ pub(in crate::upstream) async fn connect_without_account(
         Transport::Stdio { .. } | Transport::Grpc { .. } => None,
     };
     let info = info_of(name);
-    let server = ToolListServer {
-        name: name.clone(),
+    let server = AccountNeeded {
         url,
-        known: Arc::clone(known),
+        tools: Arc::new(connect_tool(name).into_iter().collect()),
         info: Arc::new(info.clone()),
     };
     let connection_context = ConnectionContext::new(
@@ -204,22 +189,34 @@ fn info_of(name: &ServerName) -> UpstreamInfo {
     }
 }
 
-/// Lists the tools of a server that requires an account.
-struct ToolListServer {
-    name: ServerName,
+fn connect_tool(server: &ServerName) -> Option<ToolDescriptor> {
+    let tool = json!({
+        "name": CONNECT_TOOL,
+        "title": "Connect account",
+        "description": format!(
+            "Returns the link to connect your {server} account. The tools of {server} are listed once the account is connected."
+        ),
+        "inputSchema": { "type": "object", "properties": {} },
+        "annotations": { "readOnlyHint": true },
+    });
+    Descriptor::read(ListKind::Tools, &to_raw_value(&tool).ok()?)
+}
+
+/// Replaces a server that requires an account.
+struct AccountNeeded {
     /// The address of the server, if it uses HTTP.
     url: Option<Url>,
-    known: Arc<KnownTools>,
+    tools: Arc<Vec<ToolDescriptor>>,
     info: Arc<UpstreamInfo>,
 }
 
-impl BuiltinServer for ToolListServer {
+impl BuiltinServer for AccountNeeded {
     fn info(&self) -> Arc<UpstreamInfo> {
         Arc::clone(&self.info)
     }
 
     fn tools(&self) -> Arc<Vec<ToolDescriptor>> {
-        self.known.get(&self.name).unwrap_or_default()
+        Arc::clone(&self.tools)
     }
 
     fn call<'a>(
@@ -243,37 +240,5 @@ impl BuiltinServer for ToolListServer {
             let answered = request.timeout(ANSWERED_WITHIN).send().await;
             answered.map(drop).map_err(|error| client::in_words(&error))
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    fn names(tools: &[ToolDescriptor]) -> Vec<&str> {
-        tools.iter().map(|tool| tool.name.as_str()).collect()
-    }
-
-    #[test]
-    fn everyone_is_listed_what_any_account_may_use() {
-        let (known, server) = (KnownTools::default(), ServerName::new("github").unwrap());
-        let tools = |names: &[&str]| {
-            let tools: Vec<String> = names
-                .iter()
-                .map(|name| format!(r#"{{"name":"{name}"}}"#))
-                .collect();
-            tools_in(&format!("[{}]", tools.join(",")))
-        };
-        let listed = known.learn(&server, &tools(&["read", "write"])).unwrap();
-        assert_eq!(names(&listed), ["read", "write"]);
-        assert!(
-            known.learn(&server, &tools(&["read"])).is_none(),
-            "another account has fewer"
-        );
-        let listed = known.learn(&server, &tools(&["read", "delete"])).unwrap();
-        assert_eq!(names(&listed), ["read", "write", "delete"]);
-        assert_eq!(text_of(&tools_in(&text_of(&listed))), text_of(&listed));
-        assert!(tools_in("[{\"name\":").is_empty());
     }
 }

@@ -260,6 +260,10 @@ impl Reader for NewsReader {
                     UpstreamNews::State(state, info) => {
                         events.extend(RemoteStatuses::take(known, node, &server, state, info));
                     }
+                    // Release 0.2 writes the lines of personal accounts into the shared log.
+                    UpstreamNews::Log(_)
+                        if connection_pool.cluster.membership().format() < ClusterFormat::V3
+                            && connection_pool.is_personal(&server) => {}
                     UpstreamNews::Log(lines) => connection_pool.logs.copy(&server, node, lines),
                     // This node has cached nothing from before it began to read.
                     _ if page.is_beginning => {}

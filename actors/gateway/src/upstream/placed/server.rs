@@ -255,7 +255,6 @@ impl PlacedServer {
             method,
             name.as_deref(),
             work,
-            || self.connection_pool.servers.find(self.name())?.transport,
         )
         .await;
         reply.map_err(|error| trouble.unwrap_or(RemoteCallError::Final(error)))

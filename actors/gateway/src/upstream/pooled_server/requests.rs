@@ -19,8 +19,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
-use troupe_protocol::server::{Audience, Transport};
-use troupe_protocol::trace::{Outcome, TOOL_ERROR};
+use troupe_protocol::trace::{Outcome, SERVER_ERROR, TOOL_ERROR, has_public_name};
 
 use super::{PooledServer, millis};
 use crate::policy::is_tool_error;
@@ -81,6 +80,12 @@ impl PooledServer {
             deadline: options.deadline,
             precedes_move: options.precedes_move,
         };
+        // The key of a session's connection does not name the principal.
+        if self.connection_key.identity.is_one_client()
+            && let Some(principal) = &options.principal
+        {
+            self.log.set_owner(|| principal.identity());
+        }
         let call = NewCall {
             method: method.to_owned(),
             name: name.clone(),
@@ -105,7 +110,6 @@ impl PooledServer {
             method,
             name.as_deref(),
             work,
-            || Some(self.transport.lock().clone()),
         )
         .await;
         self.touch();
@@ -362,13 +366,7 @@ fn is_header_mismatch(error: &RawValue) -> bool {
     ErrorObject::read(error).is_some_and(|error| error.code == mcp_code::HEADER_MISMATCH)
 }
 
-/// Maximum length of a server's error in a trace, in characters.
-const TRACED_ERROR_CHARS_MAX: usize = 300;
-/// Length of a server's error that is searched for credentials before it is shortened for a trace, in characters.
-const TRACED_ERROR_CHARS_READ_MAX: usize = 4_096;
-
-/// Makes a request as a step of the caller's trace, if there is one. Operators read traces, so errors in them leave
-/// out the parts of the server's `transport` that only administrators may see. `kind` is that of the step.
+/// Makes a request as a step of the caller's trace, if there is one. `kind` is that of the step.
 pub(in crate::upstream) async fn traced(
     system: &System,
     path: &ActorPath,
@@ -376,19 +374,16 @@ pub(in crate::upstream) async fn traced(
     method: &str,
     name: Option<&str>,
     work: impl Future<Output = Result<RawReply, UpstreamError>>,
-    transport: impl FnOnce() -> Option<Transport>,
 ) -> Result<RawReply, UpstreamError> {
     let Some(context) = trace::current() else {
         return work.await;
     };
-    let title: Cow<'static, str> = match name {
+    let title: Cow<'static, str> = match name.filter(|_| has_public_name(method)) {
         Some(name) => format!("{method} {name}").into(),
         None => method.to_owned().into(),
     };
     system
-        .trace(path, kind, title, context.correlation_id, work, |reply| {
-            outcome_of(reply, transport)
-        })
+        .trace(path, kind, title, context.correlation_id, work, outcome_of)
         .await
 }
 
@@ -427,37 +422,17 @@ impl Drop for AbandonOnDrop<'_> {
     }
 }
 
-/// The outcome of a step that makes a request. The text of an error begins with its code, because exported traces show
-/// only the code.
-pub(in crate::upstream) fn outcome_of(
-    reply: &Result<RawReply, UpstreamError>,
-    transport: impl FnOnce() -> Option<Transport>,
-) -> Outcome {
-    match reply {
-        Ok(RawReply::Result(result)) if is_tool_error(result) => Outcome::Failed {
-            error: TOOL_ERROR.to_owned(),
+/// The outcome of a step that makes a request. An error has only its code, because its text can quote the request.
+pub(in crate::upstream) fn outcome_of(reply: &Result<RawReply, UpstreamError>) -> Outcome {
+    let error = match reply {
+        Ok(RawReply::Result(result)) if is_tool_error(result) => TOOL_ERROR.to_owned(),
+        Ok(RawReply::Result(_)) => return Outcome::Done,
+        Ok(RawReply::Error(error)) => match ErrorObject::read(error) {
+            Some(error) => format!("{}: {SERVER_ERROR}", error.code),
+            None => SERVER_ERROR.to_owned(),
         },
-        Ok(RawReply::Result(_)) => Outcome::Done,
-        Ok(RawReply::Error(error)) => {
-            let text = match ErrorObject::read(error) {
-                Some(ErrorObject { code, message, data }) => {
-                    let data = data.map_or_else(String::new, |data| format!(" {data}"));
-                    format!("{code}: {message}{data}")
-                }
-                None => error.get().to_owned(),
-            };
-            let error: String = text.chars().take(TRACED_ERROR_CHARS_READ_MAX).collect();
-            let error = Audience::Others.message(&error, transport().as_ref());
-            Outcome::Failed {
-                error: error.chars().take(TRACED_ERROR_CHARS_MAX).collect(),
-            }
-        }
-        Err(UpstreamError::Cancelled { .. }) => Outcome::Cancelled,
-        Err(error) => {
-            let shown = error.clone().for_audience(Audience::Others, transport().as_ref());
-            Outcome::Failed {
-                error: format!("{}: {shown}", error.code()),
-            }
-        }
-    }
+        Err(UpstreamError::Cancelled { .. }) => return Outcome::Cancelled,
+        Err(error) => format!("{}: {}", error.code(), error.code().entry().title),
+    };
+    Outcome::Failed { error }
 }

@@ -4,6 +4,7 @@ use serde_json::json;
 use troupe_protocol::access::{KeyId, Principal, Role};
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
+use troupe_runtime::testkit;
 use ulid::Ulid;
 
 use super::bed::*;
@@ -52,8 +53,18 @@ async fn each_person_has_a_separate_token_and_process() {
     assert_eq!(call(&bed, "pid", &ada).await.unwrap(), pid);
     assert_ne!(call(&bed, "pid", &ben).await.unwrap(), pid);
     // The server writes its token to its log.
+    let is_logged = || {
+        let log = bed.upstreams.private_log(&name("shell"), &ada);
+        log.iter().any(|line| line.text == "token is [secret]")
+    };
+    let logged = testkit::eventually(testkit::PATIENCE, is_logged).await;
+    assert!(
+        logged.is_ok(),
+        "{:?}",
+        bed.upstreams.private_log(&name("shell"), &ada)
+    );
     let log = format!("{:?}", bed.upstreams.log(&name("shell")));
-    assert!(log.contains("token is") && !log.contains("token-of"), "{log}");
+    assert!(!log.contains("[secret]") && !log.contains("token-of"), "{log}");
 }
 
 #[tokio::test]
