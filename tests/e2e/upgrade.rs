@@ -1,4 +1,4 @@
-//! A cluster of the first release is upgraded node by node while clients write, call and ask.
+//! A cluster of the last release is upgraded node by node while clients write, call and ask.
 //!
 //! `make test-upgrade` builds that release and names it in `TROUPE_RELEASED`.
 
@@ -15,6 +15,7 @@ use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{ClusterOptions, eventually};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
+const RELEASED_FORMAT: u64 = 2;
 /// A node hands over what it runs before it ends.
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 /// Longer than a question takes on a machine with other work.
@@ -169,10 +170,10 @@ async fn a_rolling_upgrade_loses_nothing() {
     let questions = questions(&apis, &first["status"]);
 
     replace_program(&mut scene, 0, None).await;
-    wait_format(&scene, 0, 1, &["node-1", "node-2"]).await;
+    wait_format(&scene, 0, RELEASED_FORMAT, &["node-1", "node-2"]).await;
     let said = scene.cluster.nodes[0].cli(&["status"]).await.ok();
     assert!(
-        said.contains("1; format 2 after the upgrade of node-1 (0.1.0), node-2 (0.1.0)"),
+        said.contains("2; format 3 after the upgrade of node-1 (0.2.0), node-2 (0.2.0)"),
         "{said}"
     );
     let by_upgraded = write_records(&apis[0], "by-upgraded").await;
@@ -180,16 +181,16 @@ async fn a_rolling_upgrade_loses_nothing() {
     let by_released = write_records(&apis[2], "by-released").await;
     wait_records(&scene, "by-released", &by_released).await;
     replace_program(&mut scene, 1, None).await;
-    wait_format(&scene, 1, 1, &["node-2"]).await;
+    wait_format(&scene, 1, RELEASED_FORMAT, &["node-2"]).await;
     // As long as one member is of the earlier release, the others can go back to it.
     replace_program(&mut scene, 1, Some(released())).await;
-    wait_format(&scene, 0, 1, &["node-1", "node-2"]).await;
+    wait_format(&scene, 0, RELEASED_FORMAT, &["node-1", "node-2"]).await;
     wait_records(&scene, "by-upgraded", &by_upgraded).await;
     replace_program(&mut scene, 1, None).await;
-    wait_format(&scene, 0, 1, &["node-2"]).await;
+    wait_format(&scene, 0, RELEASED_FORMAT, &["node-2"]).await;
     replace_program(&mut scene, 2, None).await;
     for node in 0..3 {
-        wait_format(&scene, node, 2, &[]).await;
+        wait_format(&scene, node, RELEASED_FORMAT + 1, &[]).await;
     }
     let by_all = write_records(&apis[0], "by-all").await;
     for (name, key) in [

@@ -1,9 +1,12 @@
 //! Data folders of earlier versions open whole. `tests/data_folders/README.md` says how to add one.
 
+mod people;
+
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
+use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_tests::{Api, Node, NodeOptions, eventually};
 
@@ -41,10 +44,17 @@ async fn a_node_opens_the_data_folder_of_every_earlier_version() {
         println!("{}", archive.display());
         let folder = tempfile::tempdir().expect("a temporary folder");
         let expected = unpack(&archive, folder.path());
-        let mut node = NodeOptions::default().data(folder.path().join("data")).create();
+        let mut options = NodeOptions::default().data(folder.path().join("data"));
+        for (name, value) in expected["environment"].as_object().into_iter().flatten() {
+            options = options.environment(name, value.as_str().expect("a value"));
+        }
+        let mut node = options.create();
         node.use_key(expected["admin_key"].as_str().expect("a key"));
         node.start_again().await;
         is_as_expected(&node, &expected).await;
+        if expected.get("reads").is_some() {
+            people::are_as_expected(&node, &expected).await;
+        }
         takes_changes(&node, &expected).await;
         node.kill().await;
         node.start_again().await;
@@ -134,11 +144,10 @@ async fn documents(api: &Api, expected: &Value) {
         let shown = api.get(&format!("/api/v1/documents/{id}")).await.ok();
         assert_eq!(shown["name"], document["name"]);
         assert_eq!(shown["collection"], document["collection"]);
-        let file = api.get(&format!("/api/v1/documents/{id}/file")).await;
-        assert_eq!(
-            (file.status, json!(file.text.len())),
-            (200, document["bytes"].clone())
-        );
+        let file = api.request(Method::GET, &format!("/api/v1/documents/{id}/file"));
+        let file = file.send().await.expect("an answer");
+        assert_eq!(file.status(), 200);
+        assert_eq!(file.bytes().await.expect("the file").len(), document["bytes"]);
         let query = document["query"].as_str().expect("a query").replace(' ', "%20");
         eventually("the document found", SOON, async || {
             let found = api.get(&format!("/api/v1/documents/search?q={query}")).await.ok();

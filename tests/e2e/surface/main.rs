@@ -1,8 +1,9 @@
 //! Everything that people and programs rely on stays: commands, flags, exit codes, routes and their fields, settings,
-//! metrics and error codes.
+//! metrics with their labels, built-in tools and error codes.
 //!
 //! `tests/surface/` has a file for each release, which never changes, and `current.json`, which shows in a diff what a
-//! change adds. `INSTA_UPDATE=always` writes `current.json`. A release copies it under the release's name.
+//! change adds. `INSTA_UPDATE=always` writes `current.json`. A release copies it and `cluster.toml` under
+//! the release's name.
 
 mod commands;
 mod compare;
@@ -11,13 +12,15 @@ mod examples;
 mod kubernetes;
 mod monitoring;
 mod routes;
+mod tools;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use serde_json::json;
 use troupe_tests::{Node, NodeOptions};
 
-use compare::{broken, differences};
+use compare::{SEPARATOR, broken, differences};
 
 /// By section; each entry has a name and a kind, such as a type.
 pub type Surface = BTreeMap<String, Section>;
@@ -68,7 +71,12 @@ async fn gather(node: &Node) -> Surface {
     }
     insert("routes", routes);
     insert("settings", settings());
-    insert("metrics", metrics(&node.api.get("/metrics").await.text));
+    insert("tools", tools::gather(node).await);
+    // The metrics of calls have labels from the first call on.
+    node.call_tool("troupe", "current_time", json!({})).await;
+    let exposed = node.api.get("/metrics").await.text;
+    insert("metrics", metrics(&exposed));
+    insert("metric labels", metric_labels(&exposed));
     insert("error codes", error_codes(&node.api.get("/errors").await.text));
     surface
 }
@@ -103,6 +111,18 @@ fn metrics(text: &str) -> Section {
         .collect()
 }
 
+/// `name{label="value",other="value"} 1`
+fn metric_labels(text: &str) -> Section {
+    let samples = text.lines().filter(|line| !line.starts_with('#'));
+    let labels = samples
+        .filter_map(|line| line.split_once('{'))
+        .flat_map(|(name, rest)| {
+            let labels = rest.split("\",").filter_map(|pair| pair.split_once('='));
+            labels.map(move |(label, _)| (format!("{name}{SEPARATOR}{label}"), "label".to_owned()))
+        });
+    labels.collect()
+}
+
 /// `### T1001 malformed JSON (HTTP 400)`
 fn error_codes(text: &str) -> Section {
     let headings = text.lines().filter_map(|line| line.strip_prefix("### "));
@@ -114,13 +134,26 @@ fn error_codes(text: &str) -> Section {
     codes.collect()
 }
 
-/// Starts with the settings of the first release, each with its default of then.
+/// Starts a node with the settings of a release, each with its default of then.
+async fn start_as(release: &str) -> Node {
+    let settings = folder().join(release).with_extension("toml");
+    let settings = settings.to_str().expect("a path in UTF-8");
+    NodeOptions::default()
+        .arguments(&["--config", settings])
+        .start()
+        .await
+}
+
+#[tokio::test]
+async fn the_settings_of_every_release_start_a_node() {
+    for (name, _) in releases() {
+        start_as(&name).await.api.get("/api/v1/status").await.ok();
+    }
+}
+
 #[tokio::test]
 async fn the_released_surface_stays() {
-    let settings = folder().join("0.1.toml");
-    let settings = settings.to_str().expect("a path in UTF-8");
-    let options = NodeOptions::default().arguments(&["--config", settings]);
-    let mut surface = gather(&options.start().await).await;
+    let mut surface = gather(&start_as("0.1.json").await).await;
     for (section, entries) in &surface {
         assert!(!entries.is_empty(), "no {section} were found");
     }
