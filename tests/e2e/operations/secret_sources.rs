@@ -84,6 +84,40 @@ fn assert_absent(folder: &Path, text: &str) {
 }
 
 #[tokio::test]
+async fn a_rejected_secret_id_does_not_lock_the_role() {
+    let Some(server) = OpenBao::start().await else {
+        return;
+    };
+    let (role, secret_id) = allow_role(&server).await;
+    let folder = tempfile::tempdir().unwrap();
+    let file = |name: &str| folder.path().join(name);
+    fs::write(file("secret-id"), "destroyed").unwrap();
+    let (url, ca_file) = (&server.url, server.ca_file().display().to_string());
+    let settings = format!(
+        r#"
+[secrets.corp]
+url = "{url}"
+ca_file = "{ca_file}"
+login = "approle"
+role = "{role}"
+secret_id_file = "secret-id"
+paths = ["apps/troupe/*"]
+"#
+    );
+    fs::write(file("cluster.toml"), settings).unwrap();
+    let options = NodeOptions::default().arguments(&["--config", file("cluster.toml").to_str().unwrap()]);
+    let node = options.start().await;
+    // Each listing checks the login, and the server locks a role after five rejections.
+    for _ in 0..8 {
+        let listed = node.cli(&["secret", "list"]).await.ok();
+        assert!(listed.contains("NOT AVAILABLE"), "{listed}");
+    }
+    fs::write(file("secret-id"), secret_id).unwrap();
+    let listed = node.cli(&["secret", "list"]).await.ok();
+    assert!(!listed.contains("NOT AVAILABLE"), "{listed}");
+}
+
+#[tokio::test]
 async fn a_server_gets_secrets_of_all_sources_and_their_changes() {
     let Some(time) = parts::time() else { return };
     let Some(server) = OpenBao::start().await else {

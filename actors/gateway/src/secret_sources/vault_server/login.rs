@@ -11,6 +11,7 @@ use troupe_runtime::Deadline;
 use zeroize::Zeroizing;
 
 use super::client::VaultClient;
+use super::lockout::LockoutGuard;
 use crate::secret_sources::settings::VaultLogin;
 use crate::secret_sources::{SourceFailure, files};
 
@@ -98,6 +99,7 @@ impl Login {
 pub(super) async fn log_in(
     client: &VaultClient,
     method: &VaultLogin,
+    guard: &LockoutGuard,
     deadline: Deadline,
 ) -> Result<Login, SourceFailure> {
     let (mount, credentials) = match method {
@@ -127,9 +129,16 @@ pub(super) async fn log_in(
     };
     let body = Zeroizing::new(credentials.to_string());
     let path = format!("auth/{mount}/login");
-    let answer = client
-        .send(Method::POST, &path, None, Some(&body), deadline)
-        .await?;
+    let send = client.send(Method::POST, &path, None, Some(&body), deadline);
+    let answer = match method {
+        VaultLogin::AppRole { secret_id_file, .. } => {
+            guard
+                .attempt(&path, &body, secret_id_file.as_deref(), send)
+                .await?
+        }
+        // The server locks out no other method.
+        _ => send.await?,
+    };
     match answer.status {
         StatusCode::OK => Login::of_answer(&answer.body),
         _ => Err(failed(&path, &answer.reason())),

@@ -1,6 +1,6 @@
 //! Servers of HashiCorp Vault and OpenBao: the KV engine.
 //!
-//! - here: reading secrets with a login that is renewed; `login`: logins and their leases
+//! - here: reading secrets with a login that is renewed; `login`: logins and their leases; `lockout`: the pause after a rejected login
 //! - `engine`: versions of the KV engine; `client`: HTTP
 //!
 //! A token ends after its lease unless it is renewed. The actor of the [sources](super) renews it in time. A token that ended
@@ -8,6 +8,7 @@
 
 mod client;
 mod engine;
+mod lockout;
 mod login;
 
 use std::time::Duration;
@@ -22,6 +23,7 @@ use super::settings::{VaultLogin, VaultServerSettings};
 use super::{SourceFailure, value};
 use client::{Answer, VaultClient};
 use engine::KvVersion;
+use lockout::LockoutGuard;
 use login::Login;
 
 /// A lease that is renewed to less than this part of the former one nears its maximum: time for another login.
@@ -36,6 +38,7 @@ pub(super) struct VaultServer {
     method: VaultLogin,
     /// The login in use. The request that holds the lock logs in for all others.
     login: Mutex<Option<Login>>,
+    guard: LockoutGuard,
 }
 
 impl VaultServer {
@@ -48,6 +51,7 @@ impl VaultServer {
             version: parking_lot::Mutex::new(KvVersion::Two),
             method: settings.login,
             login: Mutex::default(),
+            guard: LockoutGuard::default(),
         })
     }
 
@@ -187,7 +191,7 @@ impl VaultServer {
     }
 
     async fn log_in(&self, deadline: Deadline) -> Result<Login, SourceFailure> {
-        login::log_in(&self.client, &self.method, deadline).await
+        login::log_in(&self.client, &self.method, &self.guard, deadline).await
     }
 
     async fn is_valid(&self, token: &SecretString, deadline: Deadline) -> Result<bool, SourceFailure> {
