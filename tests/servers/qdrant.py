@@ -80,11 +80,13 @@ class Server(collections_service.CollectionsServicer, points_service.PointsServi
         return protocol.CollectionExistsResponse(result=protocol.CollectionExists(exists=exists))
 
     def Get(self, request, context):
-        self.shard(request.collection_name, context)
+        shard = self.shard(request.collection_name, context)
         kept = json.loads((self.folder / request.collection_name / "edge_config.json").read_text())
         params = protocol.VectorsConfig(params=protocol.VectorParams(size=kept["vectors"][""]["size"]))
         config = protocol.CollectionConfig(params=protocol.CollectionParams(vectors_config=params))
-        return protocol.GetCollectionInfoResponse(result=protocol.CollectionInfo(config=config))
+        integer = protocol.PayloadSchemaInfo(data_type=protocol.PayloadSchemaType.Integer)
+        indexes = dict.fromkeys(shard.info().payload_schema, integer)
+        return protocol.GetCollectionInfoResponse(result=protocol.CollectionInfo(config=config, payload_schema=indexes))
 
     def Create(self, request, context):
         params = request.vectors_config.params

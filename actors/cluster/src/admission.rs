@@ -86,6 +86,10 @@ impl Admission {
         }
     }
 
+    pub fn fingerprint(&self) -> String {
+        self.identity.fingerprint()
+    }
+
     /// What names the cluster.
     pub fn authority(&self) -> String {
         self.identity.fingerprint()

@@ -113,6 +113,11 @@ impl ClusterHandle {
         self.shared.node_id
     }
 
+    /// What names the cluster as long as it exists, in hexadecimal digits; nothing before the node has entered it.
+    pub fn fingerprint(&self) -> Option<String> {
+        Some(self.shared.reach.get()?.admission.fingerprint())
+    }
+
     /// The members, as far as this node knows.
     pub fn membership(&self) -> Arc<Membership> {
         Arc::clone(&self.shared.view.load().membership)

@@ -1,13 +1,16 @@
-//! A Qdrant server compares passages for all nodes; what becomes of them when it dies, and when an empty one takes its place.
+//! A Qdrant server compares passages for all nodes; what becomes of them when it dies, and when a collection is in the way.
 
 use std::path::Path;
 use std::time::Duration;
 
-use qdrant_client::Qdrant;
-use qdrant_client::qdrant::{CountPointsBuilder, CreateCollectionBuilder, Distance, VectorParamsBuilder};
+use qdrant_client::qdrant::{
+    CountPointsBuilder, CreateCollectionBuilder, CreateFieldIndexCollectionBuilder, Distance, FieldType,
+    PointStruct, UpsertPointsBuilder, VectorParamsBuilder,
+};
+use qdrant_client::{Payload, Qdrant};
 use reqwest::Method;
 use troupe_tests::api::Answer;
-use troupe_tests::{Api, ClusterOptions, ServerProcess, eventually, parts};
+use troupe_tests::{Api, ClusterOptions, Node, ServerProcess, eventually, parts};
 
 /// Generous: a debug build on a machine with other work, and a server that is looked after twice a minute.
 const SOON: Duration = Duration::from_secs(120);
@@ -54,6 +57,16 @@ async fn points(server: &Qdrant) -> u64 {
     count.unwrap().result.unwrap().count
 }
 
+/// Creates the collection with one vector of two numbers.
+async fn create_small(server: &Qdrant) {
+    let vectors = VectorParamsBuilder::new(2, Distance::Cosine);
+    let collection = CreateCollectionBuilder::new(COLLECTION).vectors_config(vectors);
+    server.create_collection(collection).await.unwrap();
+    let point = PointStruct::new(1, vec![1.0, 0.0], Payload::new());
+    let points = UpsertPointsBuilder::new(COLLECTION, vec![point]).wait(true);
+    server.upsert_points(points).await.unwrap();
+}
+
 #[tokio::test]
 async fn qdrant_server_serves_all_nodes_and_is_refilled() {
     let port = troupe_tests::node::free_address().port();
@@ -74,19 +87,42 @@ async fn qdrant_server_serves_all_nodes_and_is_refilled() {
         .environment("TROUPE_DOCUMENTS_QDRANT_KEY_FILE", &path(key.path()))
         .start(2)
         .await;
-    let client = Qdrant::from_url(&url).api_key(KEY).skip_compatibility_check();
-    let client = client.build().unwrap();
-    // Another model had vectors of two numbers there: they make way.
-    let vectors = VectorParamsBuilder::new(2, Distance::Cosine);
-    let collection = CreateCollectionBuilder::new(COLLECTION).vectors_config(vectors);
-    client.create_collection(collection).await.unwrap();
+    let connect = || {
+        Qdrant::from_url(&url)
+            .api_key(KEY)
+            .skip_compatibility_check()
+            .build()
+            .unwrap()
+    };
+    let client = connect();
+    // Another program has a collection of this name.
+    create_small(&client).await;
     let mut ids = Vec::new();
     for (name, text) in TEXTS {
         ids.push(give(&cluster.nodes[0].api, name, text).await);
     }
+    let logged = async |words: &str| {
+        let has = async || {
+            cluster
+                .nodes
+                .iter()
+                .any(|node| node.log().contains(words))
+                .then_some(())
+        };
+        eventually(words, SOON, has).await;
+    };
+    logged("has vectors of another size").await;
+    assert_eq!(points(&client).await, 1);
+    client.delete_collection(COLLECTION).await.unwrap();
     for node in &cluster.nodes {
         finds(&node.api, QUESTION, "tide.txt").await;
     }
+
+    let info = client.collection_info(COLLECTION).await.unwrap().result.unwrap();
+    let mut indexes = info.payload_schema.into_keys();
+    let mark = indexes
+        .find(|field| field.starts_with("troupe_cluster_"))
+        .unwrap();
 
     // Without it words are left.
     server.kill().await;
@@ -94,8 +130,14 @@ async fn qdrant_server_serves_all_nodes_and_is_refilled() {
     assert_eq!(first(api, QUESTION).await, None);
     assert_eq!(first(api, "rye").await.as_deref(), Some("bread.txt"));
 
-    // An empty one takes its place.
+    // The server returns with the collection that this cluster created for another model. The nodes wait until it is set up.
+    cluster.nodes.iter().for_each(Node::pause);
     let _server = ServerProcess::start(&line("second").unwrap(), &[]).await;
+    let client = connect();
+    create_small(&client).await;
+    let mark = CreateFieldIndexCollectionBuilder::new(COLLECTION, mark, FieldType::Integer);
+    client.create_field_index(mark).await.unwrap();
+    cluster.nodes.iter().for_each(Node::resume);
     finds(api, QUESTION, "tide.txt").await;
     eventually("it has them all", SOON, async || {
         (points(&client).await == 3).then_some(())

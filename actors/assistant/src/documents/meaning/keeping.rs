@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use qdrant_client::QdrantError;
 use troupe_protocol::cluster::{Address, EntityKind};
 
-use super::qdrant::{QdrantIndex, SegmentKey, in_words};
+use super::qdrant::{CollectionError, QdrantIndex, SegmentKey, in_words};
 use crate::documents::handle::{DocumentsContext, FETCH_WITHIN};
 use crate::documents::index::Segment;
 use crate::documents::record::DocumentRecord;
@@ -32,6 +32,8 @@ enum KeepError {
     #[error("{}", in_words(.0))]
     Server(#[from] QdrantError),
     #[error(transparent)]
+    Collection(#[from] CollectionError),
+    #[error(transparent)]
     Documents(#[from] DocumentError),
 }
 
@@ -48,8 +50,11 @@ pub(super) async fn keep(index: Arc<QdrantIndex>, documents: Arc<DocumentsContex
             .as_ref()
             .is_some_and(|(before, looked)| *before == needed && looked.elapsed() < LOOK_EVERY);
         let mut look_again = LOOK_EVERY;
-        if !is_in_line && is_here(&documents) {
-            kept = match bring_in_line(&index, &needed, &documents).await {
+        if !is_in_line
+            && is_here(&documents)
+            && let Some(cluster) = documents.cluster.fingerprint()
+        {
+            kept = match bring_in_line(&index, &needed, &documents, &cluster).await {
                 Ok(()) => Some((needed, Instant::now())),
                 Err(reason) => {
                     tracing::warn!(%reason, "Qdrant does not have all passages yet; only keyword search finds the missing passages");
@@ -88,8 +93,9 @@ async fn bring_in_line(
     index: &QdrantIndex,
     needed: &Needed,
     documents: &DocumentsContext,
+    cluster: &str,
 ) -> Result<(), KeepError> {
-    let there = index.segments().await?;
+    let there = index.segments(cluster).await?;
     let (missing, extra) = compared(needed, &there);
     let mut is_prepared = false;
     for (key, id) in missing {
@@ -102,7 +108,7 @@ async fn bring_in_line(
         // A damaged segment is reported where it is loaded.
         let Ok(Some(segment)) = read else { continue };
         if !std::mem::replace(&mut is_prepared, true) {
-            index.prepare(&segment).await?;
+            index.prepare(&segment, cluster).await?;
         }
         index.put(key, &segment).await?;
     }

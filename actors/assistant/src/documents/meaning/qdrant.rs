@@ -3,6 +3,9 @@
 //! Each passage is a point there. Its id says which it is: the first 14 bytes of its segment's SHA-256 and its number in two, so
 //! that the same passage has the same id on every node, and an answer needs only ids and scores.
 //!
+//! Troupe deletes only a collection that this cluster has created. Qdrant 1.10 has no metadata for collections, so the mark is a
+//! payload index with the cluster's fingerprint in its name.
+//!
 //! Source: <https://qdrant.tech/documentation/concepts/>.
 
 use std::collections::HashMap;
@@ -38,6 +41,27 @@ const SEGMENT: &str = "segment";
 /// … and this mark, for the first and the last point of a segment.
 const IS_END: &str = "is_end";
 const YES: i64 = 1;
+/// Begins the name of the payload index that says which cluster has created the collection.
+const CREATOR: &str = "troupe_cluster_";
+
+/// Why passages cannot be written.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum CollectionError {
+    #[error("{}", in_words(.0))]
+    Server(#[from] QdrantError),
+    #[error(
+        "the collection `{0}` {1}, and Troupe changes only its own data. Name another collection in documents.qdrant_collection, or delete this one"
+    )]
+    Foreign(String, &'static str),
+}
+
+/// An existing collection.
+struct Collection {
+    /// Numbers in each vector; nothing for named vectors.
+    dimensions: Option<u64>,
+    /// The fingerprint of the cluster that has created it.
+    creator: Option<String>,
+}
 
 /// Where the server is.
 #[derive(Debug, Clone)]
@@ -115,9 +139,9 @@ impl QdrantIndex {
 
     /// The segments that the server has, and whether with all their passages: these are written from the last to the first, so
     /// with the first there are all.
-    pub(super) async fn segments(&self) -> Result<HashMap<SegmentKey, bool>, QdrantError> {
+    pub(super) async fn segments(&self, cluster: &str) -> Result<HashMap<SegmentKey, bool>, CollectionError> {
         let mut segments = HashMap::new();
-        if !self.client.collection_exists(&self.collection).await? {
+        if self.existing(cluster).await?.is_none() {
             return Ok(segments);
         }
         let mut from: Option<PointId> = None;
@@ -145,35 +169,63 @@ impl QdrantIndex {
         }
     }
 
-    /// Creates the collection for vectors of this segment's size, and replaces a collection of another model.
-    pub(super) async fn prepare(&self, like: &Segment) -> Result<(), QdrantError> {
+    /// Creates the collection for vectors of this segment's size, and replaces the one that this cluster created for another model.
+    pub(super) async fn prepare(&self, like: &Segment, cluster: &str) -> Result<(), CollectionError> {
         let dimensions = like.vector(0).map_or(0, |vector| vector.len() as u64);
-        let is_there = self.client.collection_exists(&self.collection).await?;
-        let fits = is_there && self.dimensions().await? == Some(dimensions);
-        if is_there && !fits {
-            self.client.delete_collection(&self.collection).await?;
-        }
-        if !fits {
+        let existing = self.existing(cluster).await?;
+        if existing
+            .as_ref()
+            .is_none_or(|existing| existing.dimensions != Some(dimensions))
+        {
+            if let Some(existing) = existing {
+                if existing.creator.is_none() {
+                    return Err(self.foreign("has vectors of another size"));
+                }
+                tracing::warn!(collection = %self.collection, "the embedding model has changed; replacing the Qdrant collection");
+                self.client.delete_collection(&self.collection).await?;
+            }
             let vectors = VectorParamsBuilder::new(dimensions, Distance::Cosine);
             let collection = CreateCollectionBuilder::new(&self.collection).vectors_config(vectors);
             self.client.create_collection(collection).await?;
+            self.index(&format!("{CREATOR}{cluster}")).await?;
         }
-        // An existing payload index stays unchanged.
-        for field in [SEGMENT, IS_END] {
-            let index = CreateFieldIndexCollectionBuilder::new(&self.collection, field, FieldType::Integer);
-            self.client.create_field_index(index.wait(true)).await?;
-        }
-        Ok(())
+        self.index(SEGMENT).await?;
+        Ok(self.index(IS_END).await?)
     }
 
-    /// How many numbers the collection's vectors have.
-    async fn dimensions(&self) -> Result<Option<u64>, QdrantError> {
-        let info = self.client.collection_info(&self.collection).await?.result;
-        let params = info.and_then(|info| info.config?.params?.vectors_config?.config);
-        Ok(match params {
+    /// Creates a payload index. An existing one stays unchanged.
+    async fn index(&self, field: &str) -> Result<(), QdrantError> {
+        let index = CreateFieldIndexCollectionBuilder::new(&self.collection, field, FieldType::Integer);
+        self.client.create_field_index(index.wait(true)).await.map(drop)
+    }
+
+    /// The collection, if it exists. That of another cluster is refused: each cluster would remove the other's passages.
+    async fn existing(&self, cluster: &str) -> Result<Option<Collection>, CollectionError> {
+        if !self.client.collection_exists(&self.collection).await? {
+            return Ok(None);
+        }
+        let info = self.client.collection_info(&self.collection).await?;
+        let info = info.result.unwrap_or_default();
+        let creator = info
+            .payload_schema
+            .keys()
+            .find_map(|field| field.strip_prefix(CREATOR));
+        if creator.is_some_and(|creator| creator != cluster) {
+            return Err(self.foreign("belongs to another cluster"));
+        }
+        let dimensions = match info
+            .config
+            .and_then(|config| config.params?.vectors_config?.config)
+        {
             Some(Config::Params(params)) => Some(params.size),
             _ => None,
-        })
+        };
+        let creator = creator.map(str::to_owned);
+        Ok(Some(Collection { dimensions, creator }))
+    }
+
+    fn foreign(&self, why: &'static str) -> CollectionError {
+        CollectionError::Foreign(self.collection.clone(), why)
     }
 
     /// Writes all passages of a segment, the first one last.
