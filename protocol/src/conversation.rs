@@ -265,6 +265,22 @@ pub struct ProposedCall {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(as = "Option<bool>", optional)]
     pub may_change: bool,
+    /// The text that the call replaces.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub replaces: Option<ReplacedText>,
+}
+
+/// The text of a file that a call replaces as a whole.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ReplacedText {
+    /// Name of the file.
+    pub file: String,
+    /// Whether the file is known to have text. `false` if the file could not be read.
+    pub certain: bool,
+    /// Whether the request asks for the replacement. If not, a client must not approve the call without asking the user.
+    pub requested: bool,
 }
 
 /// Calls that wait for the user's approval. The user can also reply with "yes" or "no" as the next message.

@@ -36,7 +36,7 @@ pub struct AskArgs {
     /// Attach a document or an image; can be repeated. The file stays in your documents until you remove it.
     #[arg(long, visible_alias = "image", value_name = "FILE")]
     document: Vec<PathBuf>,
-    /// Approve all tool calls that may change data [default: ask for each call].
+    /// Approve all tool calls that may change data, except an unrequested replacement of a file's text [default: ask for each call].
     #[arg(long, short)]
     yes: bool,
 }
@@ -127,7 +127,11 @@ fn offers(answer: &Value) -> Vec<ToolOffer> {
 fn reply(answer: &Value, approves: bool, output: Output) -> Result<Option<String>, CliError> {
     let is_approval = answer["status"] == "approval_needed";
     if is_approval && approves {
-        return Ok(Some("yes".to_owned()));
+        let mut calls = answer["approval"]["calls"].as_array().into_iter().flatten();
+        if !calls.any(|call| call["replaces"]["requested"] == false) {
+            return Ok(Some("yes".to_owned()));
+        }
+        output.note("--yes does not approve this call, because the request does not ask to replace or overwrite the file.");
     }
     if !asks_back(answer) || output.json || !io::stdin().is_terminal() {
         return Ok(None);

@@ -227,3 +227,54 @@ async fn another_users_conversation_is_not_found() {
         .problem(404, "T5003");
     assert_eq!(eve.get("/api/v1/conversations").await.ok()["total"], 0);
 }
+
+#[tokio::test]
+async fn the_text_of_a_file_is_replaced_only_on_request() {
+    const TEXT: &str = "one\ntwo\n";
+    const NOTE: &str = "replaces the whole text of log.txt";
+    let folder = tempfile::tempdir().unwrap();
+    let Some(files) = parts::filesystem(folder.path()) else {
+        return;
+    };
+    let log = folder.path().join("log.txt");
+    let text = || std::fs::read_to_string(&log).unwrap();
+    std::fs::write(&log, TEXT).unwrap();
+    let node = Node::start().await;
+    node.add_server("files", &files).await;
+    node.wait_tools("files").await;
+    for request in [
+        r#"write "three" to log.txt without deleting anything"#,
+        r#"write "three" in log.txt"#,
+    ] {
+        let said = node.cli(&["ask", "--yes", request]).await.ok();
+        assert!(said.contains(NOTE), "{request}: {said}");
+        assert_eq!(text(), TEXT, "{request}");
+    }
+
+    // The tool is chosen from an offer.
+    node.cli(&["ask", r#"also write "three" at the end of log.txt"#])
+        .await
+        .ok();
+    let said = node.cli(&["ask", "--yes", "--continue", "yes"]).await.ok();
+    assert!(said.contains(NOTE), "{said}");
+    assert_eq!(text(), TEXT);
+    let said = node.cli(&["ask", "--continue", "yes"]).await.ok();
+    assert!(said.contains(NOTE), "{said}");
+    assert_eq!(text(), "three");
+
+    node.cli(&["ask", r#"overwrite log.txt with "four""#]).await.ok();
+    let said = node.cli(&["ask", "--yes", "--continue", "yes"]).await.ok();
+    assert!(said.contains(NOTE), "{said}");
+    assert_eq!(text(), "four");
+    node.cli(&["ask", "--yes", r#"write "five" to log.txt, replacing its text"#])
+        .await
+        .ok();
+    assert_eq!(text(), "five");
+    node.cli(&["ask", "--yes", r#"write "six" to the file new.txt"#])
+        .await
+        .ok();
+    assert_eq!(
+        std::fs::read_to_string(folder.path().join("new.txt")).unwrap(),
+        "six"
+    );
+}

@@ -243,9 +243,7 @@ impl ConversationState {
         };
         match routed {
             Routed::Calls(planned) => {
-                running
-                    .notes
-                    .extend(planned.iter().filter_map(|call| call.note.clone()));
+                running.notes.extend(planned.iter().flat_map(PlannedCall::notes));
                 let route = |call: &PlannedCall| {
                     let route = call.route.clone();
                     Effect::Write(FlowStep::RouteChosen { route })

@@ -333,6 +333,7 @@ fn refused(
         safe_to_repeat: false,
         needs_approval: false,
         may_change: false,
+        replaces: None,
     };
     (call, Problem::new(code, detail))
 }

@@ -18,7 +18,7 @@ use super::offer::Submission;
 use super::parts::Surroundings;
 use super::state::{Effect, FillTask, Glance, Routed, Thought};
 use super::thinking::Thinking;
-use super::topics::{self, Shown};
+use super::topics::{self, Shown, overwriting};
 use super::{ConversationMessage, ConversationsHandle, fill, transcript, understanding};
 use crate::router::RouterHandle;
 use crate::router::planner::{Arguments, PlanContext};
@@ -88,6 +88,7 @@ impl ConversationActor {
             )
             .await;
             *made_ahead.lock() = made;
+            let routed = overwriting::checked(routed, &question, &around, &caller).await;
             let routed = Some(Box::new(routed));
             ConversationMessage::Routed { turn_id, routed }
         };
@@ -161,7 +162,8 @@ impl ConversationActor {
                     let supplied =
                         understanding::supplied(&task, routed, &around, &*caller, &reranker, &shown).await;
                     *made_ahead.lock() = supplied.1;
-                    Some(Box::new(supplied.0))
+                    let routed = overwriting::checked(supplied.0, &task.question, &around, &*caller).await;
+                    Some(Box::new(routed))
                 }
                 None => None,
             };
@@ -177,16 +179,32 @@ impl ConversationActor {
             return;
         };
         let (turn_id, principal) = (current.turn_id, current.principal.clone());
-        let (router, _) = self.shared.within(&current.scope);
+        let (router, caller) = self.shared.within(&current.scope);
         let policy = self.shared.approval_within(&current.scope);
-        let is_resumed = current.is_resumed;
+        let (is_resumed, deadline) = (current.is_resumed, current.deadline);
+        let request = self.state.request_behind(&submission).to_owned();
         let work = async move {
             if is_resumed {
                 wait_for_servers(&router).await;
             }
             let router = router.with_accounts_of(&principal).await;
-            let tool = router.tool(&submission.server, &submission.tool, &principal);
-            let routed = tool.map(|tool| Box::new(fill::submitted(&submission, &tool, &policy)));
+            let Some(tool) = router.tool(&submission.server, &submission.tool, &principal) else {
+                return ConversationMessage::Routed {
+                    turn_id,
+                    routed: None,
+                };
+            };
+            let around = Surroundings {
+                router: &router,
+                policy: &policy,
+                principal: &principal,
+                context: &PlanContext::default(),
+                deadline,
+            };
+            let routed = fill::submitted(&submission, &tool, &policy);
+            let routed = Some(Box::new(
+                overwriting::checked(routed, &request, &around, &*caller).await,
+            ));
             ConversationMessage::Routed { turn_id, routed }
         };
         current
@@ -209,7 +227,7 @@ impl ConversationActor {
             ctx.send_after(Duration::ZERO, ConversationMessage::Thought { turn_id, thought });
             return;
         };
-        let (router, _) = self.shared.within(&current.scope);
+        let (router, caller) = self.shared.within(&current.scope);
         let mut thinking = Thinking {
             model,
             router,
@@ -233,7 +251,19 @@ impl ConversationActor {
                 wait_for_servers(&thinking.router).await;
             }
             thinking.router = thinking.router.with_accounts_of(&thinking.principal).await;
-            let thought = Box::new(thinking.think().await);
+            let (router, policy) = (thinking.router.clone(), thinking.policy.clone());
+            let (principal, question) = (thinking.principal.clone(), thinking.question.clone());
+            let around = Surroundings {
+                router: &router,
+                policy: &policy,
+                principal: &principal,
+                context: &PlanContext::default(),
+                deadline: thinking.deadline,
+            };
+            let mut thought = Box::new(thinking.think().await);
+            if let Thought::Calls { planned, .. } = &mut *thought {
+                overwriting::mark(planned, &question, &around, &*caller).await;
+            }
             ConversationMessage::Thought { turn_id, thought }
         };
         current

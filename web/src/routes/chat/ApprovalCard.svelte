@@ -25,6 +25,9 @@
     <div class="space-y-1.5">
       <p class="break-words"><code class="font-mono text-xs font-semibold">{call.tool}</code> <span class="text-muted">on {call.server}{call.needs_approval ? "" : " (read-only)"}</span></p>
       <Values values={valuesOf(call.arguments)} />
+      {#if call.replaces}
+        <p class="text-warn break-words">This call replaces the whole text of {call.replaces.file}{call.replaces.certain ? "" : " if the file exists"}.</p>
+      {/if}
     </div>
   {/each}
   <div class="flex flex-wrap items-center gap-2">

@@ -15,7 +15,7 @@ mod python;
 mod values;
 
 use serde_json::{Map, Value};
-use troupe_protocol::conversation::ProposedCall;
+use troupe_protocol::conversation::{ProposedCall, ReplacedText};
 use troupe_protocol::error::Problem;
 use troupe_protocol::text::{escape_markdown, shortened, with_visible_marks};
 
@@ -196,6 +196,17 @@ fn proposed(call: &ProposedCall) -> String {
         text.push_str(&format!("\n  - {}: {value}", values::label(name)));
     }
     text
+}
+
+/// The note on a call that replaces the text of a file.
+pub fn of_replaced(replaced: &ReplacedText) -> String {
+    let file = escape_markdown(&replaced.file);
+    match replaced.certain {
+        true => format!("this call replaces the whole text of {file}"),
+        false => {
+            format!("this call replaces the whole text of {file} if the file exists; I could not read it")
+        }
+    }
 }
 
 /// The answer after a refused call.
@@ -405,6 +416,7 @@ mod tests {
             safe_to_repeat: false,
             needs_approval: true,
             may_change: true,
+            replaces: None,
         };
         assert_eq!(
             of_approval(&[call]),

@@ -45,6 +45,13 @@ impl ConversationState {
             {
                 request
             }
+            Some(Pending::Approval { request, .. }) if reply::consent(text) == Some(true) => {
+                let replaced = request.calls.iter().filter_map(|call| call.replaces.as_ref());
+                return Running {
+                    notes: replaced.map(answer::of_replaced).collect(),
+                    ..Running::default()
+                };
+            }
             _ => {
                 let approved = self.corrected(text).map(|corrected| corrected.approved());
                 let approved = approved.filter(|calls| !calls.is_empty());

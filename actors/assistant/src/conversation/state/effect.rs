@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use troupe_protocol::approval::Approval;
-use troupe_protocol::conversation::{ProposedCall, ToolOffer, Turn};
+use troupe_protocol::conversation::{ProposedCall, ReplacedText, ToolOffer, Turn};
 use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::TurnId;
@@ -100,6 +100,8 @@ pub struct PlannedCall {
     pub approval: Approval,
     /// Something people should see.
     pub note: Option<String>,
+    /// The text that it replaces.
+    pub replaces: Option<ReplacedText>,
 }
 
 impl PlannedCall {
@@ -112,7 +114,14 @@ impl PlannedCall {
             may_change: may_change_something(tool),
             approval: policy.of(tool),
             note: None,
+            replaces: None,
         }
+    }
+
+    /// What the answer says beside the call.
+    pub fn notes(&self) -> impl Iterator<Item = String> {
+        let replaced = self.replaces.as_ref().map(answer::of_replaced);
+        self.note.clone().into_iter().chain(replaced)
     }
 
     /// As it is kept and shown while it waits.
@@ -125,6 +134,7 @@ impl PlannedCall {
             safe_to_repeat: self.safe_to_repeat,
             needs_approval: self.approval == Approval::Ask,
             may_change: self.may_change,
+            replaces: self.replaces.clone(),
         }
     }
 }

@@ -163,6 +163,13 @@ impl ConversationState {
         })
     }
 
+    /// What the person has asked for with a form: the question for which it was offered, or else the message itself.
+    pub fn request_behind(&self, form: &Submission) -> &str {
+        let is_it = |offer: &ToolOffer| offer.server == form.server && offer.tool == form.tool;
+        let offering = self.turns.iter().rfind(|turn| turn.offers.iter().any(is_it));
+        offering.or(self.turns.back()).map_or("", |turn| &turn.question)
+    }
+
     /// The form of a tool as it was offered last, if it has all its arguments.
     fn complete_form(&self, candidate: &Candidate) -> Option<Submission> {
         let turn = self.turns.iter().rev().find(|turn| !turn.offers.is_empty())?;

@@ -53,6 +53,7 @@ fn offer(tool: &str, title: &str) -> ToolOffer {
         missing: Vec::new(),
         confidence: 0.5,
         may_change: true,
+        replaces: None,
     }
 }
 
@@ -62,6 +63,7 @@ fn planned(tool: &str, arguments: Value, safe_to_repeat: bool) -> PlannedCall {
         question: None,
         safe_to_repeat,
         may_change: false,
+        replaces: None,
         approval: Approval::Auto,
         note: None,
     }

@@ -7,6 +7,7 @@ use troupe_protocol::event::FlowStep;
 use troupe_protocol::time::Timestamp;
 
 use super::{ConversationState, Effect, RunningCall, Thought};
+use crate::conversation::answer;
 
 impl ConversationState {
     /// Whether a language model leads the turn.
@@ -93,6 +94,8 @@ impl ConversationState {
                     Effect::Write(FlowStep::RouteChosen { route })
                 }));
                 if refused.is_empty() {
+                    let replaced = planned.iter().filter_map(|call| call.replaces.as_ref());
+                    running.notes.extend(replaced.map(answer::of_replaced));
                     effects.extend(self.propose(planned, at));
                 } else {
                     // The model learns about invalid calls before any call is made.

@@ -27,7 +27,7 @@
 //! - [`event_times`]: questions that no clock answers; [`time_left`]: the time until the date of an answer; [`meant_date`]: which date that is;
 //!   [`date_follow_ups`]: questions about it; [`measures`]: lengths of time, weights and volumes
 //! - [`entries`]: tools that keep a record, such as expenses; [`expenses`]: files that do
-//! - [`made_changes`]: what a call has changed, in one sentence
+//! - [`made_changes`]: what a call has changed, in one sentence; [`overwriting`]: calls that replace the text of a file
 //! - [`references`]: messages that refer to the last results; [`shown_rows`]: to the last rows
 //! - [`about`]: all that is known of a person or a thing; [`sql_questions`]: questions for which a tool wants SQL
 //! - [`sources`]: the calls behind answers that quote files and tables; [`search_confidence`]: how far such answers can be trusted
@@ -85,6 +85,7 @@ mod new_files;
 mod new_rows;
 mod notes;
 mod other_values;
+pub(super) mod overwriting;
 mod pages;
 mod paths;
 mod priorities;

@@ -41,15 +41,11 @@ pub(super) async fn answer(
         };
         let values = [(PATH, json!(joined(&folder, file))), (CONTENT, json!(text))];
         let arguments = abilities::arguments(&write, &values)?;
-        let mut routed = steps::changes(vec![(write, arguments)], files::SUBJECT, &lookup.around);
-        if let Routed::Calls(calls) = &mut routed {
-            for call in calls {
-                if let Some(refusal) = paths::note_replaced_text(call, question.text, toolbox, lookup).await {
-                    return Some(refusal);
-                }
-            }
-        }
-        return Some(routed);
+        return Some(steps::changes(
+            vec![(write, arguments)],
+            files::SUBJECT,
+            &lookup.around,
+        ));
     }
     None
 }

@@ -6,13 +6,12 @@ use std::sync::LazyLock;
 use regex::Regex;
 use serde_json::{Value, json};
 use troupe_protocol::routing::Decision;
-use troupe_protocol::text::escape_markdown;
 
 use super::abilities::{self, Ability, DESTINATION, PATH, SOURCE, Toolbox};
 use super::files;
 use super::question::Question;
 use super::shown::{Shown, entries, is_absolute, is_file, joined};
-use super::{declined, steps, working_directories};
+use super::{steps, working_directories};
 use crate::conversation::ahead::Lookup;
 use crate::conversation::fill;
 use crate::conversation::state::{PlannedCall, Routed};
@@ -21,7 +20,6 @@ use crate::router::planner::rules::dictation;
 use crate::router::planner::{Arguments, Filled, Plan};
 use crate::router::route::reason::ChoiceReason;
 use crate::router::tool_effect::may_change_something;
-use crate::router::wording::request;
 use troupe_models::pattern::constant;
 
 /// The highest confidence of a call whose folder is unclear.
@@ -38,10 +36,6 @@ const SEPARATORS: [char; 2] = ['/', '\\'];
 pub(super) static IN_FILE: LazyLock<Regex> = LazyLock::new(|| {
     constant(r"(?i) in (?:(?:my|our|the) )?(?:file )?([\w./\\~-]*\w\.[a-z][a-z0-9]{0,9})\b")
 });
-
-/// "create a file …", "write a new note …"
-static NEW_FILE: LazyLock<Regex> =
-    LazyLock::new(|| constant(r"(?i)^(?:add|create|make|new|start|\w+ (?:a new|another))\b"));
 
 /// "in there"
 static THERE: LazyLock<Regex> = LazyLock::new(|| {
@@ -78,9 +72,6 @@ pub(super) async fn located(
         Routed::Calls(mut calls) => {
             for call in &mut calls {
                 locate(call, message, shown, toolbox, lookup).await;
-                if let Some(refusal) = note_replaced_text(call, message, toolbox, lookup).await {
-                    return refusal;
-                }
             }
             Routed::Calls(calls)
         }
@@ -148,40 +139,6 @@ fn shown_source<'a>(
     let (of, path) = shown.file.as_ref()?;
     let is_there = of.is_empty() || of == server;
     (is_there && SOURCE.contains(&name.as_str()) && POINTER.is_match(message)).then_some((name, path))
-}
-
-/// Notes that a call replaces the text of a file, so that people know before they approve it. Returns the refusal if the message asks for a new
-/// file.
-pub(super) async fn note_replaced_text(
-    call: &mut PlannedCall,
-    message: &str,
-    toolbox: &Toolbox,
-    lookup: &mut Lookup<'_>,
-) -> Option<Routed> {
-    let around = lookup.around;
-    let tool = around
-        .router
-        .tool(&call.route.server, &call.route.tool, around.principal)?;
-    let overwrites = may_change_something(&tool) && tool.description.to_lowercase().contains("overwrit");
-    let name = abilities::name_of(&tool, PATH).filter(|_| overwrites)?;
-    let path = call.route.arguments.get(&name)?.as_str()?;
-    let (read, arguments) = files::opened(&tool.server, path, toolbox)?;
-    let file = escape_markdown(file_name(path));
-    let content = lookup.value(&read, &arguments).await?;
-    if content.as_str().is_some_and(|text| text.trim().is_empty()) {
-        return None;
-    }
-    if NEW_FILE.is_match(request::core(message)) {
-        return Some(declined(format!(
-            "{file} already exists, so I changed nothing. Choose another name, or replace the text with “write … into {file}”."
-        )));
-    }
-    let known = call.note.take().map(|known| format!("{known}; "));
-    call.note = Some(format!(
-        "{}this call replaces the whole text of {file}",
-        known.unwrap_or_default()
-    ));
-    None
 }
 
 async fn locate(

@@ -85,6 +85,7 @@ fn a_change_comes_before_what_is_asked_with_it_though_nobody_is_asked() {
     played.say("send it, list what was sent and count it");
     let send = PlannedCall {
         may_change: true,
+        replaces: None,
         ..planned("send", json!({}), false)
     };
     let calls = vec![

@@ -1,0 +1,189 @@
+//! The check of calls that would replace the text of a file. Every planned call passes it, whatever chose the tool: rules, a reply, a
+//! form or a language model. It looks at the file, so no wording of a request gets around it.
+
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use regex::Regex;
+use serde_json::{Value, json};
+use troupe_protocol::approval::Approval;
+use troupe_protocol::conversation::ReplacedText;
+use troupe_protocol::text::escape_markdown;
+
+use super::abilities::{self, Ability, CONTENT, PATH, Toolbox};
+use super::declined;
+use super::paths::file_name;
+use crate::conversation::ahead::CallAhead;
+use crate::conversation::answer;
+use crate::conversation::caller::ToolCaller;
+use crate::conversation::offer::Submission;
+use crate::conversation::parts::Surroundings;
+use crate::conversation::state::{PlannedCall, Routed};
+use crate::router::index::document::ToolDocument;
+use crate::router::wording::request;
+use troupe_models::pattern::constant;
+use troupe_runtime::Deadline;
+
+const READ_WITHIN: Duration = Duration::from_secs(5);
+/// Stands for the file in a request.
+const FILE: &str = "\u{fffc}";
+
+/// "overwrite FILE", "replace the text of FILE", "…, replacing it". The object is the file, not a word in it.
+static REPLACES_FILE: LazyLock<Regex> = LazyLock::new(|| {
+    constant(
+        r#"(?i)\b(?:overwrit|replac)(?:e|ing)(?: (?:all|contents?|entire|everything|existing|file|in|its?|my|of|old|text|the|whole))*(?: \S*\x{fffc}|[.!\s]*$)"#,
+    )
+});
+static NEGATION: LazyLock<Regex> =
+    LazyLock::new(|| constant(r"(?i)n['’]t\b|\b(?:avoid|dont|instead|never|no|not|rather|without)\b"));
+/// "create a file …", "write a new note …"
+static NEW_FILE: LazyLock<Regex> =
+    LazyLock::new(|| constant(r"(?i)^(?:add|create|make|new|start|\w+ (?:a new|another))\b"));
+
+/// Marks the calls that replace text.
+pub async fn mark(
+    calls: &mut [PlannedCall],
+    request: &str,
+    around: &Surroundings<'_>,
+    caller: &dyn ToolCaller,
+) {
+    for call in calls.iter_mut().filter(|call| call.may_change) {
+        let request = call.question.as_deref().unwrap_or(request);
+        call.replaces = replaced(call, request, around, caller).await;
+    }
+}
+
+/// The routing with its calls marked. Rules may have misread the request, so an unrequested replacement always needs an approval.
+pub async fn checked(
+    routed: Routed,
+    request: &str,
+    around: &Surroundings<'_>,
+    caller: &dyn ToolCaller,
+) -> Routed {
+    let Routed::Calls(mut calls) = routed else {
+        return routed;
+    };
+    mark(&mut calls, request, around, caller).await;
+    for call in &mut calls {
+        let Some(replaced) = call.replaces.as_ref().filter(|replaced| !replaced.requested) else {
+            continue;
+        };
+        let request = call.question.as_deref().unwrap_or(request);
+        if replaced.certain && NEW_FILE.is_match(request::core(request)) {
+            let file = escape_markdown(&replaced.file);
+            return declined(format!(
+                "{file} already exists, so I changed nothing. Choose another name, or replace the text with “write … into {file}”."
+            ));
+        }
+        if call.approval == Approval::Auto {
+            call.approval = Approval::Ask;
+        }
+    }
+    Routed::Calls(calls)
+}
+
+/// The text that a call replaces; nothing if the call writes no whole file, or if no text is lost.
+async fn replaced(
+    call: &PlannedCall,
+    request: &str,
+    around: &Surroundings<'_>,
+    caller: &dyn ToolCaller,
+) -> Option<ReplacedText> {
+    let route = &call.route;
+    let tool = around.router.tool(&route.server, &route.tool, around.principal)?;
+    let argument = |names| route.arguments.get(abilities::name_of(&tool, names)?)?.as_str();
+    let (path, written) = (argument(PATH)?, argument(CONTENT).unwrap_or_default());
+    let toolbox = Toolbox::of(around.router.tools(around.principal));
+    let writes_file = toolbox.ability(&tool.server, &tool.name) == Some(Ability::WriteFile);
+    if !writes_file && !tool.description.to_lowercase().contains("overwrit") {
+        return None;
+    }
+    let reader = toolbox.at(&tool.server, Ability::ReadFile);
+    let result = match reader.filter(|reader| around.policy.of(reader) == Approval::Auto) {
+        Some(reader) => read(&reader, path, around, caller).await,
+        None => None,
+    };
+    if result
+        .as_ref()
+        .is_some_and(|result| loses_nothing(result, written))
+    {
+        return None;
+    }
+    Some(ReplacedText {
+        file: file_name(path).to_owned(),
+        certain: result.is_some(),
+        requested: is_requested(request, file_name(path), written),
+    })
+}
+
+/// The server's result for a file; nothing if the server could not be asked.
+async fn read(
+    reader: &ToolDocument,
+    path: &str,
+    around: &Surroundings<'_>,
+    caller: &dyn ToolCaller,
+) -> Option<Value> {
+    let arguments = abilities::arguments(reader, &[(PATH, json!(path))])?;
+    let (names, deadline) = (
+        (&*reader.server, reader.name.as_str()),
+        Deadline::within(READ_WITHIN),
+    );
+    let call = CallAhead::make(names, arguments, around, caller, deadline).await;
+    call.outcome.ok()
+}
+
+/// Whether the server has no such file, or the written text contains the file's.
+fn loses_nothing(result: &Value, written: &str) -> bool {
+    let text = result["content"][0]["text"].as_str();
+    answer::is_error(result) || text.is_some_and(|text| written.contains(text.trim()))
+}
+
+/// Whether a request says that the file's text is to be replaced. In doubt it does not.
+fn is_requested(request: &str, file: &str, written: &str) -> bool {
+    // The person has typed the call itself.
+    if Submission::read(request, |_, _| false).is_some() {
+        return true;
+    }
+    let marked = |text: &str| text.replace(file, FILE);
+    let own_words = marked(request).replacen(&marked(written), "…", usize::from(!written.is_empty()));
+    REPLACES_FILE.is_match(&own_words) && !NEGATION.is_match(&own_words)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_request_to_replace_the_file_counts() {
+        for (request, written, expected) in [
+            ("overwrite log.txt with three", "three", true),
+            (
+                "Replace the whole text of notes/log.txt with \"not now\"",
+                "not now",
+                true,
+            ),
+            ("write three to log.txt, replacing its content.", "three", true),
+            (
+                r#"files/write_file {"path":"log.txt","content":"three"}"#,
+                "three",
+                true,
+            ),
+            ("write three in log.txt", "three", false),
+            ("write three to log.txt but don't overwrite it", "three", false),
+            (
+                "write three to log.txt without replacing the text",
+                "three",
+                false,
+            ),
+            ("replace two with three in log.txt", "three", false),
+            (
+                "write \"overwrite log.txt\" in log.txt",
+                "overwrite log.txt",
+                false,
+            ),
+            ("overwrite a.txt and write three in log.txt", "three", false),
+        ] {
+            assert_eq!(is_requested(request, "log.txt", written), expected, "{request}");
+        }
+    }
+}
