@@ -175,6 +175,7 @@ fn of_call(call: ProposedCall) -> ProposedCall {
         safe_to_repeat: call.safe_to_repeat,
         needs_approval: call.needs_approval,
         may_change: call.may_change,
+        replaces: None,
     }
 }
 

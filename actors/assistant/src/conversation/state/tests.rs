@@ -53,7 +53,6 @@ fn offer(tool: &str, title: &str) -> ToolOffer {
         missing: Vec::new(),
         confidence: 0.5,
         may_change: true,
-        replaces: None,
     }
 }
 

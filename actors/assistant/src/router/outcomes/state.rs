@@ -294,6 +294,7 @@ mod tests {
         talk.step(FlowStep::UserQueryReceived { text, replaces: None });
         talk.step(FlowStep::McpCallRefused {
             call: ProposedCall {
+                replaces: None,
                 server: "s".to_owned(),
                 tool: "wipe".to_owned(),
                 arguments: json!({}),
