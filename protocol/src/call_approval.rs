@@ -116,17 +116,6 @@ pub struct ApprovalRequirement {
 }
 
 impl CallApproval {
-    /// Hides the values of the arguments and the reason, for an administrator who neither made the call nor decides on it.
-    pub fn hide_arguments(&mut self) {
-        let names = self
-            .arguments
-            .as_object()
-            .into_iter()
-            .flat_map(|arguments| arguments.keys());
-        self.arguments = names.map(|name| (name.clone(), crate::text::PRIVATE)).collect();
-        self.reason = None;
-    }
-
     /// Who has approved so far, such as "lead, cfo".
     pub fn approved_by(&self) -> Option<String> {
         let names = self.requirements.iter();

@@ -229,19 +229,14 @@ impl ApprovalsHandle {
 fn seen_by(policy: &Policy, viewer: Approver<'_>, record: &ApprovalRecord) -> Option<CallApproval> {
     let principal = viewer.principal;
     let is_approver = record.has_approver(policy, principal);
-    let mut approval = record.shown(policy);
-    if !is_approver && !policy.is_same_caller(principal, &record.identity) {
-        if !principal.may(Role::Admin) {
-            return None;
-        }
-        approval.hide_arguments();
-    }
-    Some(CallApproval {
+    let is_visible =
+        is_approver || principal.may(Role::Admin) || policy.is_same_caller(principal, &record.identity);
+    is_visible.then(|| CallApproval {
         can_decide: match record.is_pending() {
             true => !record.open_to(policy, Voter::Request(viewer)).is_empty(),
             false => is_approver,
         },
-        ..approval
+        ..record.shown(policy)
     })
 }
 

@@ -18,6 +18,7 @@ const MARK: &str = "zanzibar";
 /// The name of Ada's account, which the server repeats.
 const ACCOUNT: &str = "zanzibaraccount";
 const PASSWORD: &str = "zanzibarpassword";
+const ARGUMENT: &str = "zanzibarargument";
 const READ: &str = "/api/v1/servers/mail/resources/read";
 /// A resource that Ada reads.
 const RESOURCE: &str = "mail://zanzibarresource";
@@ -80,7 +81,7 @@ async fn connect_account(api: &Api, token: &str) {
 }
 
 async fn call(api: &Api, tool: &str) -> Answer {
-    let arguments = json!({ "arguments": { "text": format!("{MARK}argument") } });
+    let arguments = json!({ "arguments": { "text": ARGUMENT } });
     api.post(&format!("/api/v1/servers/mail/tools/{tool}/call"), &arguments)
         .await
 }

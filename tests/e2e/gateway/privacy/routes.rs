@@ -4,7 +4,7 @@ use reqwest::Method;
 use serde_json::Value;
 use troupe_tests::{Answer, Node};
 
-use super::{Leaks, RESOURCE, Things, text};
+use super::{ARGUMENT, Leaks, RESOURCE, Things, text};
 
 const ROUTES: &str = include_str!("routes.txt");
 
@@ -83,9 +83,14 @@ pub async fn read_all(node: &Node, key: &str, things: &Things, who: &str, leaks:
             };
             let mut answer = Answer::of(request).await;
             successes += usize::from(answer.status < 300);
-            if treatment == "record" && who.starts_with("admin") {
-                assert!(answer.text.contains(RESOURCE), "{answer:?}");
-                answer.text = answer.text.replace(RESOURCE, "");
+            let for_administrators = match treatment {
+                "record" => Some(RESOURCE),
+                "approval" => Some(ARGUMENT),
+                _ => None,
+            };
+            if let Some(shown) = for_administrators.filter(|_| who.starts_with("admin")) {
+                assert!(answer.text.contains(shown), "{answer:?}");
+                answer.text = answer.text.replace(shown, "");
             }
             leaks.search(&format!("{who}, {path}"), &answer.text);
         }
