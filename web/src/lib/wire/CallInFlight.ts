@@ -22,7 +22,7 @@ server: string,
  */
 method: string, 
 /**
- * Name of the tool, prompt or resource, if the call has one.
+ * Name of the tool or prompt, if the call has one.
  */
 name: string | null, 
 /**
