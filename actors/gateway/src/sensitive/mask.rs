@@ -99,11 +99,11 @@ impl<'a> Masker<'a> {
         self.in_text(text, false, &mut BTreeSet::new())
     }
 
-    /// The same for the value of a name.
+    /// The same for the value of a name, which may be JSON.
     pub(super) fn named_text(&self, name: &str, text: &str) -> Option<String> {
         match self.name(name).is_some_and(|name| name.hides(text, true)) {
             true => Some(self.mask(SensitiveData::Secret)),
-            false => self.text(text),
+            false => self.in_string(name, text, DEPTH_MAX, &mut BTreeSet::new()),
         }
     }
 

@@ -4,10 +4,11 @@
 //! # Layout
 //! - here: the search through a text and its decoded forms; `decode`: these forms
 //! - `formats`, `named`: secrets; `personal`: e-mail addresses, card and account numbers
-//! - `mask`: masking of texts and JSON; `schema`: JSON Schemas that masked values fit
+//! - `mask`: masking of texts and JSON; `lines`: of output that comes line by line; `schema`: JSON Schemas that masked values fit
 
 mod decode;
 mod formats;
+mod lines;
 mod mask;
 mod named;
 mod personal;
@@ -22,6 +23,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use troupe_protocol::guard::SensitiveData;
 
 use decode::Plain;
+pub(crate) use lines::LineMasker;
 pub(crate) use mask::{Found, Masker, Purpose, uri_tag};
 pub(crate) use schema::admit_masks;
 

@@ -15,6 +15,7 @@ use troupe_protocol::upstream::{LogLine, LogSource};
 
 use super::connection_key::Identity;
 use super::crash::{SEARCHED_LINES_MAX, explanation, missing_variable};
+use crate::sensitive::{self, LineMasker};
 
 /// Maximum number of lines per server; the oldest is removed first.
 pub const LOG_LINES_MAX: usize = 1_000;
@@ -137,6 +138,7 @@ pub struct LogRing {
     pushed: AtomicU64,
     /// Tokens, which change; the last is the newest.
     tokens: Mutex<VecDeque<SecretString>>,
+    stderr: Mutex<LineMasker>,
 }
 
 impl LogRing {
@@ -183,7 +185,11 @@ impl LogRing {
     }
 
     pub(super) fn push(&self, source: LogSource, level: Option<String>, text: &str) {
-        let mut text = crate::sensitive::for_log("", &self.clean(text)).into_owned();
+        let text = self.clean(text);
+        let mut text = match source {
+            LogSource::Stderr => self.stderr.lock().mask(&text),
+            _ => sensitive::for_log("", &text).into_owned(),
+        };
         if text.len() > LOG_LINE_BYTES_MAX {
             let cut = text.floor_char_boundary(LOG_LINE_BYTES_MAX);
             text.truncate(cut);
