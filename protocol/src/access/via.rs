@@ -18,6 +18,8 @@ struct Item {
     server: ServerName,
     /// For a tool: its name at its server, and its name at the virtual server.
     tool: Option<(String, String)>,
+    /// The names of the arguments with fixed values.
+    fixed: Vec<String>,
 }
 
 impl Via {
@@ -31,6 +33,7 @@ impl Via {
             server: item.server.clone(),
             tool: (item.kind == VirtualKind::Tool)
                 .then(|| (item.name.clone(), item.exposed_name().to_owned())),
+            fixed: item.fixed.keys().cloned().collect(),
         });
         Self {
             name: name.clone(),
@@ -42,6 +45,11 @@ impl Via {
     /// Whether one of the items is from this server.
     pub fn leads_to(&self, server: &str) -> bool {
         self.items.iter().any(|item| item.server.as_str() == server)
+    }
+
+    /// The arguments that have fixed values in a call.
+    pub fn fixed_arguments(&self) -> impl Iterator<Item = &str> {
+        self.items.iter().flat_map(|item| &item.fixed).map(String::as_str)
     }
 
     /// The names that a tool of this server has at the virtual server: one for a call, none for a tool that is not an item.

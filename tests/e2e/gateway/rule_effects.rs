@@ -5,9 +5,10 @@ use std::process::Stdio;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
+use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::journal::Journal;
 use troupe_tests::mcp::{self, Era};
-use troupe_tests::{Cluster, Node, NodeOptions, binary};
+use troupe_tests::{Cluster, Node, NodeOptions, binary, eventually};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
 
@@ -142,6 +143,48 @@ async fn rules_and_keys_can_name_a_virtual_server() {
         &["approval required"],
     );
     assert_says(&chat_at_desk(&node, &ada).await, &["May I call"]);
+}
+
+#[tokio::test]
+async fn an_approval_through_a_virtual_server_has_all_rules_and_no_fixed_value() {
+    let node = Node::start().await;
+    add_journal(&node, "ledger").await;
+    let item = json!({ "server": "ledger", "name": "note", "as": "report", "fixed": { "text": "internal" } });
+    node.api
+        .put("/api/v1/virtual/desk", &json!({ "items": [item] }))
+        .await
+        .ok();
+    let key = user(&node, "ada").await;
+    for (approver, covered) in [("lead", "ledger --tool note"), ("cfo", "desk --tool report")] {
+        user(&node, approver).await;
+        run(
+            &node,
+            &format!("access ask everyone {covered} --approver user:{approver}"),
+        )
+        .await;
+    }
+    assert_says(
+        &run(&node, "access explain ada desk__report").await,
+        &["user:lead (rule", "user:cfo (rule"],
+    );
+
+    let client = mcp::connect(&node.url("/mcp/virtual/desk"), Some(&key), Era::Modern).await;
+    let call = tokio::spawn(async move { mcp::call(&client, "report", json!({})).await.is_ok() });
+    let ada = node.api.with_key(Some(&key));
+    let pending = eventually("the request", SETTLED_WITHIN, async || {
+        ada.get("/api/v1/approvals").await.ok()["items"].get(0).cloned()
+    })
+    .await;
+    assert_eq!(
+        pending["arguments"],
+        json!({ "text": "[fixed for desk__report]" })
+    );
+    assert_eq!(
+        pending["requirements"].as_array().map(Vec::len),
+        Some(2),
+        "{pending}"
+    );
+    call.abort();
 }
 
 #[tokio::test]

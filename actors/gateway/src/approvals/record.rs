@@ -123,6 +123,16 @@ impl<'a> AskedCall<'a> {
         let mut arguments =
             serde_json::from_str(&self.arguments).unwrap_or_else(|_| Value::from(self.arguments.as_str()));
         secrets::mask(&mut arguments);
+        // Only administrators see fixed values, in the definition of the virtual server.
+        if let Some(via) = &self.context.principal.via {
+            let tool = via.names_of(self.context.server.as_str(), &self.tool).next();
+            let label = format!("[fixed for {}__{}]", via.name, tool.unwrap_or(&self.tool));
+            for name in via.fixed_arguments() {
+                if let Some(value) = arguments.get_mut(name) {
+                    *value = label.as_str().into();
+                }
+            }
+        }
         ApprovalRecord {
             identity: needed.identity.clone(),
             approval: CallApproval {

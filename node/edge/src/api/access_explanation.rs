@@ -131,6 +131,19 @@ async fn explained(
     }
     let mut closed_by = Vec::new();
     match decision.reason {
+        Reason::Asks => {
+            let asking = policy
+                .asking_rules(&caller, server.as_str(), &action)
+                .map(|rule| {
+                    let approvers = policy.approvers_of(&rule.definition, &caller.identity());
+                    let approvers: Vec<String> = approvers.iter().map(ToString::to_string).collect();
+                    format!("{} (rule {})", approvers.join(" or "), rule.id)
+                });
+            let asking: Vec<String> = asking.collect();
+            if asking.len() > 1 {
+                reason = format!("{reason}. All of these must approve: {}", asking.join(", and "));
+            }
+        }
         Reason::NotAllowed => {
             closed_by = policy.closing_rules(caller.via(), server.as_str());
             let ids: Vec<String> = closed_by.iter().map(|rule| rule.id.to_string()).collect();
