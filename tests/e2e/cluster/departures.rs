@@ -84,9 +84,9 @@ impl History {
         }
 
         let mut audited = Vec::new();
-        for node in 0..STAYING {
-            let path = format!("/api/v1/audit?limit=500&node={}", Cluster::name(node));
-            let page = staying[node].api.get(&path).await.ok();
+        for (number, node) in staying.iter().enumerate() {
+            let path = format!("/api/v1/audit?limit=500&node={}", Cluster::name(number));
+            let page = node.api.get(&path).await.ok();
             let events = page["items"].as_array().unwrap().iter();
             audited.push(BTreeSet::from_iter(events.map(|event| {
                 let [action, subject] = ["action", "subject"].map(|field| event[field].as_str().unwrap());
