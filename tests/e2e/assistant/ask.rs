@@ -266,9 +266,13 @@ async fn the_text_of_a_file_is_replaced_only_on_request() {
     let said = node.cli(&["ask", "--yes", "--continue", "yes"]).await.ok();
     assert!(said.contains(NOTE), "{said}");
     assert_eq!(text(), "four");
-    node.cli(&["ask", "--yes", r#"write "five" to log.txt, replacing its text"#])
-        .await
-        .ok();
+    node.cli(&[
+        "ask",
+        "--yes",
+        r#"write "five" to log.txt, replacing its content"#,
+    ])
+    .await
+    .ok();
     assert_eq!(text(), "five");
     node.cli(&["ask", "--yes", r#"write "six" to the file new.txt"#])
         .await
@@ -277,4 +281,16 @@ async fn the_text_of_a_file_is_replaced_only_on_request() {
         std::fs::read_to_string(folder.path().join("new.txt")).unwrap(),
         "six"
     );
+
+    // The answer says that a guard has changed what was written.
+    node.cli(&["guard", "set", "mail", "--find", "email"]).await.ok();
+    let said = node
+        .cli(&[
+            "ask",
+            "--yes",
+            r#"write "mail ada@example.org" to the file to.txt"#,
+        ])
+        .await
+        .ok();
+    assert!(said.contains("Troupe changed the argument"), "{said}");
 }

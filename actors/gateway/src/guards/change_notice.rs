@@ -9,7 +9,7 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 
 /// The member of a result's `_meta` with the names of the changed arguments.
-const CHANGED_KEY: &str = "troupe/changedArguments";
+pub const CHANGED_KEY: &str = "troupe/changedArguments";
 /// The most arguments that the text names.
 const NAMED_MAX: usize = 10;
 

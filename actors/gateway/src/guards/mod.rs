@@ -34,6 +34,7 @@ use tokio::sync::Semaphore;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::server::ServerName;
 
+pub use change_notice::CHANGED_KEY;
 pub(crate) use check::Checked;
 pub use error::GuardError;
 pub use kept::FetchBlob;

@@ -1,6 +1,7 @@
 //! What goes into the state machine and what comes out of it.
 
 use serde_json::Value;
+use troupe_gateway::guards::CHANGED_KEY;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{ProposedCall, ReplacedText, ToolOffer, Turn};
 use troupe_protocol::error::Problem;
@@ -217,8 +218,13 @@ impl Outcome {
     /// What the result of this call says to the question, or to a part of it. After a change, the text says what was done.
     pub fn of_result(result: &Value, turn: &Turn, number: u32) -> Self {
         let question = super::asked(turn, number);
-        let text = answer::of_result(result, question);
-        let call = turn.calls.get(number as usize);
+        // The notice that a guard has changed the arguments is a part of the result that templates leave out.
+        let is_as_asked = result["_meta"].get(CHANGED_KEY).is_none();
+        let text = match is_as_asked {
+            true => answer::of_result(result, question),
+            false => answer::of_whole_result(result),
+        };
+        let call = turn.calls.get(number as usize).filter(|_| is_as_asked);
         let change = call.and_then(|call| topics::told_change(call, result, &text));
         Self {
             is_sentence: change.is_some() || answer::is_sentence(result, question),

@@ -25,17 +25,19 @@ use troupe_models::pattern::constant;
 use troupe_runtime::Deadline;
 
 const READ_WITHIN: Duration = Duration::from_secs(5);
-/// Stands for the file in a request.
+/// Stand for the file and for the written text in a request.
 const FILE: &str = "\u{fffc}";
+const TEXT: &str = "\u{fffb}";
 
-/// "overwrite FILE", "replace the text of FILE", "…, replacing it". The object is the file, not a word in it.
+/// "overwrite FILE with TEXT", "write TEXT to FILE, replacing its content". The whole request must match: any other word may be a
+/// condition or a negation.
 static REPLACES_FILE: LazyLock<Regex> = LazyLock::new(|| {
     constant(
-        r#"(?i)\b(?:overwrit|replac)(?:e|ing)(?: (?:all|contents?|entire|everything|existing|file|in|its?|my|of|old|text|the|whole))*(?: \S*\x{fffc}|[.!\s]*$)"#,
+        r"(?x)^(?:(?:and|content|file|in|into|my|please|put|save|text|the|to|with|write|\x{fffc}|\x{fffb})\ )*
+        (?:overwrit|replac)(?:e|ing)(?:\ (?:all|contents?|entire|everything|existing|file|in|its?|my|of|old|text|the|whole))*
+        (?:\ \x{fffc}(?:\ (?:by|content|please|text|the|with|\x{fffb}))*)?$",
     )
 });
-static NEGATION: LazyLock<Regex> =
-    LazyLock::new(|| constant(r"(?i)n['’]t\b|\b(?:avoid|dont|instead|never|no|not|rather|without)\b"));
 /// "create a file …", "write a new note …"
 static NEW_FILE: LazyLock<Regex> =
     LazyLock::new(|| constant(r"(?i)^(?:add|create|make|new|start|\w+ (?:a new|another))\b"));
@@ -72,7 +74,7 @@ pub async fn checked(
         if replaced.certain && NEW_FILE.is_match(request::core(request)) {
             let file = escape_markdown(&replaced.file);
             return declined(format!(
-                "{file} already exists, so I changed nothing. Choose another name, or replace the text with “write … into {file}”."
+                "{file} already exists, so I changed nothing. Choose another name, or say “write \"…\" to {file}, replacing its content”."
             ));
         }
         if call.approval == Approval::Auto {
@@ -145,8 +147,20 @@ fn is_requested(request: &str, file: &str, written: &str) -> bool {
         return true;
     }
     let marked = |text: &str| text.replace(file, FILE);
-    let own_words = marked(request).replacen(&marked(written), "…", usize::from(!written.is_empty()));
-    REPLACES_FILE.is_match(&own_words) && !NEGATION.is_match(&own_words)
+    let request = marked(request::core(request));
+    let request = request.replacen(
+        &marked(written),
+        &format!(" {TEXT} "),
+        usize::from(!written.is_empty()),
+    );
+    let words = request.split_whitespace().map(|word| match word.contains(FILE) {
+        true => FILE.to_owned(),
+        false => word
+            .trim_matches(['"', '\'', '“', '”', ',', '.', ':', '!'])
+            .to_lowercase(),
+    });
+    let words: Vec<String> = words.filter(|word| !word.is_empty()).collect();
+    REPLACES_FILE.is_match(&words.join(" "))
 }
 
 #[cfg(test)]
@@ -169,6 +183,12 @@ mod tests {
                 true,
             ),
             ("write three in log.txt", "three", false),
+            (
+                "write three to log.txt, if it is empty, overwrite it",
+                "three",
+                false,
+            ),
+            ("write three to log.txt, refuse to overwrite", "three", false),
             ("write three to log.txt but don't overwrite it", "three", false),
             (
                 "write three to log.txt without replacing the text",
