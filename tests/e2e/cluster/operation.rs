@@ -15,10 +15,10 @@ use troupe_tests::{Answer, Cluster, ClusterOptions, eventually, process};
 use crate::ALONE;
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-/// So many that a newcomer gets some whatever the hash says: of twenty none, once in four hundred times.
-const PLACED_SERVERS: usize = 20;
+/// Node IDs are random, so the newcomer's share is too: of so many servers, it is none in one of 100,000 runs.
+const PLACED_SERVERS: usize = 40;
 /// How often each of them is called.
-const CALLED_EVERY: Duration = Duration::from_millis(150);
+const CALLED_EVERY: Duration = Duration::from_millis(300);
 /// What is promised for a newcomer to have taken its share.
 const SHARE_PROMISED: Duration = Duration::from_secs(10);
 /// What is asserted, on machines that are busy with other things.
