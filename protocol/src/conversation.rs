@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 use crate::document::Attachment;
 use crate::error::Problem;
 use crate::id::{ConversationId, CorrelationId, TurnId};
+use crate::language_model::ModelUsage;
 use crate::routing::Route;
 use crate::screen::ScreenContext;
 use crate::server::ServerName;
@@ -144,6 +145,10 @@ pub struct Turn {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<ToolOffer>>")]
     pub offers: Vec<ToolOffer>,
+    /// Tokens and cost of the language model in this turn.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub usage: Option<Box<ModelUsage>>,
     /// Time from the question to the answer, in milliseconds.
     #[ts(type = "number | null")]
     pub duration_ms: Option<u64>,

@@ -9,6 +9,7 @@ use crate::conversation::{ProposedCall, ToolOffer, TurnStatus};
 use crate::document::Attachment;
 use crate::error::Problem;
 use crate::id::{ConversationId, CorrelationId, TurnId};
+use crate::language_model::ModelUsage;
 use crate::routing::Route;
 use crate::screen::ScreenContext;
 use crate::time::Timestamp;
@@ -70,13 +71,17 @@ pub enum FlowStep {
         /// The choice and its reasons.
         route: Route,
     },
-    /// The language model requested the following calls; their results are sent back to the model.
+    /// The language model replied. Calls that it requested follow, and their results are sent back to the model.
     ModelReplied {
         /// The part of the answer that the model has already written.
         text: String,
         /// Number of tokens of the request to the model and its reply.
         #[ts(type = "number")]
         tokens: u64,
+        /// The model, its tokens by kind, and their cost.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        usage: Option<Box<ModelUsage>>,
     },
     /// Calls may change something and require the user's approval.
     ApprovalRequested {

@@ -65,6 +65,74 @@ pub struct LanguageModel {
     pub context_tokens: Option<u32>,
 }
 
+/// The API by which Troupe talks to a model.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Serialize,
+    Deserialize,
+    TS,
+    ToSchema,
+    strum::Display,
+    strum::EnumString,
+    strum::VariantNames,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+#[ts(export)]
+pub enum ModelApi {
+    /// OpenAI's Chat Completions API, which local servers and most services offer.
+    ChatCompletions,
+    /// OpenAI's Responses API.
+    Responses,
+    /// Anthropic's Messages API.
+    Anthropic,
+    /// Google's Gemini API.
+    Gemini,
+}
+
+/// Tokens and cost of requests to a language model.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ModelUsage {
+    /// Name of the model that answered last.
+    pub model: String,
+    /// Tokens that were sent, including cached ones.
+    #[ts(type = "number")]
+    pub input_tokens: u64,
+    /// Input tokens that the provider read from its prompt cache.
+    #[ts(type = "number")]
+    pub cached_input_tokens: u64,
+    /// Tokens that the model wrote, including its reasoning.
+    #[ts(type = "number")]
+    pub output_tokens: u64,
+    /// Cost in the currency of the model's prices; 0 without prices.
+    pub cost: f64,
+    /// Whether tokens were estimated, because the endpoint did not report them.
+    pub estimated: bool,
+}
+
+impl ModelUsage {
+    /// Input and output tokens together.
+    pub fn tokens(&self) -> u64 {
+        self.input_tokens.saturating_add(self.output_tokens)
+    }
+
+    /// Adds a later request.
+    pub fn add(&mut self, later: &Self) {
+        self.model.clone_from(&later.model);
+        self.input_tokens = self.input_tokens.saturating_add(later.input_tokens);
+        self.cached_input_tokens = self.cached_input_tokens.saturating_add(later.cached_input_tokens);
+        self.output_tokens = self.output_tokens.saturating_add(later.output_tokens);
+        // In billionths, so that sums have no long tail of digits.
+        self.cost = ((self.cost + later.cost) * 1e9).round() / 1e9;
+        self.estimated |= later.estimated;
+    }
+}
+
 /// A service that offers language models.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(export)]
@@ -92,6 +160,15 @@ pub struct ConnectLanguageModel {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub api_key: Option<String>,
+    /// API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub api: Option<ModelApi>,
+    /// Members that are added to each request, such as `{"reasoning_effort": "low"}`. `null` removes a member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "Record<string, unknown>")]
+    #[schema(value_type = Option<Object>)]
+    pub extra: Option<serde_json::Map<String, serde_json::Value>>,
 }
 
 /// Leaves out the API key, so that logs do not contain it.

@@ -62,6 +62,7 @@ fn spoken(message: ChatMessage) -> (Speaker, String) {
         ChatMessage::System(text) => (Speaker::System, text),
         ChatMessage::User(text) | ChatMessage::Tool { text, .. } => (Speaker::User, text),
         ChatMessage::Assistant { text, .. } => (Speaker::Assistant, text),
+        ChatMessage::Picture(_) => (Speaker::User, String::new()),
     }
 }
 

@@ -33,7 +33,6 @@ use troupe_protocol::language_model::{
 use url::Url;
 
 use crate::cluster::ClusterHandle;
-use crate::pipeline::endpoint::usage::Prices;
 use crate::router::planner::Planner;
 use crate::router::planner::chat::{ChatClient, EndpointSettings};
 use crate::router::planner::connected::ConnectedPlanner;
@@ -96,6 +95,8 @@ struct Wanted {
     url: Url,
     model: Option<String>,
     api_key: Option<SecretString>,
+    api: Option<troupe_protocol::language_model::ModelApi>,
+    extra: serde_json::Map<String, serde_json::Value>,
 }
 
 /// A model that has passed its trial.
@@ -251,6 +252,8 @@ impl LanguageModelHandle {
             url: servers::base_url(&wanted.url)?,
             model: given(wanted.model),
             api_key: given(wanted.api_key).map(SecretString::from),
+            api: wanted.api,
+            extra: wanted.extra.unwrap_or_default(),
         };
         let asked = |reply| LanguageModelMessage::Connect { wanted, reply };
         match self.mailbox.ask(asked, deadline).await {
@@ -288,7 +291,13 @@ impl LanguageModelHandle {
 
     /// Tries a model and stores it.
     async fn try_and_store(&self, wanted: Wanted) -> Result<(), LanguageModelError> {
-        let Wanted { url, model, api_key } = wanted;
+        let Wanted {
+            url,
+            model,
+            api_key,
+            api,
+            extra,
+        } = wanted;
         let former = self.record()?;
         let key = match api_key {
             Some(key) => Some(key),
@@ -305,7 +314,12 @@ impl LanguageModelHandle {
         if let Some(trial) = &mut self.seen.lock().trial {
             trial.model = Some(model.clone());
         }
-        let client = self.client(url.clone(), &model, key.clone(), trial::WITHIN)?;
+        let client = client(EndpointSettings {
+            api_key: key.clone(),
+            api,
+            extra: extra.clone(),
+            ..EndpointSettings::new(url.clone(), &model, trial::WITHIN)
+        })?;
         let tried = trial::run(&client).await?;
         // Some servers report it only while the model is loaded.
         let context = context::read(&client).await;
@@ -317,6 +331,8 @@ impl LanguageModelHandle {
             load_ms: tried.load.as_millis() as u64,
             reply_ms: tried.reply.as_millis() as u64,
             context_tokens: context.map(|context| context.tokens),
+            api,
+            extra,
         };
         let tried = TriedModel {
             record,
@@ -395,23 +411,6 @@ impl LanguageModelHandle {
         ))
     }
 
-    fn client(
-        &self,
-        base_url: Url,
-        model: &str,
-        api_key: Option<SecretString>,
-        timeout: Duration,
-    ) -> Result<Arc<ChatClient>, LanguageModelError> {
-        let settings = EndpointSettings {
-            base_url,
-            model: model.to_owned(),
-            api_key,
-            timeout,
-            prices: Prices::default(),
-        };
-        ChatClient::new(settings).map_err(|error| LanguageModelError::HttpClient(error.to_string()))
-    }
-
     /// A client for the connected model, with time to load it: some servers unload an idle model, and stop loading it when the
     /// request ends.
     fn client_of(
@@ -421,10 +420,19 @@ impl LanguageModelHandle {
     ) -> Result<Arc<ChatClient>, LanguageModelError> {
         let load = Duration::from_millis(record.load_ms).min(trial::WITHIN);
         let timeout = self.parts.timeout.max(load * 2);
-        let client = self.client(servers::base_url(&record.url)?, &record.model, api_key, timeout)?;
+        let client = client(EndpointSettings {
+            api_key,
+            api: record.api,
+            extra: record.extra.clone(),
+            ..EndpointSettings::new(servers::base_url(&record.url)?, &record.model, timeout)
+        })?;
         if let Some(tokens) = record.context_tokens {
             client.set_context_tokens(tokens);
         }
         Ok(client)
     }
+}
+
+fn client(settings: EndpointSettings) -> Result<Arc<ChatClient>, LanguageModelError> {
+    ChatClient::new(settings).map_err(|error| LanguageModelError::HttpClient(error.to_string()))
 }

@@ -38,6 +38,12 @@ pub struct LanguageModelRecord {
     /// The context length in tokens, as the endpoint reported it when the model was connected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_tokens: Option<u32>,
+    /// Nothing: the API that the provider at `url` recommends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub api: Option<troupe_protocol::language_model::ModelApi>,
+    /// Members that are added to each request.
+    #[serde(default, skip_serializing_if = "serde_json::Map::is_empty")]
+    pub extra: serde_json::Map<String, serde_json::Value>,
 }
 
 fn is_unknown(ms: &u64) -> bool {

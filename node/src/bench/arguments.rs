@@ -3,17 +3,14 @@
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode, sync::Arc, time::Duration};
 
 use clap::Args;
-use troupe_actors::{
-    pipeline::endpoint::usage::Prices,
-    router::{
-        bench::parse_lines,
-        planner::{
-            Planner,
-            bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine},
-            chat::{ChatClient, EndpointSettings},
-            endpoint::EndpointPlanner,
-            rules::RulesPlanner,
-        },
+use troupe_actors::router::{
+    bench::parse_lines,
+    planner::{
+        Planner,
+        bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine},
+        chat::{ChatClient, EndpointSettings},
+        endpoint::EndpointPlanner,
+        rules::RulesPlanner,
     },
 };
 use url::Url;
@@ -85,11 +82,8 @@ fn planner(args: &ArgumentsArgs) -> Result<Arc<dyn Planner>, CliError> {
     };
     let key = read_key_file("--key-file", args.key_file.as_deref().unwrap_or_default());
     let settings = EndpointSettings {
-        base_url: url.clone(),
-        model: model.clone(),
         api_key: key.map_err(|error| failed(error.to_string()))?,
-        timeout: QUESTION_WITHIN,
-        prices: Prices::default(),
+        ..EndpointSettings::new(url.clone(), model, QUESTION_WITHIN)
     };
     let client = ChatClient::new(settings).map_err(|error| failed(error.to_string()))?;
     Ok(EndpointPlanner::new(client, Arc::new(RulesPlanner)))

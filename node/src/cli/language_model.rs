@@ -99,6 +99,8 @@ async fn wanted(client: &Client, args: ConnectModelArgs) -> Result<ConnectLangua
         None => local_url(client).await?,
     };
     Ok(ConnectLanguageModel {
+        api: None,
+        extra: None,
         api_key: match &args.key_file {
             Some(file) => Some(read_key(file)?),
             None if needs_key(client, &url).await? && io::stdin().is_terminal() => Some(ask_key()?),

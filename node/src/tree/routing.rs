@@ -123,14 +123,16 @@ pub fn planners(config: &RouterConfig, folders: &[PathBuf]) -> Result<Planners, 
         context_tokens: None,
     };
     let settings = EndpointSettings {
-        base_url,
-        model: config.planner_model.clone(),
         api_key: read_key_file("router.planner_key_file", &config.planner_key_file)?,
-        timeout: config.planner_timeout_ms.millis(),
         prices: Prices {
             input: config.planner_input_price.get(),
             output: config.planner_output_price.get(),
         },
+        ..EndpointSettings::new(
+            base_url,
+            &config.planner_model,
+            config.planner_timeout_ms.millis(),
+        )
     };
     let client = ChatClient::new(settings).map_err(|error| StartError::Tree(error.to_string()))?;
     Ok(Planners {

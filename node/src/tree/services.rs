@@ -281,6 +281,13 @@ pub async fn build(
             Arc::new(move |principal, name| documents.has(principal, name))
         },
         reranker: documents.reranker().clone(),
+        for_model: troupe_actors::conversation::model_services::ModelServices {
+            attachments: None,
+
+            meter: None,
+
+            introduction: None,
+        },
     };
     let (conversations, conversations_child) =
         ConversationsHandle::build(system, top.child("conversations"), services)?;

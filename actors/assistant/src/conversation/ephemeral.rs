@@ -57,6 +57,8 @@ pub struct NewTurn {
     pub text: String,
     /// Instructions for a language model.
     pub instructions: Option<String>,
+    /// The language model that is to answer, by its name; nothing for the default.
+    pub model: Option<String>,
     /// The documents that it is about.
     pub attachments: Vec<Attachment>,
     /// The tools that it may use.
@@ -142,6 +144,7 @@ impl ConversationsHandle {
             attachments: turn.attachments.clone(),
             scope: turn.scope.clone(),
             instructions: turn.instructions.clone(),
+            model: turn.model.clone(),
             replaces: None,
         };
         let said = self.say_detailed(id, input, details, principal).await;

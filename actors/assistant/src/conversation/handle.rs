@@ -19,6 +19,7 @@ use super::error::ConversationError;
 use super::keeper::Keeper;
 use super::live::MAILBOX_MESSAGES_MAX;
 use super::messages::MessageDetails;
+use super::model_services::ModelServices;
 use super::placed::{Answer, ConversationRequest, ConversationsHost};
 use super::record::{ConversationKind, ConversationRecord, Owner};
 use super::settings::ConversationSettings;
@@ -64,6 +65,7 @@ pub struct ConversationServices {
     pub documents: DocumentLookup,
     /// Judges which lines of files and notes answer a question.
     pub reranker: Reranker,
+    pub for_model: ModelServices,
 }
 
 /// Opens, continues and reads conversations on all nodes. Cheap to clone.

@@ -24,6 +24,8 @@ pub struct MessageDetails {
     pub scope: Scope,
     /// The client program's instructions for a language model.
     pub instructions: Option<String>,
+    /// The language model that is to answer, by its name; nothing for the default.
+    pub model: Option<String>,
     /// The turn that it replaces, with all turns after it.
     pub replaces: Option<TurnId>,
 }

@@ -42,6 +42,7 @@ impl ConversationActor {
                     attachments,
                     scope,
                     instructions,
+                    model: _,
                     replaces,
                 } = details;
                 let principal = *principal;

@@ -203,6 +203,7 @@ async fn node_with_documents(
         virtual_servers::child(&system, ActorPath::new("node/virtual_servers"), store);
     let (router, router_spec) = RouterHandle::build(&system, ActorPath::new("node/router"), services);
     let services = ConversationServices {
+        for_model: Default::default(),
         store: store.clone(),
         router: router.clone(),
         caller,

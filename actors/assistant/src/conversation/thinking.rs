@@ -127,10 +127,18 @@ impl Thinking {
                     call.id = format!("search_{searches}_{place}");
                     let text = offer.find(call, &self).await;
                     let call_id = call.id.clone();
-                    results.push(ChatMessage::Tool { call_id, text });
+                    results.push(ChatMessage::Tool {
+                        call_id,
+                        text,
+                        is_error: false,
+                    });
                 }
                 let text = reply.text;
-                messages.push(ChatMessage::Assistant { text, calls: found });
+                messages.push(ChatMessage::Assistant {
+                    text,
+                    calls: found,
+                    native: None,
+                });
                 messages.append(&mut results);
                 continue;
             }

@@ -99,14 +99,20 @@ fn whole(turn: &Turn, result_bytes_max: usize) -> Vec<ChatMessage> {
             arguments: arguments(call),
         };
         messages.push(ChatMessage::Assistant {
+            native: None,
             text: std::mem::take(&mut before),
             calls: vec![function],
         });
         let text = beginning(&outcome(call), result_bytes_max);
-        messages.push(ChatMessage::Tool { call_id: id, text });
+        messages.push(ChatMessage::Tool {
+            call_id: id,
+            text,
+            is_error: false,
+        });
     }
     if turn.status.is_final() && !turn.answer.is_empty() {
         messages.push(ChatMessage::Assistant {
+            native: None,
             text: turn.answer.clone(),
             calls: Vec::new(),
         });
@@ -136,6 +142,7 @@ fn summary(turn: &Turn) -> Vec<ChatMessage> {
     vec![
         ChatMessage::User(beginning(&turn.question, SUMMARY_BYTES_MAX)),
         ChatMessage::Assistant {
+            native: None,
             text,
             calls: Vec::new(),
         },
@@ -158,7 +165,8 @@ fn outcome(call: &ToolCall) -> String {
 pub(super) fn length(message: &ChatMessage) -> usize {
     match message {
         ChatMessage::System(text) | ChatMessage::User(text) | ChatMessage::Tool { text, .. } => text.len(),
-        ChatMessage::Assistant { text, calls } => {
+        ChatMessage::Picture(_) => 0,
+        ChatMessage::Assistant { text, calls, .. } => {
             let of_call =
                 |call: &FunctionCall| call.name.len() + serde_json::json!(call.arguments).to_string().len();
             text.len() + calls.iter().map(of_call).sum::<usize>()
@@ -206,6 +214,7 @@ mod tests {
             calls: vec![serde_json::from_value(call).unwrap()],
             approval: None,
             offers: Vec::new(),
+            usage: None,
             duration_ms: Some(1),
             problem: None,
         }
@@ -258,7 +267,7 @@ mod tests {
         let [
             _,
             ChatMessage::Assistant { calls, .. },
-            ChatMessage::Tool { call_id, text },
+            ChatMessage::Tool { call_id, text, .. },
             _,
         ] = messages.as_slice()
         else {

@@ -69,6 +69,7 @@ impl InHand {
             text,
             instructions: Some(instructions).filter(|text| !text.is_empty()),
             attachments: attached(state, &mut said, principal).await?,
+            model: None,
             scope,
             thread: thread::before(model, &said),
         };

@@ -59,9 +59,14 @@ fn of_step(step: FlowStep) -> FlowStep {
         FlowStep::RouteChosen { route } => FlowStep::RouteChosen {
             route: of_route(route),
         },
-        FlowStep::ModelReplied { text: _, tokens } => FlowStep::ModelReplied {
+        FlowStep::ModelReplied {
+            text: _,
+            tokens,
+            usage,
+        } => FlowStep::ModelReplied {
             text: private(),
             tokens,
+            usage,
         },
         FlowStep::ApprovalRequested { calls, expires_at } => FlowStep::ApprovalRequested {
             calls: calls.into_iter().map(of_call).collect(),

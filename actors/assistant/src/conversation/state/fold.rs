@@ -58,7 +58,10 @@ impl ConversationState {
         match step {
             FlowStep::DocumentsAttached { attachments } => turn.attachments = attachments,
             FlowStep::RouteChosen { route } => add_route(turn, route),
-            FlowStep::ModelReplied { text, tokens } => {
+            FlowStep::ModelReplied { text, tokens, usage } => {
+                if let Some(usage) = usage {
+                    turn.usage.get_or_insert_default().add(&usage);
+                }
                 turn.answer.clone_from(&text);
                 if let Some(running) = running {
                     running.said = text;
@@ -230,6 +233,7 @@ fn new_turn(id: TurnId, correlation_id: CorrelationId, at: Timestamp, question: 
         calls: Vec::new(),
         approval: None,
         offers: Vec::new(),
+        usage: None,
         duration_ms: None,
         problem: None,
     }

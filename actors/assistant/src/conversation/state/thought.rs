@@ -87,7 +87,11 @@ impl ConversationState {
             } => {
                 let is_first = turn.route.is_none();
                 running.said.clone_from(&said);
-                let mut effects = vec![Effect::Write(FlowStep::ModelReplied { text: said, tokens })];
+                let mut effects = vec![Effect::Write(FlowStep::ModelReplied {
+                    text: said,
+                    tokens,
+                    usage: None,
+                })];
                 let route = planned.first().filter(|_| is_first);
                 effects.extend(route.map(|call| {
                     let route = call.route.clone();

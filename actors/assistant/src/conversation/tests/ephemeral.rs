@@ -16,6 +16,7 @@ async fn heard(mut stream: TurnStream) -> (Turn, TurnStream) {
 
 fn asks(text: &str, thread: Option<ThreadKey>) -> NewTurn {
     NewTurn {
+        model: None,
         text: text.to_owned(),
         instructions: None,
         attachments: Vec::new(),

@@ -63,6 +63,7 @@ mod tests {
         ChatMessage::Tool {
             call_id: "1".to_owned(),
             text: "r".repeat(bytes),
+            is_error: false,
         }
     }
 

@@ -82,10 +82,12 @@ impl EndpointPlanner {
         asked.messages.push(ChatMessage::Assistant {
             text: String::new(),
             calls: vec![call.clone()],
+            native: None,
         });
         asked.messages.push(ChatMessage::Tool {
             call_id: call.id,
             text: complaint,
+            is_error: true,
         });
         self.second(request, &asked, deadline).await
     }

@@ -7,6 +7,7 @@
 //! - [`rules`]: the built-in planner, which follows the schema and never guesses
 //! - [`endpoint`]: an OpenAI-compatible chat endpoint, where one is configured; falls back to the rules
 //! - [`connected`]: the same with the endpoint that an administrator connected while the node runs
+//! - [`models`]: the connected models, with the default and the fallback
 //! - [`embedded`]: a small language model in the node, where there is one; falls back to the rules
 //! - [`source`]: where each argument came from
 //! - [`repair`]: what becomes of arguments that the schema does not accept
@@ -18,6 +19,7 @@ pub mod chat;
 pub mod connected;
 pub mod embedded;
 pub mod endpoint;
+pub mod models;
 pub mod repair;
 pub mod rules;
 pub mod schema;
@@ -32,6 +34,7 @@ use troupe_protocol::routing::{ArgumentSource, PlannerKind};
 
 use super::index::document::ToolDocument;
 use chat::ChatClient;
+use models::LanguageModels;
 use source::ValueSource;
 
 /// The arguments of a call, by name.
@@ -146,5 +149,13 @@ pub trait Planner: Send + Sync {
     /// The language model behind it, where there is one that can be talked with.
     fn chat(&self) -> Option<Arc<ChatClient>> {
         None
+    }
+
+    /// All models that can be talked with. [`chat`](Self::chat) is their default.
+    fn models(&self) -> LanguageModels {
+        LanguageModels {
+            all: self.chat().into_iter().collect(),
+            ..LanguageModels::default()
+        }
     }
 }

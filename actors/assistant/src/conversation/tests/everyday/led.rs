@@ -14,7 +14,6 @@ use url::Url;
 use super::*;
 use crate::router::planner::chat::{ChatClient, EndpointSettings, rules};
 use crate::router::planner::endpoint::EndpointPlanner;
-use troupe_models::endpoint::usage::Prices;
 
 /// A model without ideas of its own: it calls the first tool, then tells the result. It keeps what no provider would accept.
 #[derive(Default)]
@@ -34,13 +33,7 @@ impl PlainModel {
             .route("/v1/chat/completions", post(complete))
             .with_state(Arc::clone(self));
         let server = tokio::spawn(async move { axum::serve(listener, app).await.unwrap() });
-        let settings = EndpointSettings {
-            base_url,
-            model: "plain".to_owned(),
-            api_key: None,
-            timeout: PATIENCE,
-            prices: Prices::default(),
-        };
+        let settings = EndpointSettings::new(base_url, "plain", PATIENCE);
         (ChatClient::new(settings).unwrap(), AbortOnDropHandle::new(server))
     }
 }
@@ -131,6 +124,7 @@ async fn node_led_by(planner: Arc<EndpointPlanner>, store: &Store) -> Node {
         virtual_servers::child(&system, ActorPath::new("node/virtual_servers"), store);
     let (router, router_spec) = RouterHandle::build(&system, ActorPath::new("node/router"), services);
     let services = ConversationServices {
+        for_model: Default::default(),
         store: store.clone(),
         router: router.clone(),
         caller: Arc::new(Willing),

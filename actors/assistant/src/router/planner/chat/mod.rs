@@ -16,6 +16,7 @@ mod adaptation;
 mod context;
 pub mod error;
 mod parameters;
+mod picture;
 pub mod repetition;
 pub mod reply;
 pub mod request;
@@ -33,17 +34,19 @@ use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use secrecy::{ExposeSecret, SecretString};
 use sse_stream::SseByteStream;
 use tokio::time::{Instant, sleep, timeout_at};
+use troupe_protocol::language_model::{ModelApi, ModelUsage};
 use url::Url;
 
 pub use error::{EndpointError, Outage};
-pub use reply::{ChatReply, FunctionCall};
+pub use picture::Picture;
+pub use reply::{ChatReply, FunctionCall, NativeReply};
 pub use request::{ChatMessage, ChatRequest, FunctionTool, ToolChoice};
 
 use adaptation::{Adaptation, Habits};
 use reply::Assembly;
 use thoughts::Spoken;
 use troupe_models::endpoint::below;
-use troupe_models::endpoint::usage::{Account, EndpointTotals, Prices};
+use troupe_models::endpoint::usage::{Account, EndpointTotals, Prices, TokenUsage};
 use troupe_runtime::Deadline;
 
 /// Largest answer that is read, in bytes as they come: a stream has some 250 for each token.
@@ -71,6 +74,28 @@ pub struct EndpointSettings {
     pub timeout: Duration,
     /// What its tokens cost.
     pub prices: Prices,
+    /// The name by which people choose the model.
+    pub name: String,
+    /// Nothing: the API that the provider at `base_url` recommends.
+    pub api: Option<ModelApi>,
+    /// Members that are added to each request.
+    pub extra: serde_json::Map<String, serde_json::Value>,
+}
+
+impl EndpointSettings {
+    /// A model without a key and without prices, known by its own name.
+    pub fn new(base_url: Url, model: &str, timeout: Duration) -> Self {
+        Self {
+            base_url,
+            model: model.to_owned(),
+            api_key: None,
+            timeout,
+            prices: Prices::default(),
+            name: model.to_owned(),
+            api: None,
+            extra: serde_json::Map::new(),
+        }
+    }
 }
 
 /// Asks one endpoint. Shared by all who need a language model.
@@ -117,6 +142,23 @@ impl ChatClient {
     /// The model that answers.
     pub fn model(&self) -> &str {
         &self.settings.model
+    }
+
+    /// The name by which people choose the model.
+    pub fn name(&self) -> &str {
+        &self.settings.name
+    }
+
+    /// These tokens with their cost.
+    pub fn priced(&self, usage: TokenUsage) -> ModelUsage {
+        ModelUsage {
+            model: self.name().to_owned(),
+            input_tokens: usage.input_tokens,
+            cached_input_tokens: 0,
+            output_tokens: usage.output_tokens,
+            cost: usage.cost_billionths(self.settings.prices) as f64 / 1e9,
+            estimated: usage.is_estimate,
+        }
     }
 
     /// Where the endpoint is and how it is used.

@@ -31,10 +31,22 @@ pub struct ChatReply {
     /// The functions that it calls.
     pub calls: Vec<FunctionCall>,
     pub usage: TokenUsage,
+    /// What has to be sent back with this reply in later requests.
+    pub native: Option<NativeReply>,
+    /// Whether the provider's content filter ended the reply.
+    pub is_filtered: bool,
     /// Whether the server ended the reply at a token limit.
     pub is_cut_off: bool,
     /// Whether it began with thoughts without an opening tag. `text` omits them, but they may have been handed on.
     pub began_with_thoughts: bool,
+}
+
+/// The parts of a reply that only its provider understands, such as reasoning and signatures. Stored with the conversation.
+#[derive(Debug, Clone, PartialEq, serde::Serialize, Deserialize)]
+pub struct NativeReply {
+    /// Identifies the endpoint and the model that replied: no other gets `parts`.
+    pub origin: String,
+    pub parts: Value,
 }
 
 /// A call of a function.
@@ -228,6 +240,8 @@ impl Assembly {
             text: self.text,
             calls: without_repeated(calls),
             usage: self.usage,
+            native: None,
+            is_filtered: false,
             is_cut_off: self.is_cut_off,
             began_with_thoughts: self.began_with_thoughts,
         })

@@ -6,7 +6,8 @@ use serde_json::{Map, Value, json};
 
 use super::adaptation::Habits;
 use super::parameters::{self, FreeObjects, accepted_name};
-use super::reply::FunctionCall;
+use super::picture::Picture;
+use super::reply::{FunctionCall, NativeReply};
 
 /// Longest description of a function that every endpoint accepts, in characters.
 const DESCRIPTION_CHARS_MAX: usize = 1_024;
@@ -32,13 +33,18 @@ pub enum ChatMessage {
         /// Its text; may be empty.
         text: String,
         calls: Vec<FunctionCall>,
+        /// Absent if the message is not from a model, as in the history that a client sends.
+        native: Option<NativeReply>,
     },
     /// What came of a call.
     Tool {
         call_id: String,
         /// The result, in words.
         text: String,
+        is_error: bool,
     },
+    /// A picture that belongs to the user's message or the result before it.
+    Picture(Picture),
 }
 
 /// A function that the model may call.
@@ -148,15 +154,19 @@ impl ChatMessage {
         match self {
             Self::System(text) => json!({"role": "system", "content": text}),
             Self::User(text) => json!({"role": "user", "content": or(text, "…")}),
-            Self::Assistant { text, calls } if calls.is_empty() => {
+            Self::Assistant { text, calls, .. } if calls.is_empty() => {
                 json!({"role": "assistant", "content": or(text, "…")})
             }
-            Self::Assistant { text, calls } => {
+            Self::Assistant { text, calls, .. } => {
                 let content = Some(text).filter(|text| !text.is_empty());
                 let calls: Vec<Value> = calls.iter().map(|call| call_to_json(call, ids, habits)).collect();
                 json!({"role": "assistant", "content": content, "tool_calls": calls})
             }
-            Self::Tool { call_id, text } => {
+            Self::Picture(Picture { media_type, data }) => {
+                let url = format!("data:{media_type};base64,{data}");
+                json!({"role": "user", "content": [{"type": "image_url", "image_url": {"url": url}}]})
+            }
+            Self::Tool { call_id, text, .. } => {
                 json!({"role": "tool", "tool_call_id": ids.accepted(call_id), "content": or(text, "(empty)")})
             }
         }
@@ -232,6 +242,7 @@ mod tests {
         let result = |id: &str| ChatMessage::Tool {
             call_id: id.to_owned(),
             text: String::new(),
+            is_error: false,
         };
         let request = ChatRequest {
             messages: vec![
@@ -240,6 +251,7 @@ mod tests {
                 ChatMessage::Assistant {
                     text: String::new(),
                     calls: vec![call("call_01KX_0"), call("call_01KX_1")],
+                    native: None,
                 },
                 result("call_01KX_0"),
                 result("call_01KX_1"),

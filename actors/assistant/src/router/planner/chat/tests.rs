@@ -99,6 +99,9 @@ async fn answer(State(scene): State<Arc<Scene>>, request: axum::Json<Value>) -> 
 
 pub(in crate::router::planner) fn client(script: &Script) -> Arc<ChatClient> {
     let settings = EndpointSettings {
+        name: "m".to_owned(),
+        api: None,
+        extra: serde_json::Map::new(),
         base_url: script.url.clone(),
         model: "m".to_owned(),
         api_key: None,

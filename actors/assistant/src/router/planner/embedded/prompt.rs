@@ -65,6 +65,7 @@ pub fn chat(request: PlanRequest<'_>, parameters: &[Parameter<'_>]) -> Vec<ChatM
     for (asked, answered) in EXAMPLES {
         chat.push(ChatMessage::User(asked.to_owned()));
         chat.push(ChatMessage::Assistant {
+            native: None,
             text: answered.to_owned(),
             calls: Vec::new(),
         });

@@ -1,0 +1,31 @@
+//! The language models of a node, in the order in which a turn tries them. Pure.
+
+use std::sync::Arc;
+
+use super::chat::ChatClient;
+
+/// The connected models.
+#[derive(Clone, Default)]
+pub struct LanguageModels {
+    /// All models, the default first.
+    pub all: Vec<Arc<ChatClient>>,
+    /// The name of the model that answers when another one fails.
+    pub fallback: Option<String>,
+    /// The administrator's instructions for every conversation.
+    pub instructions: Option<String>,
+}
+
+impl LanguageModels {
+    pub fn named(&self, name: &str) -> Option<&Arc<ChatClient>> {
+        self.all.iter().find(|model| model.name() == name)
+    }
+
+    /// The chosen model, or the default if it is not connected any more; then the fallback.
+    pub fn in_order(&self, chosen: Option<&str>) -> Vec<Arc<ChatClient>> {
+        let first = chosen.and_then(|name| self.named(name)).or(self.all.first());
+        let fallback = self.fallback.as_deref().and_then(|name| self.named(name));
+        let mut models: Vec<Arc<ChatClient>> = first.into_iter().chain(fallback).cloned().collect();
+        models.dedup_by(|one, other| Arc::ptr_eq(one, other));
+        models
+    }
+}
