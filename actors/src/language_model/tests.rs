@@ -59,6 +59,9 @@ async fn try_at(base_url: Url, model: &str, key: Option<&str>) -> Result<(), Lan
 
 fn client_of(base_url: Url, model: &str, key: Option<&str>) -> Arc<ChatClient> {
     let settings = EndpointSettings {
+        name: "m".to_owned(),
+        api: None,
+        extra: serde_json::Map::new(),
         base_url,
         model: model.to_owned(),
         api_key: key.map(SecretString::from),
