@@ -56,6 +56,7 @@ pub fn vision(config: &Config, store: &Store) -> Result<Vision, StartError> {
             timeout: vision.timeout_ms.millis(),
             prices: Prices {
                 input: vision.input_price.get(),
+                cached_input: None,
                 output: vision.output_price.get(),
             },
         },
@@ -80,6 +81,7 @@ pub fn embedder(config: &Config, store: &Store) -> Result<Embedder, StartError> 
             timeout: settings.timeout_ms.millis(),
             prices: Prices {
                 input: settings.price.get(),
+                cached_input: None,
                 output: 0.0,
             },
         },

@@ -126,6 +126,7 @@ pub fn planners(config: &RouterConfig, folders: &[PathBuf]) -> Result<Planners, 
         api_key: read_key_file("router.planner_key_file", &config.planner_key_file)?,
         prices: Prices {
             input: config.planner_input_price.get(),
+            cached_input: None,
             output: config.planner_output_price.get(),
         },
         ..EndpointSettings::new(

@@ -9,9 +9,11 @@ use troupe_protocol::openai::chat::tokens_of;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "UsageMember")]
 pub struct TokenUsage {
-    /// Tokens that were sent.
+    /// Tokens that were sent, including cached ones.
     pub input_tokens: u64,
-    /// Tokens that were answered.
+    /// Input tokens that the provider read from its prompt cache.
+    pub cached_input_tokens: u64,
+    /// Tokens that were answered, including reasoning.
     pub output_tokens: u64,
     /// Whether they were estimated, as the endpoint does not say.
     pub is_estimate: bool,
@@ -24,19 +26,31 @@ struct UsageMember {
     completion_tokens: Option<u64>,
     input_tokens: Option<u64>,
     output_tokens: Option<u64>,
+    total_tokens: Option<u64>,
+    prompt_tokens_details: Option<InputDetails>,
+    input_tokens_details: Option<InputDetails>,
+    /// DeepSeek's name for cached tokens.
+    prompt_cache_hit_tokens: Option<u64>,
+}
+
+#[derive(Deserialize)]
+struct InputDetails {
+    cached_tokens: Option<u64>,
 }
 
 impl From<UsageMember> for TokenUsage {
     fn from(reported: UsageMember) -> Self {
+        let input = reported.prompt_tokens.or(reported.input_tokens);
+        let output = reported.completion_tokens.or(reported.output_tokens);
+        // Gemini and xAI count reasoning only in the total.
+        let rest = reported.total_tokens.zip(input);
+        let rest = rest.map(|(total, input)| total.saturating_sub(input));
+        let details = reported.prompt_tokens_details.or(reported.input_tokens_details);
+        let cached = details.and_then(|details| details.cached_tokens);
         Self {
-            input_tokens: reported
-                .prompt_tokens
-                .or(reported.input_tokens)
-                .unwrap_or_default(),
-            output_tokens: reported
-                .completion_tokens
-                .or(reported.output_tokens)
-                .unwrap_or_default(),
+            input_tokens: input.unwrap_or_default(),
+            cached_input_tokens: cached.or(reported.prompt_cache_hit_tokens).unwrap_or_default(),
+            output_tokens: output.max(rest).unwrap_or_default(),
             is_estimate: false,
         }
     }
@@ -47,6 +61,8 @@ impl From<UsageMember> for TokenUsage {
 pub struct Prices {
     /// Of those that are sent.
     pub input: f64,
+    /// Of those that are read from the prompt cache. Nothing: the price of `input`.
+    pub cached_input: Option<f64>,
     /// Of those that are answered.
     pub output: f64,
 }
@@ -60,9 +76,11 @@ pub struct EndpointTotals {
     pub failed: u64,
     /// Attempts beyond the first.
     pub retries: u64,
-    /// Tokens that were sent.
+    /// Tokens that were sent, including cached ones.
     pub input_tokens: u64,
-    /// Tokens that were answered.
+    /// Input tokens that the provider read from its prompt cache.
+    pub cached_input_tokens: u64,
+    /// Tokens that were answered, including reasoning.
     pub output_tokens: u64,
     /// What they cost, in the currency of the prices.
     pub cost: f64,
@@ -71,11 +89,12 @@ pub struct EndpointTotals {
 impl TokenUsage {
     /// These figures, or an estimate from the bytes that went there and back if there are none.
     pub fn or_estimated(self, bytes_sent: usize, bytes_answered: usize) -> Self {
-        if self.input_tokens + self.output_tokens > 0 {
+        if self.input_tokens > 0 || self.output_tokens > 0 {
             return self;
         }
         Self {
             input_tokens: tokens_of(bytes_sent as u64),
+            cached_input_tokens: 0,
             output_tokens: tokens_of(bytes_answered as u64),
             is_estimate: true,
         }
@@ -83,7 +102,10 @@ impl TokenUsage {
 
     /// What they cost at these prices, in billionths of the currency's unit.
     pub fn cost_billionths(self, prices: Prices) -> u64 {
-        let millionths = self.input_tokens as f64 * prices.input + self.output_tokens as f64 * prices.output;
+        let cached = self.cached_input_tokens.min(self.input_tokens);
+        let millionths = (self.input_tokens - cached) as f64 * prices.input
+            + cached as f64 * prices.cached_input.unwrap_or(prices.input)
+            + self.output_tokens as f64 * prices.output;
         (millionths * 1e3).round() as u64
     }
 }
@@ -95,6 +117,7 @@ pub struct Account {
     failed: AtomicU64,
     retries: AtomicU64,
     input_tokens: AtomicU64,
+    cached_input_tokens: AtomicU64,
     output_tokens: AtomicU64,
     cost_billionths: AtomicU64,
 }
@@ -104,6 +127,8 @@ impl Account {
     pub fn add(&self, usage: TokenUsage, prices: Prices) {
         self.answered.fetch_add(1, Ordering::Relaxed);
         self.input_tokens.fetch_add(usage.input_tokens, Ordering::Relaxed);
+        self.cached_input_tokens
+            .fetch_add(usage.cached_input_tokens, Ordering::Relaxed);
         self.output_tokens
             .fetch_add(usage.output_tokens, Ordering::Relaxed);
         self.cost_billionths
@@ -134,6 +159,7 @@ impl Account {
             failed: read(&self.failed),
             retries: read(&self.retries),
             input_tokens: read(&self.input_tokens),
+            cached_input_tokens: read(&self.cached_input_tokens),
             output_tokens: read(&self.output_tokens),
             cost: read(&self.cost_billionths) as f64 / 1e9,
         }
@@ -164,5 +190,28 @@ mod tests {
             (3, 0)
         );
         assert_eq!(read(r#"{"type": "duration", "seconds": 7}"#), (0, 0));
+        assert_eq!(
+            read(r#"{"prompt_tokens": 3, "completion_tokens": 2, "total_tokens": 45}"#),
+            (3, 42)
+        );
+    }
+
+    #[test]
+    fn cached_tokens_have_their_own_price() {
+        for cached in [
+            r#""prompt_tokens_details": {"cached_tokens": 800}"#,
+            r#""input_tokens_details": {"cached_tokens": 800}"#,
+            r#""prompt_tokens_details": null, "prompt_cache_hit_tokens": 800"#,
+        ] {
+            let text = format!(r#"{{"prompt_tokens": 1000, "completion_tokens": 10, {cached}}}"#);
+            let usage: TokenUsage = serde_json::from_str(&text).unwrap();
+            let prices = |cached_input| Prices {
+                input: 2.0,
+                cached_input,
+                output: 10.0,
+            };
+            assert_eq!(usage.cost_billionths(prices(None)), 2_100_000);
+            assert_eq!(usage.cost_billionths(prices(Some(0.5))), 900_000);
+        }
     }
 }

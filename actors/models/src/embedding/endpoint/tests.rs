@@ -72,6 +72,7 @@ async fn serve_with(
             timeout: Duration::from_secs(10),
             prices: Prices {
                 input: 2.0,
+                cached_input: None,
                 output: 0.0,
             },
         },

@@ -122,6 +122,7 @@ impl ChatClient {
         // Installing twice is refused, which is fine: one is in place.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let client = reqwest::Client::builder()
+            .no_gzip()
             .connect_timeout(CONNECT_WITHIN)
             .read_timeout(settings.timeout)
             .redirect(reqwest::redirect::Policy::none())
@@ -154,7 +155,7 @@ impl ChatClient {
         ModelUsage {
             model: self.name().to_owned(),
             input_tokens: usage.input_tokens,
-            cached_input_tokens: 0,
+            cached_input_tokens: usage.cached_input_tokens,
             output_tokens: usage.output_tokens,
             cost: usage.cost_billionths(self.settings.prices) as f64 / 1e9,
             estimated: usage.is_estimate,

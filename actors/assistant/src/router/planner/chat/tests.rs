@@ -108,6 +108,7 @@ pub(in crate::router::planner) fn client(script: &Script) -> Arc<ChatClient> {
         timeout: Duration::from_secs(60),
         prices: Prices {
             input: 2.0,
+            cached_input: None,
             output: 10.0,
         },
     };
