@@ -38,6 +38,7 @@ pub fn http_client() -> Client {
     });
     let here = SocketAddr::from(([127, 0, 0, 1], 0));
     Client::builder()
+        .no_gzip()
         .resolve("example.org", here)
         .resolve("troupe.example.org", here)
         .timeout(REQUEST_TIMEOUT)

@@ -31,6 +31,7 @@ impl AuthorityClient {
     /// When this machine cannot make HTTP requests.
     pub fn new(requested_delay: RequestedDelay) -> Result<Self, Error> {
         let client = reqwest::Client::builder()
+            .no_gzip()
             .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(REQUEST_TIMEOUT)

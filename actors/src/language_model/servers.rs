@@ -308,6 +308,7 @@ async fn request(
     timeout: Duration,
 ) -> Result<reqwest::Response, GetError> {
     let client = reqwest::Client::builder()
+        .no_gzip()
         .timeout(timeout)
         .redirect(reqwest::redirect::Policy::none())
         .build()

@@ -97,6 +97,7 @@ impl Collector {
         // Installing twice is refused, which is fine: one is in place.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut client = Client::builder()
+            .no_gzip()
             .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
             .timeout(settings.timeout)
             .redirect(reqwest::redirect::Policy::none());

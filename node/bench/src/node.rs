@@ -71,6 +71,7 @@ impl BenchNode {
     /// Starts a node and waits until it is ready.
     pub async fn start(mut setup: NodeSetup) -> Result<Self, BenchError> {
         let http = reqwest::Client::builder()
+            .no_gzip()
             .no_proxy()
             .timeout(REQUEST_TIMEOUT)
             .build()

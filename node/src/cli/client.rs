@@ -103,6 +103,7 @@ impl Client {
             None => None,
         };
         let http = reqwest::Client::builder()
+            .no_gzip()
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(ANSWER_TIMEOUT)
             .no_proxy()

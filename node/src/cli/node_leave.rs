@@ -125,6 +125,7 @@ impl KubernetesApi {
             |error: reqwest::Error| CliError::Failed(format!("cannot create an HTTP client: {error}"));
         let authorities = Certificate::from_pem_bundle(read("ca.crt")?.as_bytes()).map_err(failed)?;
         let http = reqwest::Client::builder()
+            .no_gzip()
             .timeout(KUBERNETES_TIMEOUT)
             .tls_certs_only(authorities)
             .no_proxy()

@@ -65,6 +65,7 @@ impl Caller {
         // Installing twice is refused, which is fine: one is in place.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let client = Client::builder()
+            .no_gzip()
             .timeout(address.timeout)
             .redirect(reqwest::redirect::Policy::none())
             .build()

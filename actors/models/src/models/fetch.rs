@@ -45,6 +45,7 @@ impl Fetcher {
         // Installing twice is refused, which is fine: one is in place.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let client = Client::builder()
+            .no_gzip()
             .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_TIMEOUT)
             .read_timeout(SILENCE_MAX)

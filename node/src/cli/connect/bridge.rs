@@ -79,6 +79,7 @@ impl Bridge {
     pub fn new(target: Target, server: Option<String>, out: mpsc::Sender<Vec<u8>>) -> Result<Self, CliError> {
         // No timeout for responses: the node limits calls and streams.
         let http = reqwest::Client::builder()
+            .no_gzip()
             .connect_timeout(CONNECT_TIMEOUT)
             .no_proxy()
             .build()

@@ -98,7 +98,7 @@ impl VaultClient {
     pub fn new(settings: &VaultServerSettings) -> Result<Self, String> {
         // The provider is the process's; a second installation fails and changes nothing.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let mut builder = Client::builder()
+        let mut builder = Client::builder().no_gzip()
             .user_agent(concat!("troupe/", env!("CARGO_PKG_VERSION")))
             .connect_timeout(CONNECT_TIMEOUT)
             .pool_idle_timeout(IDLE_TIMEOUT)

@@ -41,6 +41,7 @@ fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) 
     // The provider belongs to the process; a second installation fails without effect.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = Client::builder()
+        .no_gzip()
         .user_agent(AGENT)
         .connect_timeout(CONNECT_TIMEOUT)
         .pool_idle_timeout(IDLE_TIMEOUT)

@@ -16,7 +16,7 @@ const PAGES_MAX: usize = 100;
 
 /// The text at a URL. The pages of a list are combined.
 pub async fn content(mut url: Url) -> Result<String, CliError> {
-    let http = reqwest::Client::builder().timeout(PAGE_TIMEOUT).build();
+    let http = reqwest::Client::builder().no_gzip().timeout(PAGE_TIMEOUT).build();
     let http = http.map_err(|error| CliError::Failed(format!("cannot create an HTTP client: {error}")))?;
     let mut servers = Vec::new();
     let mut bytes_left = CONTENT_BYTES_MAX;
