@@ -427,7 +427,7 @@ pub struct ConversationConfig {
     pub replies_max: Bounded<1, 64>,
     /// Token budget of the language model per turn; when it is used up, the model must answer.
     pub tokens_max: Bounded<1_000, 100_000_000>,
-    /// Maximum size of the conversation that the model receives, in estimated tokens.
+    /// Maximum size of a request to the model, in estimated tokens.
     pub context_tokens_max: Bounded<1_000, 10_000_000>,
     /// Maximum number of saved conversations per user.
     pub saved_max: Bounded<1, 100_000>,
@@ -442,11 +442,11 @@ pub struct ConversationConfig {
 impl Default for ConversationConfig {
     fn default() -> Self {
         Self {
-            turn_timeout_ms: const { Bounded::new(2 * MINUTE_MS) },
-            calls_max: const { Bounded::new(16) },
-            replies_max: const { Bounded::new(8) },
-            tokens_max: const { Bounded::new(100_000) },
-            context_tokens_max: const { Bounded::new(16_000) },
+            turn_timeout_ms: const { Bounded::new(5 * MINUTE_MS) },
+            calls_max: const { Bounded::new(64) },
+            replies_max: const { Bounded::new(32) },
+            tokens_max: const { Bounded::new(2_000_000) },
+            context_tokens_max: const { Bounded::new(200_000) },
             saved_max: const { Bounded::new(10_000) },
             approval: Approval::Ask,
             approval_rules: Vec::new(),

@@ -16,6 +16,7 @@ mod cluster;
 mod documents;
 mod embedded_model;
 mod error;
+mod introductions;
 mod media;
 mod ports;
 mod routing;

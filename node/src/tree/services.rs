@@ -34,7 +34,7 @@ use troupe_actors::{
 use troupe_protocol::cluster::NodeName;
 
 use super::{
-    StartError, builtin, documents, media, routing, screen,
+    StartError, builtin, documents, introductions, media, routing, screen,
     sealer::VaultSealer,
     settings,
     sources::{KeptSecrets, RegisteredServers},
@@ -286,7 +286,7 @@ pub async fn build(
 
             meter: None,
 
-            introduction: None,
+            introduction: Some(introductions::lookup(registry.clone(), &upstreams)),
         },
     };
     let (conversations, conversations_child) =

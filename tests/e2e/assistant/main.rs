@@ -7,6 +7,7 @@ mod documents;
 mod embedding;
 mod index;
 mod language_model;
+mod model_loop;
 mod openai_api;
 mod openai_clients;
 mod qdrant;

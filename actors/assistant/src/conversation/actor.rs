@@ -1,6 +1,7 @@
 //! The actor of one conversation: performs what the state machine wants, one turn at a time.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use parking_lot::Mutex;
 use serde_json::json;
@@ -11,6 +12,7 @@ use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
 
 use super::ahead::CallAhead;
 use super::awake::Activity;
+use super::contents::PreparedContent;
 use super::messages::ConversationMessage;
 use super::now;
 use super::shared::{ConversationContext, EventSender};
@@ -44,6 +46,12 @@ pub(super) struct CurrentTurn {
     pub scope: Scope,
     /// Instructions for a language model.
     pub instructions: Option<String>,
+    /// The language model that the person chose.
+    pub model: Option<String>,
+    /// What is stored together with the next step.
+    pub content: Option<PreparedContent>,
+    /// The size of the results that are kept beside the steps.
+    pub kept_bytes: Arc<AtomicUsize>,
     pub principal: Principal,
     /// Its background work, such as several calls at a time.
     pub work: Vec<AbortHandle>,
@@ -105,6 +113,7 @@ impl ConversationActor {
                 Effect::Fill(task) => self.fill(task, ctx),
                 Effect::Run(submission) => self.run(submission, ctx),
                 Effect::Think { may_call } => self.think(may_call, ctx),
+                Effect::Judge => self.judge(ctx),
                 Effect::Call {
                     number,
                     server,
@@ -134,6 +143,7 @@ impl ConversationActor {
             correlation_id,
             scope,
             instructions,
+            model,
             principal,
             is_resumed,
         } = turn;
@@ -143,6 +153,9 @@ impl ConversationActor {
             correlation_id,
             scope,
             instructions,
+            model,
+            content: None,
+            kept_bytes: Arc::default(),
             principal,
             work: Vec::new(),
             streamed: Arc::default(),
@@ -199,6 +212,7 @@ pub(super) struct Assignment {
     pub correlation_id: CorrelationId,
     pub scope: Scope,
     pub instructions: Option<String>,
+    pub model: Option<String>,
     pub principal: Principal,
     pub is_resumed: bool,
 }
@@ -261,6 +275,7 @@ impl ConversationActor {
             correlation_id,
             scope: unfinished.scope,
             instructions: unfinished.instructions,
+            model: unfinished.model,
             principal: unfinished.principal,
             is_resumed: true,
         };

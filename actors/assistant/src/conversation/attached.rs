@@ -207,22 +207,6 @@ fn call(
     Routed::Calls(vec![PlannedCall::new(route, tool, policy)])
 }
 
-/// A turn's documents, as a language model reads them.
-pub fn in_words(turn: &Turn) -> String {
-    if turn.attachments.is_empty() {
-        return String::new();
-    }
-    let documents = turn
-        .attachments
-        .iter()
-        .map(|document| format!("{} (id {})", document.name, document.id));
-    let documents: Vec<String> = documents.collect();
-    format!(
-        "\n\n[Attached documents, which {SEARCH} reads: {}]",
-        documents.join(", ")
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::is_about_likeness;

@@ -12,6 +12,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{ConversationEvent, Scope, Turn, UserInput};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_protocol::openai::question::Speaker;
 use troupe_protocol::time::Timestamp;
 
 use super::error::ConversationError;
@@ -63,6 +64,8 @@ pub struct NewTurn {
     pub attachments: Vec<Attachment>,
     /// The tools that it may use.
     pub scope: Scope,
+    /// The earlier messages. A model gets them if they belong to no known conversation.
+    pub history: Vec<(Speaker, String)>,
     /// The hash of the earlier messages, if there are any.
     pub thread: Option<ThreadKey>,
 }
@@ -117,7 +120,11 @@ impl ConversationsHandle {
         };
         let id = match branched {
             Some(id) => id,
-            None => self.open_expiring(new.clone(), principal).await?,
+            None => {
+                let id = self.open_expiring(new.clone(), principal).await?;
+                self.begin_with_history(id, &turn.history).await?;
+                id
+            }
         };
         self.begin_in(id, &turn, principal).await
     }

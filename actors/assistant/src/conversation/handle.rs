@@ -24,7 +24,7 @@ use super::placed::{Answer, ConversationRequest, ConversationsHost};
 use super::record::{ConversationKind, ConversationRecord, Owner};
 use super::settings::ConversationSettings;
 use super::shared::{ConversationContext, EventReceiver};
-use super::transcript::beginning;
+use super::thinking::beginning;
 use super::understanding::DocumentLookup;
 use crate::router::RouterHandle;
 use crate::screen::Eyes;

@@ -1,7 +1,11 @@
-//! Results that are too large for a step.
+//! Results that a model reads by range.
 
 use troupe_protocol::access::Principal;
+use troupe_protocol::event::FlowStep;
 
+use super::contents::{ContentName, Contents};
+use super::record::Owner;
+use super::thinking::{Reading, ResultId};
 use super::{ConversationError, ConversationsHandle};
 
 impl ConversationsHandle {
@@ -9,11 +13,34 @@ impl ConversationsHandle {
     ///
     /// # Errors
     /// When the store cannot be read.
-    pub fn kept_result(
-        &self,
-        _id: &str,
-        _principal: &Principal,
-    ) -> Result<Option<String>, ConversationError> {
-        Ok(None)
+    pub fn kept_result(&self, id: &str, principal: &Principal) -> Result<Option<String>, ConversationError> {
+        let Some(ResultId { turn, call: number }) = ResultId::read(id) else {
+            return Ok(None);
+        };
+        let owners = Owner::all_of(principal);
+        let mut own: Vec<_> = {
+            let records = self.shared.records.read();
+            let own = records.values().filter(|record| owners.contains(&record.owner));
+            own.map(|record| (record.summary.updated_at, record.summary.id))
+                .collect()
+        };
+        own.sort_unstable();
+        let trees = &self.shared.trees;
+        // A branch of a conversation has copies of its steps, but not of its large results.
+        let mut of_step = None;
+        for (_, conversation) in own.into_iter().rev() {
+            let key = Contents::key(conversation, turn, ContentName::Result(number));
+            if let Some(Reading { text, .. }) = trees.contents.get(&key) {
+                return Ok(Some(text));
+            }
+            for event in trees.steps_of_turn(conversation, turn)? {
+                if let FlowStep::McpResponseReady { call, result, .. } = event.step
+                    && call == number
+                {
+                    of_step = Some(Reading::of_step(&result).text);
+                }
+            }
+        }
+        Ok(of_step)
     }
 }

@@ -6,8 +6,10 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{CallProgress, Conversation, ConversationSummary, Scope};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::id::{CorrelationId, TurnId};
+use troupe_protocol::language_model::ModelUsage;
 
 use super::caller::CallFailure;
+use super::contents::PreparedContent;
 use super::error::ConversationError;
 use super::state::{Routed, ScreenResult, Thought};
 use troupe_runtime::{Message, Reply};
@@ -61,6 +63,10 @@ pub enum ConversationMessage {
         turn_id: TurnId,
         /// What it came to.
         thought: Box<Thought>,
+        /// What its requests took.
+        usage: Option<Box<ModelUsage>>,
+        /// What it adds to the transcript.
+        page: Option<PreparedContent>,
     },
     /// The server reports the progress of a call.
     CallProgressed {
@@ -76,6 +82,8 @@ pub enum ConversationMessage {
         number: u32,
         /// The result, or why there is none.
         outcome: Result<Value, CallFailure>,
+        /// The result for a language model, if a step cannot hold it.
+        kept: Option<PreparedContent>,
         /// How long it took, in milliseconds.
         duration_ms: u64,
     },

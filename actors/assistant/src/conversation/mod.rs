@@ -16,9 +16,10 @@
 //! - [`offer`]: tools as forms, and the message that submits one. Pure
 //! - [`approval`]: which calls need an approval. Pure
 //! - [`attached`]: questions with attached documents. Pure
-//! - `thinking`: asking a language model for the next step; `transcript`: the conversation as the model reads it
+//! - `thinking`: asking a language model for the next step; `thinking_work`: what the actor gives it; [`model_services`]: what it
+//!   needs of the node; `history`: messages that a client brings; `kept`: results that a model reads by range
 //! - [`answer`]: results in words, by templates. Pure
-//! - [`record`]: the stored records; [`storage`]: reading and writing them
+//! - [`record`]: the stored records; [`storage`]: reading and writing them; `contents`: transcripts and large results
 //! - [`caller`]: calling a tool; `counted_once`: searches that count as one call; `progress`: the progress that servers report;
 //!   `scope`: the tools of a virtual server; `choosing`: the virtual server of a conversation
 //! - `replacing`: edited and repeated questions; `searching`: full-text search
@@ -38,6 +39,7 @@ pub mod attached;
 mod awake;
 pub mod caller;
 mod choosing;
+mod contents;
 mod counted_once;
 mod direct;
 pub mod ephemeral;
@@ -45,6 +47,7 @@ pub mod error;
 pub mod fill;
 mod foreign;
 pub mod handle;
+mod history;
 mod keeper;
 mod kept;
 mod live;
@@ -68,8 +71,8 @@ pub mod storage;
 mod stored;
 mod telling;
 mod thinking;
+mod thinking_work;
 mod topics;
-mod transcript;
 mod unclaimed;
 pub mod understanding;
 mod unwritten;

@@ -42,7 +42,7 @@ impl ConversationActor {
                     attachments,
                     scope,
                     instructions,
-                    model: _,
+                    model,
                     replaces,
                 } = details;
                 let principal = *principal;
@@ -62,6 +62,7 @@ impl ConversationActor {
                     correlation_id,
                     scope,
                     instructions,
+                    model,
                     principal,
                     is_resumed: false,
                 };
@@ -95,8 +96,14 @@ impl ConversationActor {
                 let effects = self.state.seen(*seen, now());
                 self.perform(effects, ctx).await;
             }
-            ConversationMessage::Thought { turn_id, thought } if self.is_current(turn_id) => {
-                let effects = self.state.thought(*thought, now());
+            ConversationMessage::Thought {
+                turn_id,
+                thought,
+                usage,
+                page,
+            } if self.is_current(turn_id) => {
+                self.store_with_next_step(page);
+                let effects = self.state.thought(*thought, usage, now());
                 self.perform(effects, ctx).await;
             }
             ConversationMessage::CallProgressed {
@@ -112,8 +119,10 @@ impl ConversationActor {
                 turn_id,
                 number,
                 outcome,
+                kept,
                 duration_ms,
             } if self.is_current(turn_id) => {
+                self.store_with_next_step(kept);
                 let effects = match outcome {
                     Ok(result) => self.state.call_answered(number, result, duration_ms),
                     Err(failure) => self.state.call_failed(number, failure),

@@ -164,6 +164,9 @@ pub struct Unfinished {
     /// Instructions for a language model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
+    /// The language model that the person chose.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub model: Option<String>,
 }
 
 /// The conversation that an owner saved last. Every node that saves one guards this record, so that two nodes cannot both

@@ -23,10 +23,10 @@ pub struct ConversationSettings {
 impl Default for ConversationSettings {
     fn default() -> Self {
         Self {
-            turn_within: Duration::from_secs(120),
+            turn_within: Duration::from_secs(300),
             limits: TurnLimits::default(),
             approval: ApprovalPolicy::default(),
-            context_tokens_max: 16_000,
+            context_tokens_max: 200_000,
             saved_max: 10_000,
         }
     }

@@ -53,8 +53,10 @@ pub use sight::{Glance, ScreenResult};
 
 /// Most turns that are kept; the oldest goes when another comes.
 pub const TURNS_MAX: usize = 200;
-/// Largest result that is kept, in bytes of JSON. A record of the store has room for it and the names around it.
-const RESULT_BYTES_MAX: usize = 48 * 1024;
+/// Largest result that a step holds, in bytes of JSON. A record of the store has room for it and the names around it.
+pub(super) const RESULT_BYTES_MAX: usize = 48 * 1024;
+/// Member of the `_meta` of a result that a step holds in part: the size of the whole.
+pub(super) const RESULT_BYTES_KEY: &str = "troupe/result_bytes";
 
 /// What a turn may take.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -71,9 +73,9 @@ pub struct TurnLimits {
 impl Default for TurnLimits {
     fn default() -> Self {
         Self {
-            calls_max: 16,
-            replies_max: 8,
-            tokens_max: 100_000,
+            calls_max: 64,
+            replies_max: 32,
+            tokens_max: 2_000_000,
             approval_expires_after: Duration::from_secs(600),
         }
     }
@@ -92,6 +94,8 @@ struct Running {
     /// Whether the model cannot be asked any more.
     is_without_model: bool,
     notes: Vec<String>,
+    /// The note that calls were not approved, until the message turns out to be a decision on them.
+    undecided: Option<String>,
     sight: Sight,
 }
 
@@ -214,7 +218,10 @@ impl ConversationState {
             text: text.to_owned(),
             replaces: None,
         }));
-        match (self.submission(text), sight::look(text)) {
+        match (
+            self.submission(text),
+            sight::look(text).filter(|_| !self.thinks()),
+        ) {
             (None, Some(looking)) => effects.extend(looking),
             _ => effects.extend(self.begin(text, at)),
         }
@@ -311,6 +318,7 @@ impl ConversationState {
             return Vec::new();
         };
         let outcome = Outcome::of_result(&result, turn, number);
+        let seen = sight::in_result(turn.calls.get(number as usize), &result);
         let result = kept(result, &outcome.text);
         running.end(number, outcome);
         let mut effects = vec![Effect::Write(FlowStep::McpResponseReady {
@@ -318,6 +326,7 @@ impl ConversationState {
             result,
             duration_ms,
         })];
+        effects.extend(seen);
         effects.extend(self.go_on());
         effects
     }
@@ -418,7 +427,7 @@ fn kept(result: Value, answer: &str) -> Value {
     serde_json::json!({
         "content": [{"type": "text", "text": answer}],
         "isError": answer::is_error(&result),
-        "_meta": {"troupe/result_bytes": bytes},
+        "_meta": {RESULT_BYTES_KEY: bytes},
     })
 }
 

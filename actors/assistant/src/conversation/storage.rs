@@ -7,9 +7,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{ConversationId, TurnId};
 
+use super::contents::{Contents, PreparedContent};
 use super::record::{ConversationRecord, LastSaved, Owner, Unfinished};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
@@ -37,12 +40,14 @@ pub struct ConversationTrees {
     conversations: ReplicatedTree<ConversationRecord>,
     steps: ReplicatedTree<FlowEvent>,
     unfinished: ReplicatedTree<Unfinished>,
+    pub(super) contents: Contents,
 }
 
 impl ConversationTrees {
     pub fn open(store: &Store) -> Self {
         Self {
             store: store.clone(),
+            contents: Contents::open(store),
             conversations: store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION),
             steps: store.replicated(STEPS_TREE, SCHEMA_VERSION),
             unfinished: store.replicated(UNFINISHED_TREE, SCHEMA_VERSION),
@@ -181,6 +186,12 @@ impl ConversationTrees {
         Ok(complete.map(|(_, step)| step).collect())
     }
 
+    /// The steps of one turn.
+    pub fn steps_of_turn(&self, id: ConversationId, turn: TurnId) -> Result<Vec<FlowEvent>, StoreError> {
+        let steps = self.steps.scan_prefix(&format!("{id}/{turn}/"));
+        steps.map(|entry| Ok(entry?.1)).collect()
+    }
+
     /// Writes steps of a turn, all or none, the first as the `number`th. The same write marks the turn as begun with its
     /// first step, and as over with its last; with both it also makes this change to the conversation's record, and returns that.
     ///
@@ -193,7 +204,22 @@ impl ConversationTrees {
         begun: Option<&Unfinished>,
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
-        let steps_batch = self.steps_batch(number, steps, begun)?;
+        self.put_steps_with(number, steps, begun, None, summarise).await
+    }
+
+    /// As [`put_steps`](Self::put_steps), together with a value that belongs to them.
+    pub(super) async fn put_steps_with(
+        &self,
+        number: usize,
+        steps: &[FlowEvent],
+        begun: Option<&Unfinished>,
+        content: Option<PreparedContent>,
+        summarise: impl Fn(&mut ConversationRecord),
+    ) -> Result<Option<ConversationRecord>, WriteError> {
+        let mut steps_batch = self.steps_batch(number, steps, begun)?;
+        if let Some(content) = &content {
+            self.contents.put_into(&mut steps_batch, content)?;
+        }
         let edge = steps.iter().find(|step| is_begin(step) || is_end(step));
         let mut tries = CHANGE_TRIES;
         loop {
@@ -285,14 +311,21 @@ impl ConversationTrees {
     }
 
     async fn remove_steps(&self, prefix: &str) -> Result<(), WriteError> {
-        let keys: Result<Vec<String>, StoreError> = self.steps.keys_with_prefix(prefix).collect();
-        for some in keys?.chunks(REMOVED_AT_ONCE) {
-            self.steps
-                .batch(some.iter().cloned().map(Change::Remove).collect())
-                .await?;
-        }
-        Ok(())
+        remove_prefix(&self.contents.tree, prefix).await?;
+        remove_prefix(&self.steps, prefix).await
     }
+}
+
+async fn remove_prefix<V>(tree: &ReplicatedTree<V>, prefix: &str) -> Result<(), WriteError>
+where
+    V: Serialize + DeserializeOwned + Send + Sync + 'static,
+{
+    let keys: Result<Vec<String>, StoreError> = tree.keys_with_prefix(prefix).collect();
+    for some in keys?.chunks(REMOVED_AT_ONCE) {
+        tree.batch(some.iter().cloned().map(Change::Remove).collect())
+            .await?;
+    }
+    Ok(())
 }
 
 /// The part of a step's key that all steps of its turn have.

@@ -7,6 +7,7 @@ use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::trace::Outcome;
 
 use super::actor::ConversationActor;
+use super::contents::PreparedContent;
 use super::record::{ConversationRecord, Unfinished};
 use super::{answer, now};
 use troupe_runtime::Actor;
@@ -15,6 +16,7 @@ use troupe_runtime::store::WriteError;
 impl ConversationActor {
     /// Stores steps, applies them, and publishes them to watchers.
     pub(super) async fn write(&mut self, steps: Vec<FlowStep>) -> Result<(), WriteError> {
+        let content = self.current.as_mut().and_then(|current| current.content.take());
         let Some(current) = &self.current else {
             return Ok(());
         };
@@ -28,12 +30,13 @@ impl ConversationActor {
             since: event.at,
             scope: current.scope.clone(),
             instructions: current.instructions.clone(),
+            model: current.model.clone(),
         });
         let number = self.state.steps_written();
         let summarise = self.summarise(&events);
         let trees = &self.shared.trees;
         let mut summarised = trees
-            .put_steps(number, &events, begun.as_ref(), summarise)
+            .put_steps_with(number, &events, begun.as_ref(), content, summarise)
             .await?;
         for event in events {
             self.state.apply(event.clone());
@@ -47,6 +50,12 @@ impl ConversationActor {
             self.announce(event);
         }
         Ok(())
+    }
+
+    pub(super) fn store_with_next_step(&mut self, content: Option<PreparedContent>) {
+        if let Some(current) = self.current.as_mut() {
+            current.content = content;
+        }
     }
 
     pub(super) fn event(&self, step: FlowStep) -> Option<FlowEvent> {

@@ -1,378 +1,379 @@
-//! Asking a language model what to do next: with the tools that the index offers for the question, within the rights of
-//! the caller. The output of tools is data, and never changes what the model may call.
+//! One step of the loop that a language model leads: the transcript and the tools go in, an answer or calls come out. What the model
+//! may call is decided by the person's rights alone: the output of tools is data.
 //!
 //! # Layout
-//! - here: the request and what follows from the reply
-//! - `offer`: the tools that the model may call; `fitting`: requests that the model can read as a whole
-//! - `system_text`: what the model is to keep to
+//! - here: the request, the summary that makes it fit, and the fallback to another model
+//! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`: results for a model
+//! - `system_text`, `offer`: the fixed start of each request; `budget`: the share of each part
+//! - `calls`: what the model requests; `answer_stream`: what it writes
+//! - `consent`: approvals in any language
 
-mod fitting;
+mod answer_stream;
+mod budget;
+mod calls;
+mod catching_up;
+mod consent;
 mod offer;
+mod reading;
 mod system_text;
+mod transcript;
 
 use std::sync::Arc;
 
-use jiff::Zoned;
 use parking_lot::Mutex;
-use serde_json::Value;
 use troupe_protocol::access::Principal;
-use troupe_protocol::conversation::{ConversationEvent, ProposedCall};
-use troupe_protocol::error::{Code, Problem};
-use troupe_protocol::id::TurnId;
-use troupe_protocol::routing::{Candidate, Decision, PlannerKind, Route};
+use troupe_protocol::conversation::Turn;
+use troupe_protocol::error::Problem;
+use troupe_protocol::id::ConversationId;
+use troupe_protocol::language_model::ModelUsage;
+use troupe_protocol::routing::Candidate;
 
 use super::approval::ApprovalPolicy;
-use super::direct;
-use super::parts::Surroundings;
-use super::shared::EventSender;
-use super::state::{PlannedCall, Routed, Thought};
-use super::understanding::{self, DocumentLookup};
+use super::contents::Contents;
+use super::model_services::{Introduction, ModelServices};
+use super::state::{TURNS_MAX, Thought};
 use crate::router::RouterHandle;
-use crate::router::index::document::ToolDocument;
-use crate::router::planner::chat::repetition::said_once;
+use crate::router::planner::Arguments;
 use crate::router::planner::chat::{
-    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, ToolChoice,
+    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool, ToolChoice,
 };
-use crate::router::planner::{PlanContext, schema};
-use crate::router::route::reason::{self, ChoiceReason};
-use offer::{FIND_TOOLS, Offer, find_tools};
+pub(super) use answer_stream::AnswerStream;
+use budget::Budget;
+pub(super) use budget::beginning;
+pub(super) use consent::REPLY_CHARS_MAX;
+use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL, READ_RESULT, Toolset};
+pub(super) use reading::{Reading, ResultId};
+use system_text::Briefing;
+pub(super) use transcript::{Entry, Page, Reply, Transcript};
 use troupe_runtime::Deadline;
 
-/// How often a model may look for more tools before it calls one.
-const SEARCHES_MAX: u32 = 2;
-/// How often a request that is too long is shortened.
+/// Tools that the index suggests for a message.
+const TOOLS_SUGGESTED_MAX: usize = 8;
+/// How often a request that is too long is made smaller.
 const SHORTENED_MAX: u32 = 3;
-/// Longest answer, in bytes; a record has room for it.
-const ANSWER_BYTES_MAX: usize = 32 * 1024;
-/// The end of an answer that is longer …
-const CUT: &str = " …\n\n(The answer was too long, so its end is missing.)";
-/// … of one that the model did not finish in time …
+/// Summaries before one request. More than one are needed only for a long history, or after a change to a smaller model.
+const SUMMARIES_MAX: usize = 16;
 const UNFINISHED: &str = " …\n\n(The answer is incomplete: the language model took too long.)";
-/// … and of one that reached a token limit of the model server.
 const AT_TOKEN_LIMIT: &str = " …\n\n(The answer is incomplete: the language model reached its token limit.)";
+const FILTERED: &str = " …\n\n(The answer is incomplete: the provider's content filter stopped it.)";
 
 /// What a language model needs to go on with a turn.
 pub(super) struct Thinking {
-    pub model: Arc<ChatClient>,
+    /// In the order in which they are tried.
+    pub models: Vec<Arc<ChatClient>>,
+    pub services: ModelServices,
     pub router: RouterHandle,
     pub policy: ApprovalPolicy,
     pub principal: Principal,
-    pub question: String,
-    /// The client program's instructions for the model.
-    pub instructions: Option<String>,
-    /// The conversation so far.
-    pub messages: Vec<ChatMessage>,
-    /// Tools that were at hand before.
-    pub known: Vec<(String, String)>,
-    /// Whether the person has documents.
-    pub documents: DocumentLookup,
-    /// Whether the model gets the content of the screen, and may answer without a tool.
-    pub has_seen: bool,
-    pub may_call: bool,
-    pub turn_id: TurnId,
-    /// The part of the answer that watchers have received.
-    pub streamed: Arc<Mutex<String>>,
-    pub events: EventSender,
+    pub conversation: ConversationId,
+    pub contents: Contents,
+    /// The last one is running.
+    pub turns: Vec<Turn>,
+    pub instructions: Vec<String>,
+    /// The operator's limit for a request.
+    pub tokens_max: usize,
+    pub answer: AnswerStream,
+    /// What the requests have taken so far.
+    pub usage: Mutex<Option<ModelUsage>>,
     pub deadline: Deadline,
 }
 
+/// The step as one model takes it.
+struct Attempt<'a> {
+    model: &'a ChatClient,
+    budget: Budget,
+    tools: &'a Toolset,
+    transcript: Transcript,
+    /// The matches of the last search for tools.
+    candidates: Vec<Candidate>,
+}
+
+/// Why a model took no step.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error(transparent)]
+    Endpoint(#[from] EndpointError),
+    #[error("returned an empty answer")]
+    Empty,
+    /// The person has reached a limit.
+    #[error("may not be asked")]
+    Limited(Box<Problem>),
+}
+
 impl Thinking {
-    pub async fn think(mut self) -> Thought {
-        if let Some(answer) = self.answer_without_model().await {
-            return Thought::NothingFits(Box::new(Routed::Said(answer)));
-        }
-        if !(self.documents)(&self.principal, None) {
-            self.router = self.router.without(understanding::is_about_documents);
-        }
-        let mut offer = Offer::of(&self).await;
-        let mut messages = vec![ChatMessage::System(system_text::own(&Zoned::now()))];
-        messages.append(&mut self.messages);
-        let has_results = matches!(messages.last(), Some(ChatMessage::Tool { .. }));
-        let (mut searches, mut shortened, mut tokens) = (0, 0, 0);
-        loop {
-            let may_search = self.may_call && searches < SEARCHES_MAX;
-            let request = self.request(&messages, &mut offer, may_search, shortened);
-            let (mut begins, streamed_bytes) = (true, self.streamed.lock().len());
-            let mut tell = |piece: &str| self.tell(piece, std::mem::take(&mut begins));
-            let replied = self.model.complete(&request, &mut tell, self.deadline).await;
-            if let Ok(reply) = &replied
-                && reply.began_with_thoughts
-            {
-                replace_end(&mut self.streamed.lock(), streamed_bytes, &reply.text);
+    /// The next step, and what it adds to the transcript.
+    pub async fn think(&self, may_call: bool) -> (Thought, Option<Page>) {
+        let recent = &self.turns[self.turns.len().saturating_sub(TURNS_MAX / 2)..];
+        let is_old = |id| self.turns.len() > recent.len() && !recent.iter().any(|turn| turn.id == id);
+        let stored = Transcript::load(&self.contents, self.conversation, None, is_old);
+        let tools = Toolset::of(self.router.tools(&self.principal));
+        let briefing = self.briefing(&tools);
+        let mut failures = Vec::new();
+        for model in &self.models {
+            for shortened in 0..=SHORTENED_MAX {
+                // The first refusal corrects the context. What is too long again has more tokens than it seems.
+                let budget = Budget::of(
+                    model.context_tokens(),
+                    self.tokens_max,
+                    shortened.saturating_sub(1),
+                );
+                let mut attempt = Attempt {
+                    model,
+                    budget,
+                    tools: &tools,
+                    transcript: stored.clone(),
+                    candidates: Vec::new(),
+                };
+                match self.step(&mut attempt, &briefing, may_call).await {
+                    Ok(thought) => return (thought, Some(attempt.transcript.into_page())),
+                    Err(Failure::Endpoint(EndpointError::TooLong { .. })) if shortened < SHORTENED_MAX => {}
+                    Err(failure) => {
+                        failures.push((model.name(), failure));
+                        break;
+                    }
+                }
             }
-            let said = said_once(&self.streamed.lock()).to_owned();
-            let mut reply = match replied {
-                Ok(reply) => reply,
-                // A partial answer is more useful than none.
-                Err(EndpointError::Late) if !begins && !has_results => {
-                    return Thought::Answered {
-                        said: said + UNFINISHED,
+        }
+        (self.failed(failures), None)
+    }
+
+    /// Whether the person's message approves the calls that wait.
+    pub async fn judge(&self) -> Thought {
+        let request = consent::request(self.question());
+        let mut failures = Vec::new();
+        for model in &self.models {
+            match self.ask(model, &request, &mut |_| ()).await {
+                Ok(reply) => return Thought::Judged(consent::read(&reply.text)),
+                Err(failure) => failures.push((model.name(), failure)),
+            }
+        }
+        self.failed(failures)
+    }
+
+    fn question(&self) -> &str {
+        self.turns.last().map_or("", |turn| &turn.question)
+    }
+
+    fn briefing(&self, tools: &Toolset) -> Briefing {
+        let introduced = |server: &str| {
+            let lookup = self.services.introduction.as_ref();
+            (
+                server.to_owned(),
+                lookup.map_or_else(Introduction::default, |lookup| lookup(server)),
+            )
+        };
+        Briefing {
+            servers: tools.servers().into_iter().map(introduced).collect(),
+            instructions: self.instructions.clone(),
+        }
+    }
+
+    async fn step(
+        &self,
+        attempt: &mut Attempt<'_>,
+        briefing: &Briefing,
+        may_call: bool,
+    ) -> Result<Thought, Failure> {
+        let has_cut = self
+            .catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
+            .await;
+        self.offer(attempt, has_cut).await;
+        let system = briefing.text(attempt.budget);
+        let names = attempt.transcript.tools.iter();
+        let tools: Vec<FunctionTool> = names.filter_map(|name| attempt.tools.function(name)).collect();
+        let fixed_bytes = system.len() + tools.iter().map(FunctionTool::bytes).sum::<usize>();
+        let mut request = ChatRequest {
+            messages: vec![ChatMessage::System(system)],
+            tools,
+            tool_choice: ToolChoice::None,
+        };
+        self.make_room(attempt, &request, fixed_bytes).await?;
+        request
+            .messages
+            .extend(attempt.transcript.messages(usize::MAX, attempt.budget));
+        if may_call {
+            request.tool_choice = ToolChoice::Auto;
+        }
+
+        let (mut begins, streamed_bytes) = (true, self.answer.bytes());
+        let mut tell = |piece: &str| self.answer.tell(piece, std::mem::take(&mut begins));
+        let (reply, fault) = match self.ask(attempt.model, &request, &mut tell).await {
+            Ok(reply) => (reply, None),
+            // The model may correct the call if it gets the error.
+            Err(Failure::Endpoint(EndpointError::Arguments { function, detail })) if may_call => {
+                let call = FunctionCall {
+                    id: format!("invalid_{}", attempt.transcript.entries.len()),
+                    name: function,
+                    arguments: Arguments::new(),
+                };
+                let calls = vec![call];
+                (
+                    ChatReply {
+                        calls,
+                        ..ChatReply::default()
+                    },
+                    Some(detail),
+                )
+            }
+            // A partial answer is more useful than none.
+            Err(Failure::Endpoint(EndpointError::Late)) if !begins && self.deadline.remaining().is_zero() => {
+                let said = self.answer.said() + UNFINISHED;
+                return Ok(Thought::Answered { said });
+            }
+            Err(failure) => return Err(failure),
+        };
+        if reply.began_with_thoughts {
+            self.answer.replace_end(streamed_bytes, &reply.text);
+        }
+        self.replied(reply, fault, may_call, attempt).await
+    }
+
+    async fn replied(
+        &self,
+        reply: ChatReply,
+        fault: Option<String>,
+        may_call: bool,
+        attempt: &mut Attempt<'_>,
+    ) -> Result<Thought, Failure> {
+        let said = self.answer.said();
+        // Signatures cover the calls, so they go with calls that are ignored.
+        let native = reply.native.filter(|_| may_call || reply.calls.is_empty());
+        let has_results = matches!(attempt.transcript.entries.last(), Some(Entry::Result { .. }));
+        let (calls, thought) = if may_call && !reply.calls.is_empty() {
+            self.wanted(reply.calls, fault, attempt).await
+        } else if reply.is_filtered {
+            (
+                Vec::new(),
+                Thought::Answered {
+                    said: said + FILTERED,
+                },
+            )
+        } else if reply.text.trim().is_empty() {
+            return has_results
+                .then_some(Thought::Silent { said })
+                .ok_or(Failure::Empty);
+        } else {
+            let said = said + if reply.is_cut_off { AT_TOKEN_LIMIT } else { "" };
+            (Vec::new(), Thought::Answered { said })
+        };
+        let tokens = reply.usage.input_tokens + reply.usage.output_tokens;
+        attempt.transcript.entries.push(Entry::Reply(Reply {
+            text: reply.text,
+            calls,
+            native,
+            tokens: (tokens > 0 && !reply.usage.is_estimate).then_some(tokens),
+        }));
+        Ok(thought)
+    }
+
+    /// Adds to the offered tools.
+    async fn offer(&self, attempt: &mut Attempt<'_>, has_cut: bool) {
+        let (tools, budget) = (attempt.tools, attempt.budget);
+        if let Some(all) = tools.all_within(budget) {
+            return tools.require(&mut attempt.transcript.tools, &all, budget);
+        }
+        let is_new_message = matches!(attempt.transcript.entries.last(), Some(Entry::Person(_)));
+        let has_attachments = self.turns.last().is_some_and(|turn| !turn.attachments.is_empty());
+        let mut needed = vec![FIND_TOOLS];
+        needed.extend(has_cut.then_some(READ_RESULT));
+        needed.extend(
+            FOR_ATTACHMENTS
+                .into_iter()
+                .filter(|_| is_new_message && has_attachments),
+        );
+        let needed: Vec<String> = needed.into_iter().map(str::to_owned).collect();
+        tools.require(&mut attempt.transcript.tools, &needed, budget);
+        if is_new_message {
+            let mut useful = self
+                .best_tools(self.question(), TOOLS_SUGGESTED_MAX, attempt)
+                .await;
+            useful.extend(GENERAL.map(str::to_owned));
+            tools.suggest(&mut attempt.transcript.tools, &useful, budget);
+        }
+    }
+
+    /// Has the model summarise the oldest part of the transcript until the request fits. `start` has the system text and the tools.
+    async fn make_room(
+        &self,
+        attempt: &mut Attempt<'_>,
+        start: &ChatRequest,
+        fixed_bytes: usize,
+    ) -> Result<(), Failure> {
+        let Attempt {
+            model,
+            budget,
+            transcript,
+            ..
+        } = attempt;
+        for _ in 0..SUMMARIES_MAX {
+            let oldest =
+                (!transcript.fits(fixed_bytes, *budget)).then(|| transcript.oldest(fixed_bytes, *budget));
+            let Some(oldest) = oldest.flatten() else {
+                break;
+            };
+            let mut request = start.clone();
+            request.messages.extend(transcript.messages(oldest, *budget));
+            request.messages.push(ChatMessage::User(format!(
+                "Summarise the conversation so far in at most {} words, so that you can continue it from the summary alone. Keep what \
+                 the person wants and has decided, what was done and what is still to do, and the exact names, figures and IDs that \
+                 may be needed. Call no tool.",
+                budget.summary_bytes() / 8
+            )));
+            let reply = self.ask(model, &request, &mut |_| ()).await?;
+            let summary = match reply.text.trim() {
+                "" => "There is no summary. Ask the person for what you need to know.",
+                summary => summary,
+            };
+            transcript.summarise(
+                oldest,
+                &beginning(summary, budget.summary_bytes()),
+                self.question(),
+            );
+        }
+        Ok(())
+    }
+
+    /// Every request to a model passes here, and is counted.
+    async fn ask(
+        &self,
+        model: &ChatClient,
+        request: &ChatRequest,
+        on_text: &mut (dyn FnMut(&str) + Send),
+    ) -> Result<ChatReply, Failure> {
+        let meter = self.services.meter.as_ref();
+        if let Some(meter) = meter {
+            let admitted = meter.admit(&self.principal, model.name(), self.deadline).await;
+            admitted.map_err(|problem| Failure::Limited(Box::new(problem)))?;
+        }
+        let reply = model.complete(request, on_text, self.deadline).await?;
+        let usage = model.priced(reply.usage);
+        self.usage.lock().get_or_insert_default().add(&usage);
+        if let Some(meter) = meter {
+            meter.spent(&self.principal, &usage).await;
+        }
+        Ok(reply)
+    }
+
+    fn failed(&self, failures: Vec<(&str, Failure)>) -> Thought {
+        let said = self.answer.said();
+        let is_one = failures.len() == 1;
+        let mut causes = Vec::new();
+        for (model, failure) in failures {
+            causes.push(match failure {
+                Failure::Limited(problem) => {
+                    return Thought::Limited {
+                        said,
+                        problem: *problem,
                     };
                 }
-                Err(EndpointError::TooLong { .. }) if shortened < SHORTENED_MAX => {
-                    shortened += 1;
-                    continue;
-                }
-                Err(error) => return self.failed(said, error, &offer),
-            };
-            tokens += reply.usage.input_tokens + reply.usage.output_tokens;
-            let (mut found, calls): (Vec<_>, Vec<_>) =
-                reply.calls.into_iter().partition(|call| call.name == FIND_TOOLS);
-            reply.calls = calls;
-            if may_search && reply.calls.is_empty() && !found.is_empty() {
-                searches += 1;
-                let mut results = Vec::with_capacity(found.len());
-                for (place, call) in found.iter_mut().enumerate() {
-                    // Some models give all calls one id.
-                    call.id = format!("search_{searches}_{place}");
-                    let text = offer.find(call, &self).await;
-                    let call_id = call.id.clone();
-                    results.push(ChatMessage::Tool {
-                        call_id,
-                        text,
-                        is_error: false,
-                    });
-                }
-                let text = reply.text;
-                messages.push(ChatMessage::Assistant {
-                    text,
-                    calls: found,
-                    native: None,
-                });
-                messages.append(&mut results);
-                continue;
-            }
-            let is_silent = reply.text.trim().is_empty();
-            return match reply.calls.is_empty() || !self.may_call {
-                true if is_silent && has_results => Thought::Silent { said },
-                true if is_silent => without_model(said, "returned an empty answer"),
-                true if reply.is_cut_off => Thought::Answered {
-                    said: said + AT_TOKEN_LIMIT,
-                },
-                true => Thought::Answered { said },
-                false => self.wanted(said, tokens, reply, &offer),
-            };
+                failure if is_one => format!("the language model endpoint {failure}"),
+                failure => format!("the language model {model} {failure}"),
+            });
         }
-    }
-
-    /// Greetings, sums and the date need no language model. Instructions may say how to greet, and in which language.
-    async fn answer_without_model(&self) -> Option<String> {
-        let is_new = matches!(self.messages.last(), Some(ChatMessage::User(said)) if *said == self.question);
-        if !is_new || self.has_seen {
-            return None;
+        if causes.is_empty() {
+            causes.push("the language model was disconnected".to_owned());
         }
-        if self.instructions.is_some() {
-            return direct::computed(&self.question);
-        }
-        let around = Surroundings {
-            router: &self.router,
-            policy: &self.policy,
-            principal: &self.principal,
-            context: &PlanContext::default(),
-            deadline: self.deadline,
-        };
-        direct::answer(&self.question, &Zoned::now(), &around).await
-    }
-
-    /// The request in a length that the model can read.
-    fn request(
-        &self,
-        messages: &[ChatMessage],
-        offer: &mut Offer,
-        may_search: bool,
-        shortened: u32,
-    ) -> ChatRequest {
-        let context_tokens = self.model.context_tokens().unwrap_or(u32::MAX);
-        // What is too long again has more tokens than it seems.
-        let bytes_max = fitting::bytes_max(context_tokens >> shortened.saturating_sub(1));
-        let mut tools = offer.functions(bytes_max / 2);
-        tools.extend(may_search.then(find_tools));
-        let mut messages = messages.to_vec();
-        if let (Some(ChatMessage::System(text)), Some(instructions)) =
-            (messages.first_mut(), &self.instructions)
-        {
-            *text = system_text::with_instructions(text, instructions, bytes_max / 4);
-        }
-        let tools_bytes: usize = tools.iter().map(|tool| tool.bytes()).sum();
-        fitting::fit(&mut messages, bytes_max.saturating_sub(tools_bytes));
-        ChatRequest {
-            messages,
-            tools,
-            tool_choice: match self.may_call {
-                true => ToolChoice::Auto,
-                false => ToolChoice::None,
-            },
-        }
-    }
-
-    fn failed(&self, said: String, error: EndpointError, offer: &Offer) -> Thought {
-        match error {
-            // The model may correct the call if it gets the error.
-            EndpointError::Arguments { function, detail } if self.may_call => Thought::Calls {
-                said,
-                tokens: 0,
-                planned: Vec::new(),
-                refused: vec![refused(
-                    offer,
-                    &function,
-                    Value::Null,
-                    Code::ArgumentsInvalid,
-                    detail,
-                )],
-            },
-            error => without_model(said, &error.to_string()),
-        }
-    }
-
-    /// Streams a piece of the answer to watchers.
-    fn tell(&self, piece: &str, begins: bool) {
-        let mut streamed = self.streamed.lock();
-        let offset = streamed.encode_utf16().count() as u32;
-        let text = append(&mut streamed, piece, begins);
-        if text.is_empty() {
-            return;
-        }
-        // Sending fails without watchers, which is no error.
-        let _ = self.events.send(Arc::new(ConversationEvent::AnswerChunk {
-            turn_id: self.turn_id,
-            offset,
-            text,
-        }));
-    }
-
-    /// The calls that the model requests, without invalid ones.
-    fn wanted(&self, said: String, tokens: u64, reply: ChatReply, offer: &Offer) -> Thought {
-        let (mut planned, mut refusals) = (Vec::new(), Vec::new());
-        for FunctionCall { name, arguments, .. } in reply.calls {
-            let Some((_, tool)) = offer.tools.iter().find(|(known, _)| *known == name) else {
-                let detail = "no tool has this name".to_owned();
-                refusals.push(refused(
-                    offer,
-                    &name,
-                    Value::Object(arguments),
-                    Code::ToolNotFound,
-                    detail,
-                ));
-                continue;
-            };
-            let faults = schema::faults(&tool.input_schema.read(), &arguments);
-            if !faults.is_empty() {
-                let detail = faults.join("; ");
-                refusals.push(refused(
-                    offer,
-                    &name,
-                    Value::Object(arguments),
-                    Code::ArgumentsInvalid,
-                    detail,
-                ));
-                continue;
-            }
-            let route = self.route(tool, Value::Object(arguments), offer);
-            planned.push(PlannedCall::new(route, tool, &self.policy));
-        }
-        Thought::Calls {
-            said,
-            tokens,
-            planned,
-            refused: refusals,
-        }
-    }
-
-    fn route(&self, tool: &ToolDocument, arguments: Value, offer: &Offer) -> Route {
-        let is_it = |candidate: &&Candidate| candidate.server == *tool.server && candidate.tool == tool.name;
-        let candidate = offer.candidates.iter().find(is_it);
-        Route {
-            server: tool.server.to_string(),
-            tool: tool.name.clone(),
-            arguments,
-            confidence: candidate.map_or(1.0, |candidate| candidate.confidence),
-            decision: Decision::Call,
-            candidates: offer.candidates.clone(),
-            planner: PlannerKind::Endpoint,
-            sources: Vec::new(),
-            why: ChoiceReason::LanguageModel {
-                model: self.model.model().to_owned(),
-                tool: reason::full_name(tool),
-                offered: offer.tools.len(),
-            }
-            .to_string(),
-            by_search: false,
-        }
-    }
-}
-
-/// Adds a piece to an answer, up to the longest answer. Returns what was added.
-fn append(answer: &mut String, piece: &str, begins: bool) -> String {
-    let text = match begins && !answer.is_empty() {
-        true => format!("\n\n{piece}"),
-        false => piece.to_owned(),
-    };
-    let text = match answer.len() + text.len() > ANSWER_BYTES_MAX {
-        false => text,
-        true if answer.ends_with(CUT) => String::new(),
-        true => CUT.to_owned(),
-    };
-    answer.push_str(&text);
-    text
-}
-
-/// Replaces the thoughts and the text that a model has added to an answer by the text alone. Watchers get the correct answer at the
-/// end of the turn.
-fn replace_end(answer: &mut String, kept_bytes: usize, text: &str) {
-    answer.truncate(kept_bytes);
-    for (place, piece) in text.split_inclusive(char::is_whitespace).enumerate() {
-        append(answer, piece, place == 0);
-    }
-}
-
-fn refused(
-    offer: &Offer,
-    function: &str,
-    arguments: Value,
-    code: Code,
-    detail: String,
-) -> (ProposedCall, Problem) {
-    let tool = offer.tools.iter().find(|(name, _)| name == function);
-    let call = ProposedCall {
-        server: tool.map(|(_, tool)| tool.server.to_string()).unwrap_or_default(),
-        tool: tool.map_or_else(|| function.to_owned(), |(_, tool)| tool.name.clone()),
-        arguments,
-        question: None,
-        safe_to_repeat: false,
-        needs_approval: false,
-        may_change: false,
-        replaces: None,
-    };
-    (call, Problem::new(code, detail))
-}
-
-fn without_model(said: String, why: &str) -> Thought {
-    Thought::Failed {
-        said,
-        note: format!("the built-in rules answered, because the language model endpoint {why}"),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn thoughts_are_removed_from_the_end_of_an_answer() {
-        let mut answer = String::new();
-        for (text, expected) in [
-            ("I look.", "I look."),
-            ("It is noon.", "I look.\n\nIt is noon."),
-            ("", "I look.\n\nIt is noon."),
-        ] {
-            let kept_bytes = answer.len();
-            append(&mut answer, "They ask for the time.", true);
-            append(&mut answer, text, false);
-            replace_end(&mut answer, kept_bytes, text);
-            assert_eq!(answer, expected);
-        }
-        replace_end(&mut answer, 0, &"long ".repeat(ANSWER_BYTES_MAX));
-        assert!(answer.starts_with("long long") && answer.ends_with(CUT));
-        assert!(answer.len() <= ANSWER_BYTES_MAX + CUT.len());
+        let note = format!("the built-in rules answered, because {}", causes.join(", and "));
+        Thought::Failed { said, note }
     }
 }

@@ -431,7 +431,7 @@ fn asks_about_documents(
         || paths.any(|path| documents(around.principal, Some(&path.text)))
 }
 
-pub(super) fn is_about_documents(tool: &ToolDocument) -> bool {
+fn is_about_documents(tool: &ToolDocument) -> bool {
     attached::is_for_documents(&tool.server, &tool.name)
 }
 

@@ -1,5 +1,5 @@
-//! The work of a turn that runs beside its actor: routing, filling arguments, asking a language model, calling tools. The result
-//! comes back as a message.
+//! The work of a turn that runs beside its actor: routing, filling arguments, calling tools. The result comes
+//! back as a message.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -12,14 +12,17 @@ use troupe_protocol::id::TurnId;
 
 use super::actor::{ConversationActor, CurrentTurn};
 use super::ahead::CallAhead;
+use super::approval::ApprovalPolicy;
 use super::attached::{self, Attached};
+use super::caller::ToolCaller;
 use super::counted_once::CountedOnce;
 use super::offer::Submission;
 use super::parts::Surroundings;
-use super::state::{Effect, FillTask, Glance, Routed, Thought};
-use super::thinking::Thinking;
+use super::shared::ConversationContext;
+use super::state::{Effect, FillTask, Glance, Routed};
+use super::thinking_work::Keeping;
 use super::topics::{self, Shown, overwriting};
-use super::{ConversationMessage, ConversationsHandle, fill, transcript, understanding};
+use super::{ConversationMessage, ConversationsHandle, fill, understanding};
 use crate::router::RouterHandle;
 use crate::router::planner::{Arguments, PlanContext};
 use crate::router::tool_effect::may_change_something;
@@ -29,10 +32,47 @@ use troupe_runtime::{Context, Deadline};
 const LOOK_WITHIN: Duration = Duration::from_secs(10);
 /// How long choosing and filling a tool may take.
 const ROUTE_WITHIN: Duration = Duration::from_secs(30);
-/// How much of a turn's remaining time a language model may take. Then there is time to answer without it.
-const MODEL_SHARE: f64 = 0.9;
 /// How long a resumed question waits for the servers to be found again before it is routed.
 const INDEX_WITHIN: Duration = Duration::from_secs(10);
+
+/// The tools of a turn, as the person may use them.
+pub(super) struct Workplace {
+    pub router: RouterHandle,
+    pub caller: Arc<dyn ToolCaller>,
+    pub policy: ApprovalPolicy,
+    pub principal: Principal,
+}
+
+impl Workplace {
+    /// Ready once the servers and the person's accounts at them are known.
+    pub fn of(shared: &ConversationContext, current: &CurrentTurn) -> impl Future<Output = Self> + use<> {
+        let (router, caller) = shared.within(&current.scope);
+        let policy = shared.approval_within(&current.scope);
+        let (principal, is_resumed) = (current.principal.clone(), current.is_resumed);
+        async move {
+            if is_resumed {
+                wait_for_servers(&router).await;
+            }
+            let router = router.with_accounts_of(&principal).await;
+            Self {
+                router,
+                caller,
+                policy,
+                principal,
+            }
+        }
+    }
+
+    pub fn around<'a>(&'a self, context: &'a PlanContext, deadline: Deadline) -> Surroundings<'a> {
+        Surroundings {
+            router: &self.router,
+            policy: &self.policy,
+            principal: &self.principal,
+            context,
+            deadline,
+        }
+    }
+}
 
 impl ConversationActor {
     pub(super) fn look(&mut self, glance: Glance, ctx: &Context<Self>) {
@@ -57,11 +97,7 @@ impl ConversationActor {
             return;
         };
         context.earlier.extend(topics::named_directory(&question));
-        let (turn_id, principal, is_resumed) =
-            (current.turn_id, current.principal.clone(), current.is_resumed);
-        let (router, caller) = self.shared.within(&current.scope);
-        let caller = CountedOnce::new(caller);
-        let policy = self.shared.approval_within(&current.scope);
+        let (turn_id, place) = (current.turn_id, Workplace::of(&self.shared, current));
         let documents = self.shared.services.documents.clone();
         let reranker = self.shared.services.reranker.clone();
         let deadline = current.deadline.earlier(Deadline::within(ROUTE_WITHIN));
@@ -72,17 +108,11 @@ impl ConversationActor {
         };
         let made_ahead = Arc::clone(&current.made_ahead);
         let work = async move {
-            if is_resumed {
-                wait_for_servers(&router).await;
-            }
-            let router = router.with_accounts_of(&principal).await;
-            let around = Surroundings {
-                router: &router,
-                policy: &policy,
-                principal: &principal,
-                context: &context,
-                deadline,
-            };
+            let place = place.await;
+            let (around, caller) = (
+                place.around(&context, deadline),
+                CountedOnce::new(Arc::clone(&place.caller)),
+            );
             let (routed, made) = understanding::routed(
                 &question, &around, &attached, &documents, &caller, &reranker, &shown,
             )
@@ -113,29 +143,23 @@ impl ConversationActor {
         let Some(current) = self.current.as_mut() else {
             return;
         };
-        let (turn_id, principal) = (current.turn_id, current.principal.clone());
-        let (router, caller) = self.shared.within(&current.scope);
-        let policy = self.shared.approval_within(&current.scope);
+        let (turn_id, place) = (current.turn_id, Workplace::of(&self.shared, current));
         let reranker = self.shared.services.reranker.clone();
         let shown = Shown::of(self.state.earlier_turns());
         let made_ahead = Arc::clone(&current.made_ahead);
-        let is_resumed = current.is_resumed;
         let deadline = current.deadline.earlier(Deadline::within(ROUTE_WITHIN));
         let work = async move {
-            if is_resumed {
-                wait_for_servers(&router).await;
-            }
-            let router = router.with_accounts_of(&principal).await;
+            let (place, context) = (place.await, PlanContext::default());
+            let Workplace {
+                router,
+                caller,
+                policy,
+                principal,
+            } = &place;
             let mut task = task;
             task.question = router.corrected(&task.question);
-            let around = Surroundings {
-                router: &router,
-                policy: &policy,
-                principal: &principal,
-                context: &PlanContext::default(),
-                deadline,
-            };
-            let mut tool = router.tool(&task.server, &task.tool, &principal);
+            let around = place.around(&context, deadline);
+            let mut tool = router.tool(&task.server, &task.tool, principal);
             if let Some(known) = &tool
                 && understanding::is_new_question(&task, known, &around).await
             {
@@ -153,16 +177,16 @@ impl ConversationActor {
             let routed = match tool {
                 Some(tool) => {
                     let now = jiff::Zoned::now();
-                    fill::go_on(&task, &tool, &**router.planner(), &policy, &now, ROUTE_WITHIN).await
+                    fill::go_on(&task, &tool, &**router.planner(), policy, &now, ROUTE_WITHIN).await
                 }
                 None => None, // it is gone meanwhile, or not meant
             };
             let routed = match routed {
                 Some(routed) => {
                     let supplied =
-                        understanding::supplied(&task, routed, &around, &*caller, &reranker, &shown).await;
+                        understanding::supplied(&task, routed, &around, &**caller, &reranker, &shown).await;
                     *made_ahead.lock() = supplied.1;
-                    let routed = overwriting::checked(supplied.0, &task.question, &around, &*caller).await;
+                    let routed = overwriting::checked(supplied.0, &task.question, &around, &**caller).await;
                     Some(Box::new(routed))
                 }
                 None => None,
@@ -178,97 +202,33 @@ impl ConversationActor {
         let Some(current) = self.current.as_mut() else {
             return;
         };
-        let (turn_id, principal) = (current.turn_id, current.principal.clone());
-        let (router, caller) = self.shared.within(&current.scope);
-        let policy = self.shared.approval_within(&current.scope);
-        let (is_resumed, deadline) = (current.is_resumed, current.deadline);
+        let (turn_id, place) = (current.turn_id, Workplace::of(&self.shared, current));
+        let deadline = current.deadline;
         let request = self.state.request_behind(&submission).to_owned();
         let work = async move {
-            if is_resumed {
-                wait_for_servers(&router).await;
-            }
-            let router = router.with_accounts_of(&principal).await;
-            let Some(tool) = router.tool(&submission.server, &submission.tool, &principal) else {
+            let (place, context) = (place.await, PlanContext::default());
+            let Workplace {
+                router,
+                caller,
+                policy,
+                principal,
+            } = &place;
+            let Some(tool) = router.tool(&submission.server, &submission.tool, principal) else {
                 return ConversationMessage::Routed {
                     turn_id,
                     routed: None,
                 };
             };
-            let around = Surroundings {
-                router: &router,
-                policy: &policy,
-                principal: &principal,
-                context: &PlanContext::default(),
-                deadline,
-            };
-            let routed = fill::submitted(&submission, &tool, &policy);
+            let around = place.around(&context, deadline);
+            let routed = fill::submitted(&submission, &tool, policy);
             let routed = Some(Box::new(
-                overwriting::checked(routed, &request, &around, &*caller).await,
+                overwriting::checked(routed, &request, &around, &**caller).await,
             ));
             ConversationMessage::Routed { turn_id, routed }
         };
         current
             .work
             .push(ctx.spawn_to_self("run a form", guarded(turn_id, work)));
-    }
-
-    pub(super) fn think(&mut self, may_call: bool, ctx: &Context<Self>) {
-        let services = &self.shared.services;
-        let (Some(current), Some(turn)) = (self.current.as_mut(), self.state.last_turn()) else {
-            return;
-        };
-        let turn_id = current.turn_id;
-        let Some(model) = services.router.planner().chat() else {
-            let thought = Thought::Failed {
-                said: current.streamed.lock().clone(),
-                note: "the built-in rules answered, because the language model was disconnected".to_owned(),
-            };
-            let thought = Box::new(thought);
-            ctx.send_after(Duration::ZERO, ConversationMessage::Thought { turn_id, thought });
-            return;
-        };
-        let (router, caller) = self.shared.within(&current.scope);
-        let mut thinking = Thinking {
-            model,
-            router,
-            policy: self.shared.approval_within(&current.scope),
-            principal: current.principal.clone(),
-            question: turn.question.clone(),
-            instructions: current.instructions.clone(),
-            messages: transcript::of(self.state.turns(), services.settings.context_tokens_max),
-            known: transcript::tools_at_hand(self.state.turns()),
-            documents: services.documents.clone(),
-            has_seen: turn.screen.is_some(),
-            may_call,
-            turn_id,
-            streamed: current.streamed.clone(),
-            events: self.events.clone(),
-            deadline: Deadline::within(current.deadline.remaining().mul_f64(MODEL_SHARE)),
-        };
-        let is_resumed = current.is_resumed;
-        let work = async move {
-            if is_resumed {
-                wait_for_servers(&thinking.router).await;
-            }
-            thinking.router = thinking.router.with_accounts_of(&thinking.principal).await;
-            let (router, policy) = (thinking.router.clone(), thinking.policy.clone());
-            let (principal, question) = (thinking.principal.clone(), thinking.question.clone());
-            let around = Surroundings {
-                router: &router,
-                policy: &policy,
-                principal: &principal,
-                context: &PlanContext::default(),
-                deadline: thinking.deadline,
-            };
-            let mut thought = Box::new(thinking.think().await);
-            if let Thought::Calls { planned, .. } = &mut *thought {
-                overwriting::mark(planned, &question, &around, &*caller).await;
-            }
-            ConversationMessage::Thought { turn_id, thought }
-        };
-        current
-            .work
-            .push(ctx.spawn_to_self("ask the language model", guarded(turn_id, work)));
     }
 
     pub(super) fn call(
@@ -304,6 +264,7 @@ impl ConversationActor {
         let asked = turn
             .and_then(|turn| asked_last(turn, number))
             .filter(|_| is_picked);
+        let keeping = (!is_picked).then(|| Keeping::of(&self.shared, self.id, current, number));
         let reranker = services.reranker.clone();
         let (cluster, id) = (services.cluster.clone(), self.id);
         let mailbox = ctx.mailbox().clone();
@@ -336,10 +297,15 @@ impl ConversationActor {
                 (Ok(result), Some(asked)) => Ok(topics::with_picked(result, &asked, &reranker).await),
                 (outcome, _) => outcome,
             };
+            let kept = match (&outcome, keeping) {
+                (Ok(result), Some(keeping)) => keeping.keep(result).await,
+                _ => None,
+            };
             ConversationMessage::CallEnded {
                 turn_id,
                 number,
                 outcome,
+                kept,
                 duration_ms: duration.as_millis() as u64,
             }
         };
@@ -366,7 +332,10 @@ async fn wait_for_servers(router: &RouterHandle) {
 }
 
 /// Reports a panic in the work of a turn, which would otherwise wait for its end.
-async fn guarded(turn_id: TurnId, work: impl Future<Output = ConversationMessage>) -> ConversationMessage {
+pub(super) async fn guarded(
+    turn_id: TurnId,
+    work: impl Future<Output = ConversationMessage>,
+) -> ConversationMessage {
     match AssertUnwindSafe(work).catch_unwind().await {
         Ok(message) => message,
         Err(_) => ConversationMessage::WorkPanicked { turn_id },

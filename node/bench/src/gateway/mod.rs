@@ -10,10 +10,12 @@
 //! - [`access`]: what call records, rules and limits add; [`meter`]: the share of the call metrics
 //! - [`memory`]: memory of sessions; [`start`]: from the start of the process to its first answer
 //! - [`restart`]: clients of a server that is killed and started again
+//! - [`first_token`]: what a node adds before the first token of a language model
 
 mod access;
 mod call_statistics;
 mod calls;
+mod first_token;
 mod memory;
 mod meter;
 mod restart;
@@ -62,6 +64,7 @@ enum Part {
     Memory,
     Start,
     Restart,
+    FirstToken,
 }
 
 /// All figures. Parts that were not measured are absent.
@@ -74,6 +77,7 @@ struct Figures {
     memory: Option<Vec<memory::MemoryRow>>,
     start: Option<start::StartReport>,
     restart: Option<Vec<restart::RestartRow>>,
+    first_token: Option<first_token::FirstTokenReport>,
     /// Limits of the measured parts.
     #[serde(rename = "bars")]
     limits: Vec<Limit>,
@@ -119,6 +123,11 @@ pub async fn run(args: &GatewayArgs, progress: Progress<'_>) -> Result<Report, B
         let rows = restart::measure(args.repeats, folder.path(), progress).await?;
         figures.limits.extend(restart::limits(&rows));
         figures.restart = Some(rows);
+    }
+    if args.wants(Part::FirstToken) {
+        let measured = first_token::measure(folder.path(), progress).await?;
+        figures.limits.extend(measured.limits());
+        figures.first_token = Some(measured);
     }
     Report::new(&figures, figures.text())
 }
@@ -166,6 +175,9 @@ impl Figures {
         }
         if let Some(rows) = &self.restart {
             text.extend(restart::text(rows));
+        }
+        if let Some(measured) = &self.first_token {
+            text.extend(measured.text());
         }
         if !self.limits.is_empty() {
             text.extend(["\n".into(), limits_table(&self.limits).into()]);

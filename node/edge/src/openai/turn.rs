@@ -71,6 +71,7 @@ impl InHand {
             attachments: attached(state, &mut said, principal).await?,
             model: None,
             scope,
+            history: said.before.clone(),
             thread: thread::before(model, &said),
         };
         let until = Instant::now() + state.config.conversation.turn_timeout_ms.millis();

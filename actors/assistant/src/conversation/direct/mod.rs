@@ -69,14 +69,10 @@ static REPETITION: LazyLock<Regex> = LazyLock::new(|| {
 
 /// The answer to a message that needs no tool; nothing if it may need one.
 pub(super) async fn answer(message: &str, now: &Zoned, around: &Surroundings<'_>) -> Option<String> {
-    let has_model = around.router.planner().chat().is_some();
-    let told = courtesies::answer(message).or_else(|| phrasebook::answer(message, now));
-    if let Some(told) = told.filter(|_| !has_model) {
+    if let Some(told) = courtesies::answer(message).or_else(|| phrasebook::answer(message, now)) {
         return Some(told);
     }
-    // A language model knows what was wrong.
-    let is_for_model = |talk: &SmallTalk| *talk == SmallTalk::Complaint && has_model;
-    if let Some(talk) = small_talk::recognise(message).filter(|talk| !is_for_model(talk)) {
+    if let Some(talk) = small_talk::recognise(message) {
         return Some(match talk {
             SmallTalk::Capabilities => introduction::whole(around).await,
             SmallTalk::Identity => {

@@ -67,10 +67,10 @@ impl ConversationState {
         let names = calls.map(|call| format!("{}/{}", call.server, escape_markdown(&call.tool)));
         let names: Vec<String> = names.collect();
         Running {
-            notes: vec![format!(
+            undecided: Some(format!(
                 "I did not call {}, because you did not reply yes",
                 names.join(", ")
-            )],
+            )),
             ..Running::default()
         }
     }

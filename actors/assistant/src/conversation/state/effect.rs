@@ -39,6 +39,8 @@ pub enum Effect {
         /// Whether it may call tools, or has to answer with what is there.
         may_call: bool,
     },
+    /// Have the language model say whether the message approves the calls that wait.
+    Judge,
     /// Call a tool, beside the other calls.
     Call {
         /// Which call of the turn.
@@ -185,14 +187,14 @@ pub enum Thought {
     Calls {
         /// What it wrote until now.
         said: String,
-        /// The tokens that it took.
-        tokens: u64,
         planned: Vec<PlannedCall>,
         /// Calls that cannot be made, and why.
         refused: Vec<(ProposedCall, Problem)>,
     },
-    /// No tool fits, so it was not asked.
-    NothingFits(Box<Routed>),
+    /// The message approves the calls that wait, denies them, or says something else.
+    Judged(Option<bool>),
+    /// The person has reached a limit on tokens or cost.
+    Limited { said: String, problem: Problem },
     /// It could not be asked: go on without it.
     Failed {
         /// What it wrote until then.

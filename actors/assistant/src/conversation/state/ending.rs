@@ -77,7 +77,13 @@ impl ConversationState {
     fn with_notes(&self, text: String) -> String {
         let running = self.running.iter();
         let said = running.clone().map(|running| running.said.clone());
-        let notes = running.flat_map(|running| running.notes.iter().map(|note| format!("(Note: {note}.)")));
+        let notes = running.flat_map(|running| {
+            running
+                .undecided
+                .iter()
+                .chain(&running.notes)
+                .map(|note| format!("(Note: {note}.)"))
+        });
         let parts = said.chain([text]).chain(notes).filter(|part| !part.is_empty());
         parts.collect::<Vec<_>>().join("\n\n")
     }

@@ -54,7 +54,13 @@ impl ConversationState {
         let Some(turn) = self.turns.back_mut().filter(|turn| turn.id == turn_id) else {
             return;
         };
-        let running = self.running.as_mut();
+        let mut running = self.running.as_mut();
+        if let Some(running) = running
+            .as_mut()
+            .filter(|_| is_decision(&step, self.pending.as_ref()))
+        {
+            running.undecided = None;
+        }
         match step {
             FlowStep::DocumentsAttached { attachments } => turn.attachments = attachments,
             FlowStep::RouteChosen { route } => add_route(turn, route),
@@ -186,6 +192,23 @@ impl Outcome {
             problem: Some(problem),
         }
     }
+}
+
+/// Whether a step makes or refuses a call that waited for an approval.
+fn is_decision(step: &FlowStep, pending: Option<&Pending>) -> bool {
+    let decided = match step {
+        FlowStep::McpCallStarted {
+            server,
+            tool,
+            arguments,
+            ..
+        } => (server, tool, arguments),
+        FlowStep::McpCallRefused { call, .. } => (&call.server, &call.tool, &call.arguments),
+        _ => return false,
+    };
+    let is_it =
+        |call: &ProposedCall| call.needs_approval && (&call.server, &call.tool, &call.arguments) == decided;
+    matches!(pending, Some(Pending::Approval { request, .. }) if request.calls.iter().any(is_it))
 }
 
 /// The same choice made again after an interruption is one choice.

@@ -95,10 +95,10 @@ impl ConversationState {
         {
             return self.decided(request, routes, is_approved, at);
         }
-        // A language model gets the content of the screen, and answers better.
-        if !self.thinks()
-            && let Some(answer) = self.seen_answer(text)
-        {
+        if self.thinks() {
+            return vec![self.first_thought(text)];
+        }
+        if let Some(answer) = self.seen_answer(text) {
             return vec![self.finish(TurnStatus::Answered, answer, Vec::new(), None)];
         }
         let effect = match self.corrected(text) {
@@ -212,9 +212,6 @@ impl ConversationState {
 
     /// A new question, or one that continues the last one: then the same tool gets new arguments.
     fn route(&self, text: &str) -> Effect {
-        if self.thinks() {
-            return self.think();
-        }
         // "Thanks, and in Paris?"
         let core = request::core(text);
         let text = match !is_follow_up(text) && is_follow_up(core) {

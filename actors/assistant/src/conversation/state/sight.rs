@@ -1,13 +1,17 @@
-//! Questions about the caller's screen. The screen is read first, and a question that it answers needs no tool.
+//! Questions about the caller's screen. Rules read the screen first, and a question that it answers needs no tool. A language model
+//! asks for the screen with a tool.
 
 use std::time::Duration;
 
+use serde_json::Value;
+use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
 
 use super::{ConversationState, Effect};
+use crate::builtin::SERVER_NAME;
 use crate::screen::{Want, answer, question};
 
 /// The oldest that would do.
@@ -50,6 +54,13 @@ pub(super) fn look(question: &str) -> Option<[Effect; 2]> {
         max_age_ms: glance.age_max.as_millis() as u64,
     };
     Some([Effect::Write(requested), Effect::Look(glance)])
+}
+
+/// The screen that a model has asked for, which clients show with the turn.
+pub(super) fn in_result(call: Option<&ToolCall>, result: &Value) -> Option<Effect> {
+    call.filter(|call| call.server == SERVER_NAME && call.tool == "look_at_screen")?;
+    let context = serde_json::from_value(result["_meta"].get("troupe/screen")?.clone()).ok()?;
+    Some(Effect::Write(FlowStep::ContextReady(context)))
 }
 
 impl ConversationState {

@@ -132,7 +132,7 @@ impl Played {
     }
 
     fn thought(&mut self, thought: Thought) -> Vec<Effect> {
-        let effects = self.state.thought(thought, at(self.now_ms));
+        let effects = self.state.thought(thought, None, at(self.now_ms));
         self.play(effects)
     }
 

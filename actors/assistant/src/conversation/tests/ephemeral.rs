@@ -17,6 +17,7 @@ async fn heard(mut stream: TurnStream) -> (Turn, TurnStream) {
 fn asks(text: &str, thread: Option<ThreadKey>) -> NewTurn {
     NewTurn {
         model: None,
+        history: Vec::new(),
         text: text.to_owned(),
         instructions: None,
         attachments: Vec::new(),

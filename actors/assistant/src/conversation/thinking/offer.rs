@@ -1,146 +1,184 @@
-//! The tools that a language model is offered: those that the index finds for the question, those that were at hand before, and a
-//! function that finds more.
+//! The tools that a language model is offered: all that the person may use, if they fit; otherwise a set that grows by the best
+//! tools for each message and by what the model finds.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::json;
-use troupe_protocol::routing::Candidate;
 
-use super::Thinking;
+use super::budget::Budget;
 use crate::builtin::SERVER_NAME;
-use crate::conversation::{attached, transcript};
 use crate::router::index::document::ToolDocument;
-use crate::router::planner::chat::{FunctionCall, FunctionTool};
-use crate::router::selection::{OFFER_CONFIDENCE_MIN, Ranked};
+use crate::router::planner::chat::FunctionTool;
+use troupe_gateway::session::names::listed_tool_name;
 
-/// Tools that the index offers for a question.
-const TOOLS_OFFERED_MAX: usize = 8;
-/// Tools that one search adds.
-const TOOLS_FOUND_MAX: usize = 5;
-/// A search by the model is deliberate, so the results include less likely tools.
-const FOUND_CONFIDENCE_MIN: f32 = OFFER_CONFIDENCE_MIN / 2.0;
-/// The function that finds more tools, which the built-in server has under the same name.
-pub(super) const FIND_TOOLS: &str = "find_tools";
+/// The function that finds more tools. It replaces the built-in tool of this name, which cannot add to the offer.
+pub const FIND_TOOLS: &str = "find_tools";
+pub const READ_RESULT: &str = "troupe__read_result";
+pub const FOR_ATTACHMENTS: [&str; 3] = [
+    "troupe__query_tables",
+    "troupe__read_document",
+    "troupe__search_documents",
+];
+/// Useful for any subject, so no search for a message would find them.
+pub const GENERAL: [&str; 5] = [
+    "troupe__calculate",
+    "troupe__search_documents",
+    "troupe__query_tables",
+    "troupe__look_at_screen",
+    "troupe__search_chats",
+];
+/// OpenAI accepts no more functions in a request.
+const FUNCTIONS_MAX: usize = 128;
 
-/// The tools that the model is offered, by the names under which it knows them.
-#[derive(Default)]
-pub(super) struct Offer {
-    pub tools: Vec<(String, Arc<ToolDocument>)>,
-    pub candidates: Vec<Candidate>,
-    /// So many of them were found for the question, the best first. The others were at hand before.
-    found: usize,
+/// The name under which a model knows a tool. A call of an unknown function has no server.
+pub fn function_name(server: &str, tool: &str) -> String {
+    match server.is_empty() {
+        true => tool.to_owned(),
+        false => listed_tool_name(server, tool),
+    }
 }
 
-impl Offer {
-    /// The best tools for the question, and those at hand before.
-    pub async fn of(thinking: &Thinking) -> Self {
-        let Thinking {
-            router,
-            principal,
-            question,
-            deadline,
-            ..
-        } = thinking;
-        let mut offer = Self::default();
-        let ranked = router
-            .candidates(question, principal, TOOLS_OFFERED_MAX, *deadline)
-            .await;
-        offer.add_found(&ranked, OFFER_CONFIDENCE_MIN);
-        let search = (SERVER_NAME.to_owned(), attached::SEARCH.to_owned());
-        let has_documents = (thinking.documents)(principal, None);
-        let known = thinking.known.iter().chain(has_documents.then_some(&search));
-        for tool in known.filter_map(|(server, tool)| router.tool(server, tool, principal)) {
-            offer.insert(offer.tools.len(), tool);
-        }
-        offer
+/// The tools that a person may use, by the names of their functions.
+pub struct Toolset(BTreeMap<String, Arc<ToolDocument>>);
+
+impl Toolset {
+    pub fn of(tools: Vec<Arc<ToolDocument>>) -> Self {
+        let tools = tools
+            .into_iter()
+            .filter(|tool| (&*tool.server, tool.name.as_str()) != (SERVER_NAME, FIND_TOOLS));
+        Self(
+            tools
+                .map(|tool| (function_name(&tool.server, &tool.name), tool))
+                .collect(),
+        )
     }
 
-    /// Adds what fits another description, and says what that is.
-    pub async fn find(&mut self, call: &FunctionCall, thinking: &Thinking) -> String {
-        let query = call
-            .arguments
-            .get("query")
-            .and_then(|query| query.as_str())
-            .unwrap_or_default();
-        let Thinking {
-            router,
-            principal,
-            deadline,
-            ..
-        } = thinking;
-        let ranked = router
-            .candidates(query, principal, TOOLS_FOUND_MAX, *deadline)
-            .await;
-        let names = self.add_found(&ranked, FOUND_CONFIDENCE_MIN);
-        match names.is_empty() {
-            true => "No tool fits. Answer without, and say what is missing.".to_owned(),
-            false => format!("You can call these now: {}", names.join(", ")),
-        }
+    pub fn get(&self, name: &str) -> Option<&Arc<ToolDocument>> {
+        self.0.get(name)
     }
 
-    /// The functions in at most so many bytes, but at least one.
-    pub fn functions(&mut self, bytes_max: usize) -> Vec<FunctionTool> {
-        let functions = self.tools.iter().map(|(name, tool)| FunctionTool {
-            name: name.clone(),
+    pub fn servers(&self) -> BTreeSet<&str> {
+        self.0.values().map(|tool| &*tool.server).collect()
+    }
+
+    pub fn names_at(&self, server: &str) -> Vec<String> {
+        let tools = self.0.iter().filter(|(_, tool)| &*tool.server == server);
+        tools.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// All names, if the tools fit into the budget.
+    pub fn all_within(&self, budget: Budget) -> Option<Vec<String>> {
+        let fits = self.0.len() < FUNCTIONS_MAX && self.bytes(self.0.keys()) <= budget.tools_bytes();
+        fits.then(|| self.0.keys().cloned().collect())
+    }
+
+    pub fn function(&self, name: &str) -> Option<FunctionTool> {
+        if name == FIND_TOOLS {
+            return Some(find_tools());
+        }
+        self.0.get(name).map(|tool| FunctionTool {
+            name: name.to_owned(),
             description: tool.description.clone(),
             parameters: tool.input_schema.read(),
-        });
-        let mut functions: Vec<FunctionTool> = functions.collect();
-        let mut bytes: Vec<usize> = functions.iter().map(FunctionTool::bytes).collect();
-        while functions.len() > 1 && bytes.iter().sum::<usize>() > bytes_max {
-            let last = match self.found {
-                0 | 1 => functions.len() - 1,
-                found => found - 1,
-            };
-            self.found = self.found.min(last);
-            self.tools.remove(last);
-            functions.remove(last);
-            bytes.remove(last);
-        }
-        functions
+        })
     }
 
-    /// The names of the tools that are likely enough.
-    fn add_found(&mut self, ranked: &[Ranked], confidence_min: f32) -> Vec<String> {
-        let mut names = Vec::new();
-        for ranked in ranked.iter().filter(|ranked| ranked.confidence >= confidence_min) {
-            // The function of that name does the same.
-            if &*ranked.tool.server == SERVER_NAME && ranked.tool.name == FIND_TOOLS {
+    fn bytes<'a>(&self, names: impl IntoIterator<Item = &'a String>) -> usize {
+        let functions = names.into_iter().filter_map(|name| self.function(name));
+        functions.map(|function| function.bytes()).sum()
+    }
+
+    /// Adds tools that may be useful, as far as there is room.
+    pub fn suggest(&self, offered: &mut Vec<String>, names: &[String], budget: Budget) {
+        self.add_within(offered, names, (budget.tools_bytes(), FUNCTIONS_MAX * 2 / 3));
+    }
+
+    /// Adds tools that the model needs. Only if there is no room, those that were offered first make way.
+    pub fn require(&self, offered: &mut Vec<String>, names: &[String], budget: Budget) {
+        let room = (budget.tools_bytes() * 3 / 2, FUNCTIONS_MAX);
+        self.add_within(offered, names, (usize::MAX, usize::MAX));
+        if offered.len() <= room.1 && self.bytes(&*offered) <= room.0 {
+            return;
+        }
+        let mut before = std::mem::replace(offered, vec![FIND_TOOLS.to_owned()]);
+        before.reverse();
+        // The best match is offered however large it is.
+        self.add_within(offered, &names[..names.len().min(1)], (usize::MAX, usize::MAX));
+        self.add_within(offered, names, room);
+        self.add_within(offered, &before, (room.0 / 2, room.1 / 2));
+    }
+
+    fn add_within(
+        &self,
+        offered: &mut Vec<String>,
+        names: &[String],
+        (bytes_max, count_max): (usize, usize),
+    ) {
+        let mut bytes = self.bytes(&*offered);
+        for name in names {
+            let Some(function) = self.function(name).filter(|_| !offered.contains(name)) else {
                 continue;
-            }
-            names.push(transcript::name_of(&ranked.tool.server, &ranked.tool.name));
-            if self.insert(self.found, Arc::clone(&ranked.tool)) {
-                self.found += 1;
-            }
-        }
-        for candidate in ranked.iter().map(Ranked::to_candidate) {
-            let is_it =
-                |known: &Candidate| (&known.server, &known.tool) == (&candidate.server, &candidate.tool);
-            if !self.candidates.iter().any(is_it) {
-                self.candidates.push(candidate);
+            };
+            let with_it = bytes + function.bytes();
+            if with_it <= bytes_max && offered.len() < count_max {
+                offered.push(name.clone());
+                bytes = with_it;
             }
         }
-        names
-    }
-
-    /// Of two tools that are known by one name, the first stays.
-    fn insert(&mut self, place: usize, tool: Arc<ToolDocument>) -> bool {
-        let name = transcript::name_of(&tool.server, &tool.name);
-        let is_new = !self.tools.iter().any(|(known, _)| *known == name);
-        if is_new {
-            self.tools.insert(place, (name, tool));
-        }
-        is_new
     }
 }
 
-/// The function that finds more tools.
-pub(super) fn find_tools() -> FunctionTool {
+fn find_tools() -> FunctionTool {
     FunctionTool {
         name: FIND_TOOLS.to_owned(),
-        description: "Finds more tools by what they do. Use it when none of the other functions fits."
-            .to_owned(),
+        description:
+            "Makes more tools of the servers available. Search before you say that something cannot be done."
+                .to_owned(),
         parameters: json!({ "type": "object", "required": ["query"], "properties": {
-            "query": { "type": "string", "description": "What the tool should do, in English, such as: current time in a city" } } }),
+            "query": { "type": "string", "description": "What the tool should do, in English" },
+            "server": { "type": "string", "description": "Search only this server, and list the names of all its tools" },
+        } }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Room for about ten tools.
+    const BUDGET: Budget = Budget { bytes: 30_000 };
+
+    fn toolset(count: usize) -> Toolset {
+        let tool = |number| ToolDocument {
+            server: "s".into(),
+            name: format!("t{number}"),
+            title: None,
+            description: "d".repeat(900),
+            input_schema: json!({"type": "object"}).into(),
+            hints: Default::default(),
+        };
+        Toolset::of((0..count).map(tool).map(Arc::new).collect())
+    }
+
+    fn names(numbers: std::ops::Range<usize>) -> Vec<String> {
+        numbers.map(|number| format!("s__t{number}")).collect()
+    }
+
+    #[test]
+    fn the_offer_grows_until_a_needed_tool_has_no_room() {
+        assert_eq!(toolset(9).all_within(BUDGET), Some(names(0..9)));
+        let tools = toolset(50);
+        assert_eq!(tools.all_within(BUDGET), None);
+        let mut offered = Vec::new();
+        tools.suggest(&mut offered, &names(0..30), BUDGET);
+        assert_eq!(offered, names(0..10));
+        tools.require(&mut offered, &names(8..14), BUDGET);
+        assert_eq!(offered, names(0..14));
+        tools.require(&mut offered, &names(40..45), BUDGET);
+        assert_eq!(
+            offered[..7],
+            [vec![FIND_TOOLS.to_owned()], names(40..45), names(13..14)].concat()
+        );
     }
 }

@@ -100,26 +100,35 @@ async fn replaced(
     if !writes_file && !tool.description.to_lowercase().contains("overwrit") {
         return None;
     }
-    let reader = toolbox.at(&tool.server, Ability::ReadFile);
-    let result = match reader.filter(|reader| around.policy.of(reader) == Approval::Auto) {
-        Some(reader) => read(&reader, path, around, caller).await,
-        None => None,
+    let call = async |ability, path: &str| {
+        let tool = toolbox.at(&tool.server, ability);
+        let tool = tool.filter(|tool| around.policy.of(tool) == Approval::Auto)?;
+        ask(&tool, path, around, caller).await
     };
-    if result
-        .as_ref()
-        .is_some_and(|result| loses_nothing(result, written))
-    {
-        return None;
-    }
+    let certain = match call(Ability::ReadFile, path).await {
+        Some(result) if !answer::is_error(&result) => {
+            let text = result["content"][0]["text"].as_str();
+            if text.is_some_and(|text| written.contains(text.trim())) {
+                return None;
+            }
+            true
+        }
+        // A file that cannot be read, for example because of its size, still has a description.
+        Some(_) => match call(Ability::DescribeFile, path).await {
+            Some(result) if answer::is_error(&result) => return None,
+            _ => false,
+        },
+        None => false,
+    };
     Some(ReplacedText {
         file: file_name(path).to_owned(),
-        certain: result.is_some(),
+        certain,
         requested: is_requested(request, file_name(path), written),
     })
 }
 
 /// The server's result for a file; nothing if the server could not be asked.
-async fn read(
+async fn ask(
     reader: &ToolDocument,
     path: &str,
     around: &Surroundings<'_>,
@@ -132,12 +141,6 @@ async fn read(
     );
     let call = CallAhead::make(names, arguments, around, caller, deadline).await;
     call.outcome.ok()
-}
-
-/// Whether the server has no such file, or the written text contains the file's.
-fn loses_nothing(result: &Value, written: &str) -> bool {
-    let text = result["content"][0]["text"].as_str();
-    answer::is_error(result) || text.is_some_and(|text| written.contains(text.trim()))
 }
 
 /// Whether a request says that the file's text is to be replaced. In doubt it does not.

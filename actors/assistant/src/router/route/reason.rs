@@ -94,7 +94,7 @@ impl Display for ChoiceReason {
             Self::Documents => f.write_str("The question is about the content of documents."),
             Self::Attached(names) => write!(f, "Attached: {}.", names.join(", ")),
             Self::LanguageModel { model, tool, offered } => {
-                write!(f, "{model} chose {tool} from the {offered} best matches.")
+                write!(f, "{model} chose {tool} from {offered} tools.")
             }
         }
     }

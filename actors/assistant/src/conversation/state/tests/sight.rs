@@ -95,18 +95,18 @@ fn what_the_screen_answers_needs_no_tool() {
 }
 
 #[test]
-fn a_language_model_is_told_what_was_seen_and_the_rules_answer_where_it_does_not() {
+fn rules_look_at_the_screen_when_the_model_fails() {
     let mut played = Played::new().with_model();
-    played.say("what is on my screen?");
-    let effects = played.seen(Ok(shop()));
-    assert!(
-        matches!(effects.as_slice(), [Effect::Think { .. }]),
-        "{effects:?}"
+    assert_eq!(
+        played.say("what is on my screen?"),
+        [Effect::Think { may_call: true }]
     );
-    played.thought(Thought::Failed {
+    let effects = played.thought(Thought::Failed {
         said: String::new(),
         note: "it did not answer".to_owned(),
     });
+    assert!(matches!(effects.as_slice(), [Effect::Look(_)]), "{effects:?}");
+    played.seen(Ok(shop()));
     assert!(
         played.last().answer.starts_with("You are looking at “Shop”."),
         "{}",

@@ -5,7 +5,6 @@ use super::*;
 fn wants(said: &str, planned: Vec<PlannedCall>) -> Thought {
     Thought::Calls {
         said: said.to_owned(),
-        tokens: 1_000,
         planned,
         refused: Vec::new(),
     }
@@ -55,7 +54,7 @@ fn a_model_has_to_answer_when_its_budget_is_spent() {
         effects = played.call_answered(number, "nothing yet");
         replies += 1;
     }
-    assert_eq!((effects, replies), (vec![Effect::Think { may_call: false }], 8));
+    assert_eq!((effects, replies), (vec![Effect::Think { may_call: false }], 32));
 }
 
 #[test]
@@ -66,7 +65,12 @@ fn a_model_that_repeats_a_call_has_to_answer() {
     played.thought(look());
     assert_eq!(played.answered("running"), [Effect::Think { may_call: true }]);
     played.thought(look());
-    let effects = played.call_answered(1, "running");
+    assert_eq!(
+        played.call_answered(1, "running"),
+        [Effect::Think { may_call: true }]
+    );
+    played.thought(look());
+    let effects = played.call_answered(2, "running");
     assert_eq!(effects, [Effect::Think { may_call: false }]);
     let said = "I look.".to_owned();
     played.thought(Thought::Silent { said });
@@ -87,12 +91,34 @@ fn a_model_cannot_request_a_denied_call_again() {
 }
 
 #[test]
+fn a_model_judges_replies_to_an_approval_in_other_words() {
+    for (decision, calls, is_noted) in [(Some(true), 1, false), (Some(false), 1, false), (None, 0, true)] {
+        let mut played = Played::new().with_model();
+        played.say("tell bob the time");
+        played.thought(wants("", vec![asking("send")]));
+        assert_eq!(played.say("はい"), [Effect::Judge]);
+        let effects = played.thought(Thought::Judged(decision));
+        assert_eq!(matches!(effects[0], Effect::Call { .. }), decision == Some(true));
+        if decision == Some(true) {
+            played.answered("sent");
+        }
+        let mut played = played.crashed().with_model();
+        played.thought(says("Done."));
+        let turn = played.last();
+        assert_eq!(
+            (turn.calls.len(), turn.answer.contains("did not call")),
+            (calls, is_noted),
+            "{decision:?}"
+        );
+    }
+}
+
+#[test]
 fn rules_answer_when_a_model_calls_only_what_is_not_there() {
     let call = planned("wether", json!({}), true).proposed();
     let problem = Problem::new(Code::ToolNotFound, "unknown tool");
     let mistake = Thought::Calls {
         said: String::new(),
-        tokens: 10,
         planned: Vec::new(),
         refused: vec![(call, problem)],
     };

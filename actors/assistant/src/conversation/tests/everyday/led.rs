@@ -15,11 +15,10 @@ use super::*;
 use crate::router::planner::chat::{ChatClient, EndpointSettings, rules};
 use crate::router::planner::endpoint::EndpointPlanner;
 
-/// A model without ideas of its own: it calls the first tool, then tells the result. It keeps what no provider would accept.
+/// A model without ideas of its own: it calls the last tool, then tells the result. It keeps what no provider would accept.
 #[derive(Default)]
 struct PlainModel {
     broken: Mutex<Vec<String>>,
-    searches: Mutex<u32>,
     /// Whether each reply ends at a token limit.
     is_cut_off: bool,
 }
@@ -56,19 +55,11 @@ async fn complete(State(model): State<Arc<PlainModel>>, Json(request): Json<Valu
     }
     let last = messages.last().unwrap();
     let text = last["content"].as_str().unwrap_or_default();
-    let has_searched = messages
+    let tool = tools
         .iter()
-        .any(|message| message["tool_calls"][0]["function"]["name"] == "find_tools");
-    let is_allowed = request["tool_choice"] == "auto" && (last["role"] == "user" || has_searched);
-    let mut others = tools
-        .iter()
-        .filter(|tool| tool["function"]["name"] != "find_tools");
-    let said = match others.next().filter(|_| is_allowed && text != "done") {
+        .rfind(|tool| tool["function"]["name"] != "find_tools");
+    let said = match tool.filter(|_| request["tool_choice"] == "auto" && last["role"] == "user") {
         Some(tool) => called(&tool["function"], text),
-        None if last["role"] == "user" && !tools.is_empty() => {
-            *model.searches.lock() += 1;
-            called(&tools[0]["function"], text)
-        }
         None => json!({ "role": "assistant", "content": format!("The result: {text}") }),
     };
     let finish_reason = if model.is_cut_off { "length" } else { "stop" };
@@ -186,10 +177,6 @@ async fn every_question_ends_in_an_answer() {
     );
     let broken = model.broken.lock().clone();
     assert!(broken.is_empty(), "{broken:#?}");
-    assert!(
-        *model.searches.lock() > 0,
-        "some questions find no tool by their own words"
-    );
 }
 
 #[tokio::test]

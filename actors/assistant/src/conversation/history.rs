@@ -1,0 +1,65 @@
+//! Conversations that begin with a transcript: the messages that a client brings, or those of the conversation that they branch from.
+
+use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_protocol::openai::question::Speaker;
+use ulid::Ulid;
+
+use super::contents::{ContentName, Contents};
+use super::thinking::{Entry, Reading, Reply, Transcript};
+use super::{ConversationsHandle, TurnPosition};
+use troupe_runtime::store::WriteError;
+
+/// The newest messages that are kept of a client's history: more than any model reads.
+const HISTORY_BYTES_MAX: usize = 4 * 1024 * 1024;
+
+impl ConversationsHandle {
+    pub(super) async fn begin_with_history(
+        &self,
+        id: ConversationId,
+        history: &[(Speaker, String)],
+    ) -> Result<(), WriteError> {
+        if self.shared.services.router.planner().chat().is_none() {
+            return Ok(());
+        }
+        let mut bytes = 0;
+        let too_old = history.iter().rposition(|(_, text)| {
+            bytes += text.len();
+            bytes > HISTORY_BYTES_MAX
+        });
+        let entry = |(speaker, text): &(Speaker, String)| match (speaker, text.clone()) {
+            (Speaker::User, text) => Entry::Person(Reading {
+                text,
+                ..Reading::default()
+            }),
+            (Speaker::Assistant, text) => Entry::Reply(Reply {
+                text,
+                ..Reply::default()
+            }),
+        };
+        let entries = history[too_old.map_or(0, |place| place + 1)..].iter().map(entry);
+        self.begin_with(id, Transcript::of(entries.collect())).await
+    }
+
+    pub(super) async fn copy_transcript(
+        &self,
+        from: TurnPosition,
+        to: ConversationId,
+    ) -> Result<(), WriteError> {
+        let transcript = Transcript::load(
+            &self.shared.trees.contents,
+            from.conversation_id,
+            Some(from.turn_id),
+            |_| true,
+        );
+        self.begin_with(to, transcript).await
+    }
+
+    async fn begin_with(&self, id: ConversationId, transcript: Transcript) -> Result<(), WriteError> {
+        if transcript.entries.is_empty() {
+            return Ok(());
+        }
+        // This page comes before those of all turns.
+        let key = Contents::key(id, TurnId::from_ulid(Ulid::nil()), ContentName::Page(0));
+        self.shared.trees.contents.put(key, &transcript.into_page()).await
+    }
+}

@@ -1,0 +1,86 @@
+//! A model that fails, and a node that is killed.
+
+use serde_json::json;
+use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::conversation::{ended_turn, open_at};
+use troupe_tests::{ClusterOptions, eventually};
+
+use super::script::{Script, Step, assert_grow, calls, follow_up, rows, texts, wait_found};
+
+#[tokio::test]
+async fn rules_stand_in_for_a_failed_model_and_results_are_kept() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    script.then([
+        calls("lab__weigh_sample", json!({ "n": 7 })),
+        Step::Refuses(402, "the credit is used up"),
+    ]);
+    let first = node.ask("how heavy is it?").await;
+    let answer = first["answer"].as_str().unwrap();
+    assert!(
+        answer.contains("7: done")
+            && answer.contains("built-in rules")
+            && answer.contains("credit is used up"),
+        "{answer}"
+    );
+    let status = node.cli(&["status"]).await.ok();
+    assert!(status.contains("warning") && status.contains("402"), "{status}");
+
+    script.then([Step::Refuses(402, "the credit is used up")]);
+    let second = follow_up(&node, &first, "what is 2 + 3?").await;
+    assert!(
+        second["answer"].as_str().unwrap().starts_with("2 + 3 = 5"),
+        "{second:#}"
+    );
+    script.then([Step::Says("Back again.")]);
+    follow_up(&node, &first, "and now?").await;
+    assert_grow(&script.requests());
+    assert!(
+        texts(&script.last_request(), "assistant")
+            .iter()
+            .any(|text| text.starts_with("2 + 3 = 5"))
+    );
+}
+
+#[tokio::test]
+async fn a_chain_of_three_tools_ends_at_another_node() {
+    let script = Script::start(200_000, 0).await;
+    let mut cluster = ClusterOptions::default()
+        .environment("TROUPE_CONVERSATION_APPROVAL", "auto")
+        .start(3)
+        .await;
+    script.connect(&cluster.nodes[0]).await;
+    for node in &cluster.nodes {
+        wait_found(&node.api).await;
+    }
+    let (victim, api) = (2, cluster.nodes[0].api.clone());
+    let id = open_at(&cluster, victim).await;
+    script.then([
+        calls("lab__discard_sample", json!({ "n": 1 })),
+        calls("lab__list_samples", json!({ "n": 500 })),
+        Step::Hangs,
+        calls("lab__mail_report", json!({ "n": 1 })),
+        Step::Says("All done."),
+    ]);
+    let said = json!({ "text": "discard sample 1, list the rest, and mail the report" });
+    api.post(&format!("/api/v1/conversations/{id}/messages"), &said)
+        .await
+        .ok();
+    eventually("the third request", SETTLED_WITHIN, async || {
+        (script.requests().len() == 3).then_some(())
+    })
+    .await;
+    cluster.kill(victim).await;
+
+    let turn = ended_turn(&api, &id).await;
+    assert_eq!(
+        (&turn["status"], &turn["answer"]),
+        (&json!("answered"), &json!("All done."))
+    );
+    assert_eq!(
+        script.tool_calls(),
+        ["discard_sample", "list_samples", "mail_report"]
+    );
+    assert_grow(&script.requests());
+    assert!(texts(&script.last_request(), "tool")[1] == rows(500));
+}

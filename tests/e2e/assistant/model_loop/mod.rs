@@ -1,0 +1,7 @@
+//! The loop that a language model leads, seen from the model's side: a stand-in records each request and replies by script.
+
+mod failures;
+mod offers;
+mod results;
+mod script;
+mod transcript;

@@ -1,0 +1,76 @@
+//! The tools that the model is offered.
+
+use serde_json::json;
+
+use super::script::{Script, Step, assert_grow, calls, follow_up, texts, tool_names};
+
+#[tokio::test]
+async fn all_permitted_tools_are_offered_while_they_fit() {
+    let script = Script::start(200_000, 20).await;
+    let node = script.node().await;
+    script.then([Step::Says("Hej.")]);
+    let first = node.ask("Hur tung är den?").await;
+    let request = script.last_request();
+    let names = tool_names(&request);
+    assert_eq!(names.iter().filter(|name| name.starts_with("lab__")).count(), 25);
+    assert!(
+        names.contains(&"troupe__list_servers") && !names.contains(&"find_tools"),
+        "{names:?}"
+    );
+
+    node.cli(&["server", "disable", "lab"]).await.ok();
+    troupe_tests::eventually(
+        "the tools are gone",
+        troupe_tests::cluster::SETTLED_WITHIN,
+        async || {
+            let found = node.api.get("/api/v1/tools/search?q=weigh").await.ok();
+            (!found.to_string().contains("weigh_sample")).then_some(())
+        },
+    )
+    .await;
+    script.then([calls("lab__weigh_sample", json!({ "n": 1 })), Step::Says("Nej.")]);
+    follow_up(&node, &first, "Väg den.").await;
+    let request = script.last_request();
+    assert!(
+        tool_names(&request)
+            .iter()
+            .all(|name| name.starts_with("troupe__"))
+    );
+    assert!(texts(&request, "tool")[0].contains("no tool has this name") && script.tool_calls().is_empty());
+}
+
+#[tokio::test]
+async fn among_many_tools_the_model_finds_what_it_needs_and_keeps_it() {
+    let script = Script::start(200_000, 300).await;
+    let node = script.node().await;
+    let searches = vec![
+        ("find_tools", json!({ "query": "weigh a sample" })),
+        // It was not offered, but it is permitted.
+        ("lab__gauge_299", json!({ "n": 1 })),
+        ("find_tools", json!({ "query": "zzz", "server": "lab" })),
+    ];
+    script.then([
+        Step::Calls(searches),
+        calls("lab__weigh_sample", json!({ "n": 1 })),
+        calls("lab__weigh_sample", json!({ "n": "one" })),
+        Step::Says("十グラムです。"),
+    ]);
+    let answer = node.ask("重さは？").await;
+    assert_eq!(answer["answer"], "十グラムです。", "{answer:#}");
+    script.then([Step::Says("Gern.")]);
+    follow_up(&node, &answer, "now send the report by mail").await;
+
+    let requests = script.requests();
+    assert_grow(&requests);
+    assert_eq!(script.tool_calls(), ["gauge_299", "weigh_sample"]);
+    assert!(tool_names(&requests[0]).len() < 20 && tool_names(&requests[0])[0] == "find_tools");
+    assert!(tool_names(&requests[1]).contains(&"lab__weigh_sample"));
+    assert!(tool_names(&requests[4]).contains(&"lab__mail_report"));
+    let results = texts(&requests[4], "tool");
+    assert!(
+        results[0].contains("lab__weigh_sample") && results[2].contains("lab__gauge_150"),
+        "{results:#?}"
+    );
+    assert_eq!(results[1], "gauge_299 1: done");
+    assert!(results[4].contains("integer"), "{}", results[4]);
+}

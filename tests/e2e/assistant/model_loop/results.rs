@@ -1,0 +1,173 @@
+//! Results and attachments reach the model unchanged.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use troupe_tests::chromium::{Chromium, Site};
+use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::{NodeOptions, eventually, parts};
+
+use super::script::{PIXEL, Script, Step, calls, rows, texts};
+
+fn has_picture(request: &Value, beginning: &str) -> bool {
+    request["messages"]
+        .to_string()
+        .contains(&format!(r#""url":"data:image/{beginning}"#))
+}
+
+#[tokio::test]
+async fn results_arrive_unchanged_and_large_ones_are_read_by_range() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    let list = |count: u64| ("lab__list_samples", json!({ "n": count }));
+    script.then([
+        Step::Calls(vec![
+            list(120),
+            ("lab__photograph_sample", json!({ "n": 1 })),
+            list(500),
+        ]),
+        Step::Calls(vec![list(3_000)]),
+        Step::ReadsOn,
+        Step::Says("Read."),
+    ]);
+    let answer = node.ask("list the samples").await;
+    assert_eq!(answer["answer"], "Read.", "{}", answer["answer"]);
+    let request = script.last_request();
+    let results = texts(&request, "tool");
+    assert!(rows(500).len() > 48 * 1024, "more than a step holds");
+    assert!(results[0] == rows(120) && results[2] == rows(500));
+    assert!(has_picture(&request, &format!("png;base64,{PIXEL}\"")));
+
+    let (whole, (shown, note)) = (rows(3_000), results[3].rsplit_once("\n\n[").unwrap());
+    let rest = whole.strip_prefix(shown).unwrap();
+    assert!(
+        results[4].contains(&rest.chars().take(50_000).collect::<String>()),
+        "{note}"
+    );
+
+    // Nobody else reads it, and it goes with its conversation.
+    let arguments = json!({ "arguments": answer["calls"][4]["arguments"] });
+    let read = async |api: &troupe_tests::Api| {
+        let answer = api
+            .post("/api/v1/servers/troupe/tools/read_result/call", &arguments)
+            .await;
+        answer.text.contains("geprüft")
+    };
+    let key = node
+        .api
+        .post("/api/v1/keys", &json!({ "name": "eve", "role": "user" }))
+        .await
+        .ok();
+    assert!(read(&node.api).await && !read(&node.api.with_key(key["secret"].as_str())).await);
+    node.api
+        .delete(&format!(
+            "/api/v1/conversations/{}",
+            answer["conversation_id"].as_str().unwrap()
+        ))
+        .await
+        .ok();
+    assert!(!read(&node.api).await);
+}
+
+#[tokio::test]
+async fn attachments_arrive_in_the_message() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    let (lease, orders) = (
+        node.scratch().join("lease.txt"),
+        node.scratch().join("orders.csv"),
+    );
+    std::fs::write(&lease, "The rent is 950 euros a month.").unwrap();
+    let lines: String = (1..=1_000).map(|number| format!("{number},0.10\n")).collect();
+    std::fs::write(&orders, format!("order_id,amount\n{lines}")).unwrap();
+    let sql = json!({ "sql": "SELECT sum(amount) FROM orders WHERE order_id < 778" });
+    script.then([calls("troupe__query_tables", sql), Step::Says("Summed.")]);
+    let (lease, orders) = (lease.display().to_string(), orders.display().to_string());
+    node.cli(&["ask", "--file", &lease, "--file", &orders, "Was steht drin?"])
+        .await
+        .ok();
+    let request = script.last_request();
+    let message = &texts(&request, "user")[0];
+    assert!(
+        message.contains("The rent is 950 euros a month.") && message.contains("order_id"),
+        "{message}"
+    );
+    assert!(message.len() < 3_000, "{message}");
+    assert!(texts(&request, "tool")[0].contains("77.7"), "{request:#}");
+
+    script.then([Step::Says("Green.")]);
+    let picture =
+        json!({ "type": "image_url", "image_url": { "url": format!("data:image/png;base64,{PIXEL}") } });
+    let content = json!([{ "type": "text", "text": "What colour is it?" }, picture]);
+    let chat = json!({ "model": "troupe", "messages": [{ "role": "user", "content": content }] });
+    node.api.post("/v1/chat/completions", &chat).await.ok();
+    assert!(
+        has_picture(&script.last_request(), &format!("png;base64,{PIXEL}\"")),
+        "{:#}",
+        script.last_request()["messages"]
+    );
+}
+
+#[tokio::test]
+async fn speech_in_then_the_screen_then_a_server_then_speech_out() {
+    let site = Site::start("<title>Lab</title><h1>Sample 41</h1>").await;
+    let (Some(models), Some(browser)) = (
+        parts::speech_models(),
+        Chromium::start(&site.url("127.0.0.1", "/")).await,
+    ) else {
+        return;
+    };
+    let script = Script::start(200_000, 0).await;
+    let options = NodeOptions::default()
+        .models(models)
+        .environment("TROUPE_GLAZYR_CDP_URL", &browser.url());
+    let node = script.node_with(options).await;
+    eventually("a connection to the browser", SETTLED_WITHIN, async || {
+        node.api.try_get("/api/v1/screen?max_age_ms=0").await
+    })
+    .await;
+    let spoken = async |text: &str| {
+        let body = json!({ "model": "hibari", "input": text, "response_format": "wav" });
+        let sound = node
+            .api
+            .request(Method::POST, "/v1/audio/speech")
+            .json(&body)
+            .send()
+            .await
+            .unwrap();
+        let file =
+            reqwest::multipart::Part::bytes(sound.bytes().await.unwrap().to_vec()).file_name("speech.wav");
+        let form = reqwest::multipart::Form::new()
+            .part("file", file)
+            .text("model", "whisper-1")
+            .text("response_format", "text");
+        let heard = node
+            .api
+            .request(Method::POST, "/v1/audio/transcriptions")
+            .multipart(form)
+            .send()
+            .await;
+        heard.unwrap().text().await.unwrap().to_lowercase()
+    };
+    script.then([
+        calls("troupe__look_at_screen", json!({})),
+        calls("lab__weigh_sample", json!({ "n": 41 })),
+        Step::Says("The sample is very light."),
+    ]);
+    let answer = node.ask(&spoken("How heavy is this sample?").await).await;
+    let request = script.last_request();
+    assert!(texts(&request, "user")[0].contains("heavy"), "{request:#}");
+    assert!(
+        texts(&request, "tool")[0].contains("Sample 41") && has_picture(&request, ""),
+        "{:?}",
+        texts(&request, "tool")
+    );
+    assert_eq!(
+        (&answer["screen"]["title"], script.tool_calls()),
+        (&json!("Lab"), vec!["weigh_sample".to_owned()])
+    );
+    assert!(
+        spoken(answer["answer"].as_str().unwrap())
+            .await
+            .contains("sample is very light")
+    );
+}
