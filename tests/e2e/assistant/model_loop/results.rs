@@ -57,7 +57,7 @@ async fn results_arrive_unchanged_and_large_ones_are_read_by_range() {
         .post("/api/v1/keys", &json!({ "name": "eve", "role": "user" }))
         .await
         .ok();
-    assert!(read(&node.api).await && !read(&node.api.with_key(key["secret"].as_str())).await);
+    assert!(read(&node.api).await && !read(&node.api.with_key(key["key"].as_str())).await);
     node.api
         .delete(&format!(
             "/api/v1/conversations/{}",
@@ -82,7 +82,7 @@ async fn attachments_arrive_in_the_message() {
     let sql = json!({ "sql": "SELECT sum(amount) FROM orders WHERE order_id < 778" });
     script.then([calls("troupe__query_tables", sql), Step::Says("Summed.")]);
     let (lease, orders) = (lease.display().to_string(), orders.display().to_string());
-    node.cli(&["ask", "--file", &lease, "--file", &orders, "Was steht drin?"])
+    node.cli(&["ask", "--document", &lease, "--document", &orders, "Was steht drin?"])
         .await
         .ok();
     let request = script.last_request();
