@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use troupe_actors::{
-    builtin::{DESCRIPTION, SERVER_NAME},
+    builtin::{SERVER_NAME, tools::DESCRIPTION},
     conversation::model_services::{Introduction, IntroductionLookup},
     registry::RegistryHandle,
     session::instructions::ServerInstructions,

@@ -181,7 +181,7 @@ impl Thinking {
         let system = briefing.text(attempt.budget);
         let names = attempt.transcript.tools.iter();
         let tools: Vec<FunctionTool> = names.filter_map(|name| attempt.tools.function(name)).collect();
-        let fixed_bytes = system.len() + tools.iter().map(FunctionTool::bytes).sum::<usize>();
+        let fixed_bytes = system.len() + attempt.tools.bytes(&attempt.transcript.tools);
         let mut request = ChatRequest {
             messages: vec![ChatMessage::System(system)],
             tools,

@@ -82,9 +82,16 @@ async fn attachments_arrive_in_the_message() {
     let sql = json!({ "sql": "SELECT sum(amount) FROM orders WHERE order_id < 778" });
     script.then([calls("troupe__query_tables", sql), Step::Says("Summed.")]);
     let (lease, orders) = (lease.display().to_string(), orders.display().to_string());
-    node.cli(&["ask", "--document", &lease, "--document", &orders, "Was steht drin?"])
-        .await
-        .ok();
+    node.cli(&[
+        "ask",
+        "--document",
+        &lease,
+        "--document",
+        &orders,
+        "Was steht drin?",
+    ])
+    .await
+    .ok();
     let request = script.last_request();
     let message = &texts(&request, "user")[0];
     assert!(

@@ -124,6 +124,7 @@ async fn an_expired_turn_ends_without_calls() {
         },
     };
     let begun = Unfinished {
+        model: None,
         turn_id: event.turn_id,
         principal: ada(),
         since: yesterday,

@@ -30,6 +30,9 @@ pub const GENERAL: [&str; 5] = [
 ];
 /// OpenAI accepts no more functions in a request.
 const FUNCTIONS_MAX: usize = 128;
+/// The JSON around each function.
+const FRAME_BYTES: usize = 70;
+const FIND_TOOLS_BYTES: usize = 330;
 
 /// The name under which a model knows a tool. A call of an unknown function has no server.
 pub fn function_name(server: &str, tool: &str) -> String {
@@ -84,9 +87,18 @@ impl Toolset {
         })
     }
 
-    fn bytes<'a>(&self, names: impl IntoIterator<Item = &'a String>) -> usize {
-        let functions = names.into_iter().filter_map(|name| self.function(name));
-        functions.map(|function| function.bytes()).sum()
+    /// About how much of a request these functions take.
+    pub fn bytes<'a>(&self, names: impl IntoIterator<Item = &'a String>) -> usize {
+        names.into_iter().filter_map(|name| self.bytes_of(name)).sum()
+    }
+
+    fn bytes_of(&self, name: &str) -> Option<usize> {
+        let own_bytes = match self.0.get(name) {
+            Some(tool) => tool.description.len() + tool.input_schema.bytes(),
+            None if name == FIND_TOOLS => FIND_TOOLS_BYTES,
+            None => return None,
+        };
+        Some(FRAME_BYTES + name.len() + own_bytes)
     }
 
     /// Adds tools that may be useful, as far as there is room.
@@ -117,10 +129,10 @@ impl Toolset {
     ) {
         let mut bytes = self.bytes(&*offered);
         for name in names {
-            let Some(function) = self.function(name).filter(|_| !offered.contains(name)) else {
+            let Some(own_bytes) = self.bytes_of(name).filter(|_| !offered.contains(name)) else {
                 continue;
             };
-            let with_it = bytes + function.bytes();
+            let with_it = bytes + own_bytes;
             if with_it <= bytes_max && offered.len() < count_max {
                 offered.push(name.clone());
                 bytes = with_it;

@@ -51,6 +51,11 @@ impl InputSchema {
     pub fn read(&self) -> Value {
         serde_json::from_str(self.0.get()).unwrap_or_default()
     }
+
+    /// The length of its text.
+    pub fn bytes(&self) -> usize {
+        self.0.get().len()
+    }
 }
 
 impl PartialEq for InputSchema {
