@@ -147,7 +147,7 @@ impl DocumentsHandle {
         let mut all: Vec<(Computed, String)> = Vec::new();
         for id in ids {
             let entry = self.entry(id, principal).await?;
-            let (Some(segment), Some(derived)) = (&entry.segment, entry.record.derived()) else {
+            let (Some(segment), Some(derived)) = (&entry.segment, entry.derived()) else {
                 continue;
             };
             let (question, dated) = (search.text.clone(), dated.clone());
@@ -234,7 +234,7 @@ impl DocumentsHandle {
             let Ok(entry) = self.entry(*id, principal).await else {
                 continue;
             };
-            let (Some(segment), Some(derived)) = (&entry.segment, entry.record.derived()) else {
+            let (Some(segment), Some(derived)) = (&entry.segment, entry.derived()) else {
                 continue;
             };
             let last = segment.len().checked_sub(1).and_then(|last| segment.place(last));

@@ -60,7 +60,7 @@ pub struct SearchResult {
 
 /// A document with its segment, if this node has loaded the segment.
 fn searched(entry: Arc<Entry>) -> Option<(Arc<Entry>, Searched)> {
-    let (id, segment) = (entry.record.derived()?.segment.clone(), entry.segment.clone()?);
+    let (id, segment) = (entry.derived()?.segment.clone(), entry.segment.clone()?);
     Some((entry, Searched { id, segment }))
 }
 
@@ -351,7 +351,7 @@ impl DocumentsHandle {
         segment: &Segment,
         number: usize,
     ) -> Result<Option<Passage>, DocumentError> {
-        let (Some(place), Some(derived)) = (segment.place(number), entry.record.derived()) else {
+        let (Some(place), Some(derived)) = (segment.place(number), entry.derived()) else {
             return Ok(None);
         };
         let files = &self.shared.tools.files;

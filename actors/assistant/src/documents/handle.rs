@@ -129,7 +129,7 @@ impl DocumentsHandle {
         };
         // Requests before the start of the actor need a view, too.
         let (documents, collections) = tools.trees.read()?;
-        let view = View::new(documents, collections, &Segments::new());
+        let view = View::default().renewed(documents, collections, &Segments::new());
         let shared = Arc::new(DocumentsContext {
             tools,
             passages,

@@ -154,8 +154,9 @@ impl Documents {
     /// Reads all records and publishes the view.
     fn read(&self) -> Result<(), ActorError> {
         let (documents, collections) = self.shared.tools.trees.read()?;
+        let before = self.shared.view.load_full();
         self.shared
-            .publish(View::new(documents, collections, &self.segments));
+            .publish(before.renewed(documents, collections, &self.segments));
         Ok(())
     }
 
@@ -192,7 +193,7 @@ impl Documents {
         let to_load: HashMap<BlobId, bool> = view
             .documents
             .values()
-            .filter(|entry| entry.segment.is_none())
+            .filter(|entry| !entry.is_loaded())
             .filter_map(|entry| entry.record.derived())
             .map(|derived| (derived.segment.clone(), derived.has_vectors_of(kind)))
             .collect();
@@ -420,6 +421,8 @@ impl Actor for Documents {
                         before.cancel();
                     }
                 }
+                // A loaded index may have replaced an earlier one.
+                self.settle(false, ctx);
             }
             DocumentsMessage::WorkEnded(id, is_retried) => {
                 if is_retried {

@@ -69,7 +69,7 @@ impl DocumentsHandle {
         entries.truncate(DOCUMENTS_MAX);
         let mut texts = Vec::new();
         for entry in entries {
-            if let Some(derived) = entry.record.derived() {
+            if let Some(derived) = entry.derived() {
                 let files = &self.shared.tools.files;
                 // The search itself reports a text that no node has.
                 texts.extend(files.get(&derived.text, Deadline::within(FETCH_WITHIN)).await);

@@ -10,7 +10,7 @@ use troupe_protocol::text::with_visible_marks;
 use troupe_protocol::time::Timestamp;
 
 use super::index::Segment;
-use super::record::{Changed, CollectionRecord, DocumentRecord, Stage};
+use super::record::{Changed, CollectionRecord, Derived, DocumentRecord, Stage};
 use troupe_runtime::store::BlobId;
 
 /// A document, and its passages if this node has loaded them.
@@ -18,9 +18,22 @@ use troupe_runtime::store::BlobId;
 pub struct Entry {
     pub record: DocumentRecord,
     pub segment: Option<Arc<Segment>>,
+    /// The text and index that `segment` belongs to, while the newer ones of the record are being loaded. A document that gets
+    /// its vectors later, or is read again, thus never disappears from searches.
+    earlier: Option<Derived>,
 }
 
 impl Entry {
+    /// The text and index that readers use.
+    pub fn derived(&self) -> Option<&Derived> {
+        self.earlier.as_ref().or_else(|| self.record.derived())
+    }
+
+    /// Whether the index that the record names is loaded.
+    pub fn is_loaded(&self) -> bool {
+        self.segment.is_some() && self.earlier.is_none()
+    }
+
     /// As the API returns it.
     pub fn shown(&self) -> Document {
         self.record.shown(self.segment.is_some())
@@ -36,7 +49,8 @@ pub struct View {
 /// The segments that are loaded.
 pub type Segments = HashMap<BlobId, Arc<Segment>>;
 
-fn entry(mut record: DocumentRecord, segments: &Segments) -> Arc<Entry> {
+/// `before`: the entry of the same document until now.
+fn entry(mut record: DocumentRecord, segments: &Segments, before: Option<&Arc<Entry>>) -> Arc<Entry> {
     // Release 0.1 took names with direction marks.
     if let Cow::Owned(visible) = with_visible_marks(&record.name) {
         record.name = visible;
@@ -44,13 +58,22 @@ fn entry(mut record: DocumentRecord, segments: &Segments) -> Arc<Entry> {
     let segment = record
         .derived()
         .and_then(|derived| segments.get(&derived.segment));
-    let segment = segment.cloned();
-    Arc::new(Entry { record, segment })
+    let before = before.filter(|before| before.segment.is_some() && record.derived().is_some());
+    let (segment, earlier) = match (segment, before) {
+        (None, Some(before)) => (before.segment.clone(), before.derived().cloned()),
+        (segment, _) => (segment.cloned(), None),
+    };
+    Arc::new(Entry {
+        record,
+        segment,
+        earlier,
+    })
 }
 
 impl View {
-    /// The view of these records, with the loaded segments.
-    pub fn new(
+    /// The view that follows this one: of these records, with the loaded segments.
+    pub fn renewed(
+        &self,
         records: Vec<DocumentRecord>,
         collections: Vec<CollectionRecord>,
         segments: &Segments,
@@ -59,7 +82,10 @@ impl View {
         let collections = collections.into_iter();
         Self {
             documents: records
-                .map(|record| (record.id, entry(record, segments)))
+                .map(|record| {
+                    let before = self.documents.get(&record.id);
+                    (record.id, entry(record, segments, before))
+                })
                 .collect(),
             collections: collections.map(|record| (record.name.clone(), record)).collect(),
         }
@@ -69,7 +95,8 @@ impl View {
     pub fn take(&mut self, changed: Changed, segments: &Segments) {
         match changed {
             Changed::Document(Some(id), Some(record)) => {
-                drop(self.documents.insert(id, entry(record, segments)))
+                let entry = entry(record, segments, self.documents.get(&id));
+                self.documents.insert(id, entry);
             }
             Changed::Document(Some(id), None) => drop(self.documents.remove(&id)),
             Changed::Collection(Some(name), Some(record)) => drop(self.collections.insert(name, record)),
@@ -81,12 +108,8 @@ impl View {
 
     /// Adds segments that were loaded since.
     pub fn load(&mut self, segments: &Segments) {
-        for known in self
-            .documents
-            .values_mut()
-            .filter(|known| known.segment.is_none())
-        {
-            let loaded = entry(known.record.clone(), segments);
+        for known in self.documents.values_mut().filter(|known| !known.is_loaded()) {
+            let loaded = entry(known.record.clone(), segments, None);
             if loaded.segment.is_some() {
                 *known = loaded;
             }
@@ -164,7 +187,13 @@ impl View {
     /// The blobs that are needed.
     pub fn blobs(&self) -> HashSet<BlobId> {
         let records = self.documents.values().map(|entry| &entry.record);
-        records.flat_map(DocumentRecord::blobs).cloned().collect()
+        let earlier = self.documents.values().filter_map(|entry| entry.earlier.as_ref());
+        let earlier = earlier.flat_map(|derived| [&derived.text, &derived.segment]);
+        records
+            .flat_map(DocumentRecord::blobs)
+            .chain(earlier)
+            .cloned()
+            .collect()
     }
 
     /// The files of documents that have failed.
@@ -172,5 +201,58 @@ impl View {
         let records = self.documents.values().map(|entry| &entry.record);
         let failed = records.filter(|record| matches!(record.stage, Stage::Failed { .. }));
         failed.map(|record| record.file.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::documents::record::Giver;
+
+    fn record(id: DocumentId, text: &[u8], segment: &[u8]) -> DocumentRecord {
+        DocumentRecord {
+            id,
+            name: "p1020.png".to_owned(),
+            media_type: "image/png".to_owned(),
+            size_bytes: 4,
+            collection: CollectionName::default(),
+            giver: Giver::of(&Principal::anonymous()),
+            created_at: Timestamp::from_unix_ms(0),
+            file: BlobId::of(b"file"),
+            stage: Stage::Ready(Derived {
+                text: BlobId::of(text),
+                segment: BlobId::of(segment),
+                passages: 1,
+                pages: None,
+                has_vectors: false,
+                vector_kind: String::new(),
+                text_version: 0,
+            }),
+            passing_until: None,
+        }
+    }
+
+    #[test]
+    fn a_ready_document_stays_searchable_until_its_new_index_is_loaded() {
+        let id = DocumentId::from_ulid(ulid::Ulid::generate());
+        let (old, new) = (record(id, b"old", b"words"), record(id, b"new", b"vectors"));
+        let mut segments = Segments::from([(BlobId::of(b"words"), Arc::default())]);
+        let ready = View::default().renewed(vec![old.clone()], Vec::new(), &segments);
+        let mut changed = ready.clone();
+        changed.take(Changed::Document(Some(id), Some(new.clone())), &segments);
+        let views = [changed, ready.renewed(vec![new.clone()], Vec::new(), &segments)];
+        segments.insert(BlobId::of(b"vectors"), Arc::default());
+        for mut view in views {
+            let entry = &view.documents[&id];
+            assert!(entry.segment.is_some() && !entry.is_loaded());
+            assert!(entry.shown().status.is_final());
+            assert_eq!(entry.derived(), old.derived());
+            assert_eq!(view.blobs(), old.blobs().chain(new.blobs()).cloned().collect());
+
+            view.load(&segments);
+            assert!(view.documents[&id].is_loaded());
+            assert_eq!(view.documents[&id].derived(), new.derived());
+            assert_eq!(view.blobs(), new.blobs().cloned().collect());
+        }
     }
 }

@@ -142,7 +142,8 @@ impl Work<'_> {
             Some(derived) => self.known(derived).await?,
             None => self.read(record).await?,
         };
-        let segment = match needs_vectors {
+        // The model may have become ready while the file was read.
+        let segment = match self.tools.embedder.is_ready() {
             true => self.embed(segment, &passages, view).await?,
             false => segment,
         };

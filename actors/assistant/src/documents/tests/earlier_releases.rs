@@ -41,7 +41,7 @@ async fn sheet_of_an_earlier_release_is_read_again_and_computed() {
     let is_read_again = || {
         let view = bed.documents.view();
         let entry = &view.documents[&fees.id];
-        entry.segment.is_some() && !entry.record.is_outdated()
+        entry.is_loaded() && !entry.record.is_outdated()
     };
     eventually(PATIENCE, is_read_again).await.unwrap();
     let answer = bed.ask(fees.id, "What is the sum of Fee?", &ada).await;
