@@ -330,6 +330,14 @@ impl GuardsHandle {
         Some((uri.into_owned(), kept.filter(is_readable)))
     }
 
+    /// The server that gave a kept result to this principal, and its own address for it. `link`: as any endpoint writes it.
+    pub(crate) fn origin_of_kept(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
+        let (_, id) = link.rsplit_once(KEPT_SCHEME)?;
+        let kept = self.context.trees.kept.get(id).ok()??;
+        let is_own = kept.identity == self.context.policy.load().caller(principal).identity();
+        is_own.then(|| (kept.server, format!("{KEPT_SCHEME}{id}")))
+    }
+
     /// The answer to a request for a kept result.
     pub(crate) async fn read_kept(
         &self,

@@ -4,18 +4,22 @@
 //! reject the parameters. The gate decides on the parameters that the server will get, and a person approves exactly
 //! these. So no guard can bypass the access rules.
 
-use serde_json::value::RawValue;
+use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Value, json};
 use tokio::sync::oneshot;
+use troupe_protocol::access::Principal;
 use troupe_protocol::call_approval::{ApprovalId, CallApproval};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, ListKind, Profile, method, wants_input};
 
+use super::UpstreamsHandle;
 use super::server::UpstreamHandle;
 use crate::approvals::form::{self, FormAnswer};
 use crate::approvals::{ApprovalError, ApprovalsHandle, Grant, Question as Approval, wait_deadline};
 use crate::guards::{Checked, no_kept_result};
 use crate::policy::{CallContext, CallPermit, CallRefused};
+use crate::upstream::connection_key::OnBehalfOf;
 use crate::upstream::error::UpstreamError;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::questions::{Question, QuestionsTo};
@@ -48,6 +52,24 @@ impl Client<'_> {
     fn answer_about(&self, approval: &CallApproval) -> Option<FormAnswer> {
         let (id, answer) = self.answer?;
         (id == approval.id).then_some(answer)
+    }
+}
+
+impl UpstreamsHandle {
+    /// The result behind a link that a guard gave to this principal, as JSON. It is read as the link is, with the same checks.
+    pub async fn kept_result(&self, link: &str, principal: &Principal, deadline: Deadline) -> Option<String> {
+        let (server, uri) = self.gate().guards()?.origin_of_kept(link, principal)?;
+        let on_behalf_of = OnBehalfOf::principal(principal);
+        let upstream = self.get_for(&server, &on_behalf_of, deadline).await.ok()?;
+        let params = to_raw_value(&json!({ "uri": uri })).ok();
+        let mut options = CallOptions::on_behalf_of(principal.clone(), deadline);
+        options.source = self.source();
+        let reply = upstream.request(method::RESOURCES_READ, params, options).await;
+        let Ok(RawReply::Result(read)) = reply else {
+            return None;
+        };
+        let read: Value = serde_json::from_str(read.get()).ok()?;
+        read["contents"][0]["text"].as_str().map(str::to_owned)
     }
 }
 
