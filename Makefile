@@ -148,6 +148,7 @@ bench-documents: ## how fast and how well passages are found, how fast a PDF is 
 	$(CARGO) run --profile dist -- bench documents --models tests/.cache/models --corpus "$$questions/corpus.jsonl" \
 	    --queries "$$questions/queries.jsonl" --judgements "$$questions/judgements.jsonl"
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored documents::
+	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture general_tools::
 
 lint: ## formatting, clippy, licences and advisories
 	$(CARGO) fmt --all --check

@@ -53,7 +53,7 @@ mod virtual_server;
 use std::{path::PathBuf, process::ExitCode};
 
 use clap::{Args, CommandFactory, Parser, Subcommand, error::ErrorKind};
-use troupe_actors::{documents::parser_process, upstream::orphans};
+use troupe_actors::{builtin::calculator, documents::parser_process, upstream::orphans};
 
 use crate::bench::{self, BenchCommand};
 use client::Client;
@@ -207,6 +207,9 @@ enum Command {
         /// File type.
         kind: String,
     },
+    /// Calculate an expression from standard input; the node starts this command for each calculation.
+    #[command(name = calculator::COMMAND, hide = true)]
+    Calculate,
     /// End the server processes of a node that was killed; a shell runs this command after the node ends.
     #[command(name = orphans::COMMAND, hide = true)]
     EndOrphans {
@@ -248,6 +251,7 @@ pub fn run() -> ExitCode {
                 ExitCode::FAILURE
             };
         }
+        Some(Command::Calculate) => return calculator::serve_process(),
         Some(Command::EndOrphans { run }) => {
             orphans::end_orphans_of_run(&run);
             return ExitCode::SUCCESS;
@@ -329,6 +333,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         | Command::Service(_)
         | Command::Bench(_)
         | Command::ReadDocument { .. }
+        | Command::Calculate
         | Command::EndOrphans { .. } => Ok(ExitCode::SUCCESS),
     };
     // With `--json`, the standard error of a failed command is one document.

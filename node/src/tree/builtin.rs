@@ -4,14 +4,15 @@ use std::{sync::Arc, time::Instant};
 
 use serde_json::{Value, json};
 use troupe_actors::{
-    builtin::{Builtin, BuiltinServices, SERVER_NAME, document},
-    conversation::ToolCaller,
+    builtin::{Builtin, BuiltinServices, SERVER_NAME, calculator::Calculator, document},
+    conversation::ConversationsHandle,
     documents::DocumentsHandle,
     health::Health,
     policy::{Action, CallSource, PolicyHandle},
     registry::RegistryHandle,
     router::RouterHandle,
     runtime::System,
+    screen::GlazyrHandle,
     session::instructions::{ServerInstructions, longer_than_share},
     upstream::UpstreamsHandle,
 };
@@ -25,6 +26,8 @@ pub struct LookedAt<'a> {
     pub router: &'a RouterHandle,
     pub upstreams: &'a UpstreamsHandle,
     pub documents: &'a DocumentsHandle,
+    pub conversations: &'a ConversationsHandle,
+    pub screens: &'a GlazyrHandle,
     pub policy: &'a PolicyHandle,
 }
 
@@ -39,14 +42,13 @@ pub fn register(
         router,
         upstreams,
         documents,
+        conversations,
+        screens,
         policy,
     } = looked_at;
     let (policy, policy_of_tools) = (policy.clone(), policy.clone());
     let weak = upstreams.downgrade();
-    let caller = move || {
-        weak.upgrade()
-            .map(|upstreams| Arc::new(upstreams.through(CallSource::Mcp)) as Arc<dyn ToolCaller>)
-    };
+    let caller = move || Some(weak.upgrade()?.through(CallSource::Mcp));
     let services = BuiltinServices {
         registry: registry.clone(),
         is_shown: Arc::new(move |principal, server| {
@@ -60,7 +62,10 @@ pub fn register(
         health: Arc::new(health),
         router: router.clone(),
         documents: documents.clone(),
-        caller: Arc::new(caller),
+        upstreams: Arc::new(caller),
+        conversations: Arc::new(conversations.downgrade()),
+        screens: Arc::new(screens.downgrade()),
+        calculator: Calculator::new(std::env::current_exe().unwrap_or_default()),
         status: status(system.clone(), registry.clone(), router.clone(), upstreams),
         instructions: instructions(registry.clone(), upstreams),
     };

@@ -259,15 +259,6 @@ pub async fn build(
         &vision,
         &cluster,
     )?;
-    let fares = health.clone();
-    let looked_at = builtin::LookedAt {
-        registry: &registry,
-        router: &router,
-        upstreams: &upstreams,
-        documents: &documents,
-        policy: access.policy(),
-    };
-    builtin::register(system, looked_at, move || fares.view())?;
     let services = ConversationServices {
         store: store.clone(),
         router: router.clone(),
@@ -282,7 +273,7 @@ pub async fn build(
         },
         reranker: documents.reranker().clone(),
         for_model: troupe_actors::conversation::model_services::ModelServices {
-            attachments: None,
+            attachments: Some(Arc::new(documents.clone())),
 
             meter: None,
 
@@ -291,6 +282,17 @@ pub async fn build(
     };
     let (conversations, conversations_child) =
         ConversationsHandle::build(system, top.child("conversations"), services)?;
+    let fares = health.clone();
+    let looked_at = builtin::LookedAt {
+        registry: &registry,
+        router: &router,
+        upstreams: &upstreams,
+        documents: &documents,
+        conversations: &conversations,
+        screens: &glazyr,
+        policy: access.policy(),
+    };
+    builtin::register(system, looked_at, move || fares.view())?;
     let no_cluster = || StartError::Tree("this node does not belong to a cluster".to_owned());
     let parts_backed_up = Backups {
         store: store.clone(),

@@ -3,9 +3,9 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
-use troupe_protocol::document::{CollectionName, Document, DocumentId, FoundPassage, SimilarPicture};
+use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
 
-use super::server::{failed, read, said, structured};
+use super::server::{failed, failure, read, said, structured};
 use crate::conversation::answer::{CONFIDENCE, SHORT_ANSWER};
 use crate::documents::{DocumentError, DocumentsHandle, Figures, Search, SearchResult, cited};
 use troupe_gateway::upstream::BuiltinError;
@@ -24,7 +24,7 @@ const SAME_LIKENESS_MIN: f32 = 0.85;
 struct SearchDocuments {
     query: String,
     #[serde(default)]
-    documents: Vec<DocumentId>,
+    documents: Vec<String>,
     #[serde(default)]
     collection: Option<CollectionName>,
     #[serde(default)]
@@ -54,6 +54,10 @@ pub async fn search(
         collection,
         limit,
     } = read(arguments)?;
+    let wanted = match documents.find_all(&wanted, principal).await {
+        Ok(ids) => ids,
+        Err(error) => return Ok(failure(&error)),
+    };
     let search = Search {
         text: cited::in_english(&query).into_owned(),
         collection,
@@ -82,8 +86,7 @@ pub async fn search(
             let limit = search.limit.unwrap_or(PASSAGES_DEFAULT);
             let passages = documents.beginning(*only, limit, principal).await?;
             if let Some(answer) = passages.first().map(cited::beginning) {
-                let whole = cited::whole(&passages);
-                return Ok(Ok((passages, whole, answer, OVERVIEW_CONFIDENCE)));
+                return Ok(Ok((passages, answer, OVERVIEW_CONFIDENCE)));
             }
         }
         let SearchResult {
@@ -108,9 +111,8 @@ pub async fn search(
             }
             let confidence = cited::confidence(&search.text, &passages, &judgements);
             let answer = cited::answer(&search.text, &passages, &judgements);
-            let whole = cited::whole(&passages);
             let answer = cited::with_note(cited::hedged(answer, confidence), note.as_deref());
-            return Ok(Ok((passages, whole, answer, confidence)));
+            return Ok(Ok((passages, answer, confidence)));
         };
         let Figures {
             text: figures,
@@ -128,23 +130,34 @@ pub async fn search(
         let place = |found: &FoundPassage| (found.passage.document_id, found.passage.number);
         passages.retain(|found| place(found) != place(&first));
         passages.insert(0, first);
-        let whole = format!(
-            "From all rows of the table: {figures}\n\n{}",
-            cited::whole(&passages)
-        );
-        Ok::<_, DocumentError>(Ok((passages, whole, answer, confidence)))
+        Ok::<_, DocumentError>(Ok((passages, answer, confidence)))
     };
     Ok(match found.await {
-        Ok(Ok((passages, whole, answer, confidence))) => {
-            let mut result = structured(Value::String(whole), json!({ "passages": passages }));
+        Ok(Ok((passages, answer, confidence))) => {
+            let mut result = structured(
+                Value::String(in_words(&passages)),
+                json!({ "passages": passages }),
+            );
             // In hundredths: 0.81 rather than 0.8100000023841858
             let confidence = f64::from((100.0 * confidence).round()) / 100.0;
             result["_meta"] = json!({ SHORT_ANSWER: answer, CONFIDENCE: confidence });
             result
         }
         Ok(Err(unreadable)) => failed(&unreadable),
-        Err(error) => failed(&with_code(&error)),
+        Err(error) => failure(&error),
     })
+}
+
+/// The passages with their sources. What the table rules computed is left out: they guess, and a reader could not tell.
+fn in_words(passages: &[FoundPassage]) -> String {
+    let text = cited::whole(passages);
+    match passages.iter().any(|found| found.passage.text.starts_with('|')) {
+        true => format!(
+            "{}\n\nPassages show only some rows of a table. To filter, count or add up all rows, use query_tables.",
+            text.trim_end()
+        ),
+        false => text,
+    }
 }
 
 pub fn list(
@@ -180,15 +193,8 @@ pub async fn similar(
     deadline: Deadline,
 ) -> Result<Value, BuiltinError> {
     let FindSimilarPictures { picture } = read(arguments)?;
-    let is_meant = |document: &Document| document.name.eq_ignore_ascii_case(&picture);
-    let by_name = || documents.list(None, principal).into_iter().find(is_meant);
-    let id = picture.parse().ok().or_else(|| Some(by_name()?.id));
-    let Some(id) = id else {
-        return Ok(failed(&format!(
-            "image {picture:?} does not exist, or you do not have access to it"
-        )));
-    };
     let found = async {
+        let id = documents.find(&picture, principal).await?;
         documents.ready(&[id], principal, deadline).await?;
         documents.similar(id, principal).await
     };
@@ -197,7 +203,7 @@ pub async fn similar(
             Value::String(similar_in_words(&pictures)),
             json!({ "pictures": pictures }),
         ),
-        Err(error) => failed(&with_code(&error)),
+        Err(error) => failure(&error),
     })
 }
 
@@ -215,9 +221,4 @@ fn similar_in_words(pictures: &[SimilarPicture]) -> String {
     };
     let lines: Vec<String> = pictures.iter().map(line).collect();
     format!("Similar images:\n\n{}", lines.join("\n"))
-}
-
-fn with_code(error: &DocumentError) -> String {
-    use troupe_protocol::error::Coded;
-    format!("{error} ({})", error.code())
 }

@@ -9,20 +9,24 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
+use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::{Era, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 
+use super::calculator::Calculator;
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
-use super::{clock, documents};
-use crate::conversation::ToolCaller;
+use super::{chats, clock, documents, reading, screen};
+use crate::conversation::{ConversationsHandle, ToolCaller};
 use crate::documents::DocumentsHandle;
 use crate::router::RouterHandle;
+use crate::router::planner::chat::Picture;
 use crate::router::planner::{Arguments, schema};
+use crate::screen::GlazyrHandle;
 use troupe_gateway::registry::{Health, RegistryHandle};
 use troupe_gateway::session::instructions::ServerInstructions;
 use troupe_gateway::session::names;
-use troupe_gateway::upstream::{BuiltinError, BuiltinServer};
+use troupe_gateway::upstream::{BuiltinError, BuiltinServer, UpstreamsHandle};
 use troupe_runtime::Deadline;
 
 /// The revision of MCP in which the built-in server answers.
@@ -34,6 +38,9 @@ const FOUND_TOOLS_DEFAULT: usize = 5;
 
 /// Whether a caller has some access to a server.
 pub type ServerFilter = Arc<dyn Fn(&Principal, &ServerName) -> bool + Send + Sync>;
+
+/// Returns a service that itself holds the built-in server; nothing once the node is stopping. A handle would keep both alive.
+pub type WeakService<T> = Arc<dyn Fn() -> Option<T> + Send + Sync>;
 
 /// What the built-in server's tools look at.
 #[derive(Clone)]
@@ -49,8 +56,11 @@ pub struct BuiltinServices {
     pub router: RouterHandle,
     /// Uploaded documents.
     pub documents: DocumentsHandle,
-    /// Calls tools. Nothing once the node is stopping.
-    pub caller: Arc<dyn Fn() -> Option<Arc<dyn ToolCaller>> + Send + Sync>,
+    /// Calls tools, and reads the results that guards keep.
+    pub upstreams: WeakService<UpstreamsHandle>,
+    pub conversations: WeakService<ConversationsHandle>,
+    pub screens: WeakService<GlazyrHandle>,
+    pub calculator: Calculator,
     /// The node's status as the API shows it.
     pub status: Arc<dyn Fn() -> Value + Send + Sync>,
     /// The instructions of servers that clients have not read in full.
@@ -222,10 +232,10 @@ impl Builtin {
                 // An access rule denies the tool: the refusal of the call has the note of the rule.
             }
         }
-        let Some(caller) = (self.services.caller)() else {
-            return Ok(failed("the node is stopping; retry later"));
+        let Some(caller) = (self.services.upstreams)() else {
+            return Ok(stopping());
         };
-        match caller.call(&server, &tool, arguments, principal, deadline).await {
+        match ToolCaller::call(&caller, &server, &tool, arguments, principal, deadline).await {
             Ok(result) => Ok(result),
             Err(failure) => {
                 let advice = match failure.may_have_had_effects && !failure.is_retryable {
@@ -265,22 +275,26 @@ impl Builtin {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<Value, BuiltinError> {
+        let documents = &self.services.documents;
         match tool {
             "list_servers" => self.list_servers(arguments, principal).await,
             "find_tools" => self.find_tools(arguments, principal, deadline).await,
             "call_tool" => self.call_tool(arguments, principal, deadline).await,
-            "search_documents" => {
-                documents::search(&self.services.documents, arguments, principal, deadline).await
-            }
-            "list_documents" => documents::list(&self.services.documents, arguments, principal),
-            "find_similar_pictures" => {
-                documents::similar(&self.services.documents, arguments, principal, deadline).await
-            }
+            "search_documents" => documents::search(documents, arguments, principal, deadline).await,
+            "list_documents" => documents::list(documents, arguments, principal),
+            "find_similar_pictures" => documents::similar(documents, arguments, principal, deadline).await,
             "cluster_status" => {
                 let status = (self.services.status)();
                 Ok(structured(status.clone(), status))
             }
             "current_time" => clock::current_time(read(arguments)?, Timestamp::now()),
+            "calculate" => Ok(self.services.calculator.calculate(read(arguments)?).await),
+            "query_tables" => Ok(reading::tables(documents, read(arguments)?, principal, deadline).await),
+            "read_document" => Ok(reading::document(documents, read(arguments)?, principal, deadline).await),
+            "look_at_picture" => Ok(reading::picture(documents, read(arguments)?, principal, deadline).await),
+            "read_result" => Ok(reading::result(&self.services, read(arguments)?, principal, deadline).await),
+            "look_at_screen" => Ok(screen::look(&self.services, principal, deadline).await),
+            "search_chats" => Ok(chats::search(&self.services, read(arguments)?, principal).await),
             unknown => Err(BuiltinError::ToolNotFound(unknown.to_owned())),
         }
     }
@@ -389,6 +403,27 @@ pub(super) fn failed(text: &str) -> Value {
     json!({ "content": [{ "type": "text", "text": text }], "isError": true })
 }
 
+/// A failure with its stable code.
+pub(super) fn refused(code: Code, reason: impl fmt::Display) -> Value {
+    failed(&format!("{reason} ({code})"))
+}
+
+pub(super) fn failure(error: &(impl Coded + fmt::Display)) -> Value {
+    refused(error.code(), error)
+}
+
+pub(super) fn stopping() -> Value {
+    failed("the node is stopping; retry later")
+}
+
+/// A text, and the picture that it is about.
+pub(super) fn shown(text: &str, picture: Option<Picture>) -> Value {
+    let image =
+        |picture: Picture| json!({ "type": "image", "mimeType": picture.media_type, "data": picture.data });
+    let content = std::iter::once(json!({ "type": "text", "text": text })).chain(picture.map(image));
+    json!({ "content": content.collect::<Vec<_>>() })
+}
+
 /// A result for programs, with the same for clients that read text only: as JSON, or in words.
 pub(super) fn structured(text: Value, content: Value) -> Value {
     let text = match text {
@@ -441,6 +476,20 @@ mod tests {
         split_combined_name(&mut arguments, |_| true, |_| None);
         assert_eq!(arguments, mixed);
         assert!(check("call_tool", &arguments).is_err());
+    }
+
+    #[test]
+    fn general_tools_only_read_and_are_not_indexed() {
+        let indexed = tools::document().tools;
+        assert!(!super::super::general::tools().is_empty());
+        for tool in super::super::general::tools() {
+            assert!(tool.hints.read_only, "{}", tool.name);
+            assert!(
+                indexed.iter().all(|other| other.name != tool.name),
+                "{}",
+                tool.name
+            );
+        }
     }
 
     #[test]

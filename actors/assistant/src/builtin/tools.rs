@@ -6,6 +6,7 @@ use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
 use troupe_protocol::mcp::{Descriptor, ListKind, ToolDescriptor};
 
+use super::general;
 use crate::router::index::document::{ServerDocument, ToolDocument, ToolHints};
 
 /// The name under which the built-in server is reached.
@@ -23,6 +24,11 @@ const NOT_ROUTED: &[&str] = &["call_tool"];
 
 /// The tools, each an MCP tool description.
 pub fn descriptions() -> Vec<Value> {
+    [indexed(), general::descriptions()].concat()
+}
+
+/// The tools that need no language model.
+fn indexed() -> Vec<Value> {
     let read_only = json!({
         "readOnlyHint": true, "destructiveHint": false, "idempotentHint": true, "openWorldHint": false
     });
@@ -64,7 +70,7 @@ pub fn descriptions() -> Vec<Value> {
             "description": "Search the uploaded documents (contracts, reports, manuals, mails, notes, scans) for what they say about something. Answers with the passages that fit, each with its document and page.",
             "inputSchema": {"type": "object", "properties": {
                 "query": {"type": "string", "minLength": 1, "maxLength": 2000, "description": "The question, or what to look for, in plain words"},
-                "documents": {"type": "array", "items": {"type": "string"}, "maxItems": 16, "description": "Only in these documents, by their IDs"},
+                "documents": {"type": "array", "items": {"type": "string", "maxLength": 255, "description": "ID or file name"}, "maxItems": 16, "description": "Only in these documents, by their IDs"},
                 "collection": {"type": "string", "description": "Only in this collection"},
                 "limit": {"type": "integer", "minimum": 1, "maximum": 50, "default": 5, "description": "How many passages to return at most"},
             }, "required": ["query"], "additionalProperties": false},
@@ -115,26 +121,23 @@ pub fn descriptors() -> Vec<ToolDescriptor> {
 
 /// The built-in server as the index knows it.
 pub fn document() -> ServerDocument {
-    let name: Arc<str> = SERVER_NAME.into();
-    let tools = descriptions()
-        .into_iter()
-        .filter(|tool| !NOT_ROUTED.iter().any(|hidden| tool["name"] == *hidden))
-        .map(|tool| {
-            let text = |field: &str| tool[field].as_str().map(str::to_owned);
-            Arc::new(ToolDocument {
-                server: Arc::clone(&name),
-                name: text("name").unwrap_or_default(),
-                title: text("title"),
-                description: text("description").unwrap_or_default(),
-                input_schema: tool["inputSchema"].clone().into(),
-                hints: ToolHints::from_annotations(tool.get("annotations")),
-            })
-        })
-        .collect();
+    let is_routed = |tool: &&Value| !NOT_ROUTED.iter().any(|hidden| tool["name"] == *hidden);
     ServerDocument {
-        name,
+        name: SERVER_NAME.into(),
         description: DESCRIPTION.to_owned(),
         prior: PRIOR,
-        tools,
+        tools: indexed().iter().filter(is_routed).map(tool_document).collect(),
     }
+}
+
+pub(super) fn tool_document(tool: &Value) -> Arc<ToolDocument> {
+    let text = |field: &str| tool[field].as_str().map(str::to_owned);
+    Arc::new(ToolDocument {
+        server: SERVER_NAME.into(),
+        name: text("name").unwrap_or_default(),
+        title: text("title"),
+        description: text("description").unwrap_or_default(),
+        input_schema: tool["inputSchema"].clone().into(),
+        hints: ToolHints::from_annotations(tool.get("annotations")),
+    })
 }

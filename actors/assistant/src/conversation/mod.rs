@@ -88,6 +88,7 @@ pub use error::ConversationError;
 pub use handle::{ConversationServices, ConversationsHandle};
 pub use messages::ConversationMessage;
 pub use record::ThreadKey;
+pub use searching::FoundTurn;
 pub use settings::ConversationSettings;
 pub use shared::EventReceiver;
 pub use state::TurnLimits;

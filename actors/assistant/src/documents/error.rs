@@ -5,6 +5,7 @@ use troupe_protocol::error::{Code, Coded};
 
 use super::DOCUMENTS_MAX;
 use super::reading::{KindError, ReadError};
+use super::sql::QueryError;
 use super::upload::NAME_BYTES_MAX;
 use troupe_runtime::store::{StoreError, WriteError};
 
@@ -13,6 +14,19 @@ pub enum DocumentError {
     /// The document does not exist, or the principal cannot see it.
     #[error("document {0} does not exist, or you do not have access to it")]
     NotFound(DocumentId),
+    /// No document that the principal can see has this name, or several have it before their extension.
+    #[error("{name:?} is not the name of exactly one document that you can read; {}", offer(.candidates))]
+    UnknownName { name: String, candidates: Vec<String> },
+    /// Reading the file has failed.
+    #[error("{name} cannot be read: {reason}")]
+    Failed { name: String, reason: String },
+    #[error("{name} has no page {page}, because it has {pages} pages; use `offset` or a lower `page`")]
+    NoPage { name: String, page: u32, pages: u32 },
+    /// Only images can be looked at.
+    #[error("{0:?} is not an image; use read_document to read its text")]
+    NothingToSee(String),
+    #[error(transparent)]
+    Query(#[from] QueryError),
     /// The collection does not exist, or the principal cannot see it.
     #[error("collection {0:?} does not exist, or you do not have access to it")]
     NoCollection(String),
@@ -76,6 +90,13 @@ pub enum DocumentError {
     Store(#[from] StoreError),
 }
 
+fn offer(candidates: &[String]) -> String {
+    match candidates {
+        [] => "you have no documents".to_owned(),
+        names => format!("use one of these: {}", names.join(", ")),
+    }
+}
+
 /// Why a file's name is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NameFault {
@@ -98,10 +119,13 @@ pub enum NameFault {
 impl Coded for DocumentError {
     fn code(&self) -> Code {
         match self {
-            Self::NotFound(_) | Self::NoCollection(_) => Code::DocumentNotFound,
+            Self::NotFound(_) | Self::NoCollection(_) | Self::UnknownName { .. } => Code::DocumentNotFound,
+            Self::Query(QueryError::TooSlow) => Code::DeadlineExceeded,
+            Self::Query(_) | Self::NoPage { .. } | Self::NothingToSee(_) => Code::ArgumentsInvalid,
             Self::ForeignCollection(_) => Code::Forbidden,
             Self::Kind(_) => Code::DocumentKindUnknown,
             Self::Unreadable(_)
+            | Self::Failed { .. }
             | Self::FileMissing
             | Self::NoText(_)
             | Self::NotImage(_)

@@ -134,6 +134,11 @@ impl Files {
         let _only_once = self.0.carrier.set(carrier);
     }
 
+    /// The transport, once the node has started.
+    pub fn carrier(&self) -> Option<&Arc<dyn Carrier>> {
+        self.0.carrier.get()
+    }
+
     /// Stores content on this node and on a majority of the nodes.
     ///
     /// # Errors
@@ -315,7 +320,7 @@ impl Files {
             return Ok(Some(content));
         }
         drop(locked);
-        let carrier = self.0.carrier.get();
+        let carrier = self.carrier();
         let carrier =
             carrier.ok_or_else(|| DocumentError::Copies("this node is still starting; retry".to_owned()))?;
         let fetched = carrier

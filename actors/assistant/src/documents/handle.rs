@@ -8,7 +8,7 @@ use bytes::Bytes;
 use tokio::sync::watch;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{Attachment, Collection, CollectionName, Document, DocumentId};
-use troupe_protocol::id::ActorPath;
+use troupe_protocol::id::{ActorPath, NodeId};
 
 use super::Documents;
 use super::error::DocumentError;
@@ -16,6 +16,7 @@ use super::files::{Carrier, Files};
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
 use super::record::{CollectionRecord, DocumentRecord, DocumentTrees};
+use super::sql::Databases;
 use super::table_cache::TableCache;
 use super::view::{Entry, Segments, View};
 use super::work::{ReadPicture, Tools};
@@ -53,6 +54,7 @@ pub(super) struct DocumentsContext {
     pub reranker: Reranker,
     pub cluster: ClusterHandle,
     pub tables: TableCache,
+    pub databases: Databases,
     pub view: ArcSwap<View>,
     /// Notified with each new view.
     changes: watch::Sender<()>,
@@ -136,6 +138,7 @@ impl DocumentsHandle {
             reranker,
             cluster,
             tables: TableCache::default(),
+            databases: Databases::default(),
             view: ArcSwap::from_pointee(view),
             changes: watch::Sender::new(()),
         });
@@ -345,6 +348,12 @@ impl DocumentsHandle {
     /// When the disk fails.
     pub async fn blob(&self, id: &BlobId) -> Result<Option<Bytes>, StoreError> {
         self.shared.tools.files.here(id).await
+    }
+
+    /// A blob of another node, which this node does not store; nothing if it cannot be fetched.
+    pub async fn blob_at(&self, node: NodeId, id: BlobId, deadline: Deadline) -> Option<Bytes> {
+        let carrier = self.shared.tools.files.carrier()?;
+        carrier.fetch(node, id, deadline).await.ok()?
     }
 
     /// Notified whenever a document may have changed.

@@ -13,6 +13,8 @@
 //!   `raised_cents`: 2.99 for "2⁹⁹ €"; `letters`: "Céline" for "celine"
 //! - `tables`: questions about figures; `computing`: which documents answer them; `table_cache`: tables that are kept for further
 //!   questions
+//! - `sql`: SQL over tables; `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text;
+//!   `lookup`: documents by name
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server
 //! - `record`: what is replicated; `files`: the blobs, and their way between nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions; `names`: misspelled
@@ -26,11 +28,14 @@ pub mod bench;
 mod cell_value;
 pub mod cited;
 mod computing;
+mod content;
 mod error;
+mod excerpt;
 mod files;
 mod finding;
 mod handle;
 pub mod index;
+mod lookup;
 mod meaning;
 mod names;
 pub mod parser_process;
@@ -39,6 +44,7 @@ mod raised_cents;
 pub mod reading;
 mod record;
 mod rerank;
+mod sql;
 mod table_cache;
 pub(crate) mod tables;
 mod units;
@@ -57,11 +63,14 @@ use troupe_protocol::document::DocumentId;
 use troupe_protocol::time::Timestamp;
 
 pub use computing::Figures;
+pub use content::{DocumentExcerpt, Length, Start};
 pub use error::DocumentError;
+pub use excerpt::Excerpt;
 pub use files::Carrier;
 pub use finding::{Search, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
+pub use sql::{QueryError, Rows, TableSource};
 pub use upload::NewDocument;
 pub use work::ReadPicture;
 
@@ -188,6 +197,7 @@ impl Documents {
         }
         self.is_settling = true;
         self.segments.retain(|id, _| needed.contains(id));
+        self.shared.databases.keep_only(&needed);
         self.settled.clone_from(&needed);
         let kind = self.shared.tools.embedder.kind();
         let to_load: HashMap<BlobId, bool> = view

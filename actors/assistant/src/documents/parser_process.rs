@@ -25,7 +25,7 @@ const PART_WITHIN: Duration = Duration::from_secs(120);
 /// Memory limit of the process, in bytes.
 const MEMORY_BYTES_MAX: u64 = 1024 * 1024 * 1024;
 /// Makes the allocator reserve memory in small portions (in KiB): reserved memory counts towards the limit.
-const RESERVE: (&str, &str) = ("MIMALLOC_ARENA_RESERVE", "32768");
+pub(crate) const RESERVE: (&str, &str) = ("MIMALLOC_ARENA_RESERVE", "32768");
 /// Limit on processor time, in seconds; it also ends a process whose node has failed.
 const WORK_SECONDS_MAX: u64 = 1_800;
 /// Readers recurse into nested content.
@@ -158,7 +158,7 @@ pub fn serve_process(kind: &str) -> bool {
     let Ok(kind) = kind.parse::<Kind>() else {
         return false;
     };
-    limit_process();
+    limit_process(MEMORY_BYTES_MAX, WORK_SECONDS_MAX);
     let work = move || {
         let mut stdout = io::stdout().lock();
         serve(kind, charset.as_deref(), io::stdin().lock(), |frame| {
@@ -196,13 +196,14 @@ fn serve(
     let _ = give(Frame::End(outcome));
 }
 
-fn limit_process() {
+/// Limits the further memory and the processor time of this process.
+pub(crate) fn limit_process(memory_bytes_max: u64, work_seconds_max: u64) {
     #[cfg(unix)]
     {
         use rustix::process::{Resource, Rlimit, setrlimit};
         for (resource, most) in [
-            (Resource::Data, held_bytes() + MEMORY_BYTES_MAX),
-            (Resource::Cpu, WORK_SECONDS_MAX),
+            (Resource::Data, held_bytes() + memory_bytes_max),
+            (Resource::Cpu, work_seconds_max),
             (Resource::Core, 0),
         ] {
             let limit = Rlimit {

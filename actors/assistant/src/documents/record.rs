@@ -64,6 +64,9 @@ pub enum Stage {
     Indexing {
         /// From 0 to 1.
         progress: f32,
+        /// The text, which can be read meanwhile. Release 0.2 ignores it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        text: Option<BlobId>,
     },
     /// The document can be searched.
     Ready(Derived),
@@ -161,7 +164,21 @@ impl DocumentRecord {
     /// The blobs that the document needs.
     pub fn blobs(&self) -> impl Iterator<Item = &BlobId> {
         let derived = self.derived().into_iter();
-        std::iter::once(&self.file).chain(derived.flat_map(|derived| [&derived.text, &derived.segment]))
+        let derived = derived.flat_map(|derived| [&derived.text, &derived.segment]);
+        let early = match &self.stage {
+            Stage::Indexing { text, .. } => text.as_ref(),
+            _ => None,
+        };
+        std::iter::once(&self.file).chain(derived).chain(early)
+    }
+
+    pub fn kind(&self) -> Kind {
+        Kind::of_media_type(&self.media_type).unwrap_or(Kind::Text)
+    }
+
+    /// Whether the file is a workbook, or has separated values.
+    pub fn is_sheet(&self) -> bool {
+        matches!(self.kind(), Kind::Csv | Kind::Xlsx) || self.media_type == OPEN_DOCUMENT_SHEET
     }
 
     /// Whether the document has expired.
@@ -172,11 +189,7 @@ impl DocumentRecord {
     /// Whether an earlier release made the text of a sheet, from which sums, signs of money or the days above a column may be missing. Its file is
     /// read again.
     pub fn is_outdated(&self) -> bool {
-        let is_sheet = matches!(
-            Kind::of_media_type(&self.media_type),
-            Some(Kind::Csv | Kind::Xlsx)
-        );
-        (is_sheet || self.media_type == OPEN_DOCUMENT_SHEET)
+        self.is_sheet()
             && self
                 .derived()
                 .is_some_and(|derived| derived.text_version < TEXT_VERSION)
@@ -195,7 +208,7 @@ impl DocumentRecord {
         let (status, progress) = match &self.stage {
             // The first half of the work, and the second.
             Stage::Reading { progress } => (DocumentStatus::Reading, progress / 2.0),
-            Stage::Indexing { progress } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),
+            Stage::Indexing { progress, .. } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),
             Stage::Ready(_) if !is_loaded => (DocumentStatus::Indexing, 0.99),
             Stage::Ready(_) => (DocumentStatus::Ready, 1.0),
             Stage::Failed { .. } => (DocumentStatus::Failed, 1.0),

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod attachments;
 mod earlier_releases;
 mod kinds;
 mod misspelled_names;

@@ -29,6 +29,27 @@ impl Entry {
         self.earlier.as_ref().or_else(|| self.record.derived())
     }
 
+    /// The text, as soon as the file is read.
+    pub fn text(&self) -> Option<&BlobId> {
+        match &self.record.stage {
+            Stage::Indexing { text, .. } => text.as_ref(),
+            _ => self.derived().map(|derived| &derived.text),
+        }
+    }
+
+    /// The page at a place in the text, in bytes, if the document has pages and its index is loaded.
+    pub fn page_at(&self, at: usize) -> Option<u32> {
+        let segment = self.segment.as_ref()?;
+        segment.place(segment.passage_at(at as u32))?.page
+    }
+
+    /// Where the first text on or behind a page begins, in bytes.
+    pub fn page_start(&self, page: u32) -> Option<usize> {
+        let segment = self.segment.as_ref()?;
+        let mut places = (0..segment.len()).filter_map(|number| segment.place(number));
+        Some(places.find(|place| place.page >= Some(page))?.start as usize)
+    }
+
     /// Whether the index that the record names is loaded.
     pub fn is_loaded(&self) -> bool {
         self.segment.is_some() && self.earlier.is_none()
@@ -153,6 +174,16 @@ impl View {
     pub fn visible<'a>(&'a self, principal: &'a Principal) -> impl Iterator<Item = &'a Arc<Entry>> {
         let staying = self.staying().rev();
         staying.filter(move |entry| self.shows(&entry.record, principal))
+    }
+
+    /// The documents that a name of the principal may mean, with the attachments of single questions: the principal's own first, so
+    /// that no shared document takes their place, and then the latest first.
+    pub fn nameable(&self, principal: &Principal) -> Vec<Arc<Entry>> {
+        let entries = self.documents.values().rev();
+        let shown = entries.filter(|entry| self.shows(&entry.record, principal));
+        let mut shown: Vec<Arc<Entry>> = shown.cloned().collect();
+        shown.sort_by_cached_key(|entry| !entry.record.giver.is(principal));
+        shown
     }
 
     /// All documents except attachments of single questions.

@@ -71,7 +71,7 @@ pub async fn bring_on(record: &DocumentRecord, view: &View, tools: &Tools) -> bo
     let mut work = Work {
         id: record.id,
         tools,
-        reported_at: Instant::now(),
+        reported_at: Some(Instant::now()),
         is_searchable: record.derived().is_some(),
     };
     let stage = match work.derive(record, view).await {
@@ -107,8 +107,8 @@ pub async fn bring_on(record: &DocumentRecord, view: &View, tools: &Tools) -> bo
 struct Work<'a> {
     id: DocumentId,
     tools: &'a Tools,
-    /// When the progress was last written.
-    reported_at: Instant,
+    /// When the progress was last written; nothing if the next report is due at once.
+    reported_at: Option<Instant>,
     /// Whether the document can already be searched: then its record stays as it is until the new result is complete.
     is_searchable: bool,
 }
@@ -144,7 +144,7 @@ impl Work<'_> {
         };
         // The model may have become ready while the file was read.
         let segment = match self.tools.embedder.is_ready() {
-            true => self.embed(segment, &passages, view).await?,
+            true => self.embed(segment, &text, &passages, view).await?,
             false => segment,
         };
         let (count, has_vectors) = (segment.len() as u32, segment.has_vectors());
@@ -189,7 +189,7 @@ impl Work<'_> {
     }
 
     async fn read(&mut self, record: &DocumentRecord) -> Result<Cut, ProcessingError> {
-        let kind = Kind::of_media_type(&record.media_type).unwrap_or(Kind::Text);
+        let kind = record.kind();
         let deadline = Deadline::within(FETCH_WITHIN);
         let file = self.tools.files.path(&record.file, deadline).await?;
         let mut reading = self
@@ -243,6 +243,7 @@ impl Work<'_> {
     async fn embed(
         &mut self,
         segment: Segment,
+        text: &Bytes,
         passages: &[PassageText],
         view: &View,
     ) -> Result<Segment, ProcessingError> {
@@ -274,9 +275,16 @@ impl Work<'_> {
         let is_missing = |passage: &&PassageText| wanted.get(&passage.digest()).is_some_and(Option::is_none);
         let missing: Vec<&PassageText> = passages.iter().filter(is_missing).collect();
         let count = missing.len();
+        // The vectors of a large sheet take minutes, and neither reading nor SQL needs them.
+        let text = match count > 0 && !self.is_searchable {
+            true => Some(self.tools.files.keep(text.clone()).await?),
+            false => None,
+        };
+        self.reported_at = None;
         for (number, together) in missing.chunks(EMBEDDED_TOGETHER).enumerate() {
             let progress = (number * EMBEDDED_TOGETHER) as f32 / count as f32;
-            self.report(Stage::Indexing { progress }).await?;
+            let text = text.clone();
+            self.report(Stage::Indexing { progress, text }).await?;
             let Some(vectors) = self.vectors(together).await else {
                 return Ok(segment); // searched by words until a model is available
             };
@@ -316,11 +324,11 @@ impl Work<'_> {
 
     /// Writes the progress, at most once per interval.
     async fn report(&mut self, stage: Stage) -> Result<(), ProcessingError> {
-        if self.is_searchable || self.reported_at.elapsed() < PROGRESS_EVERY {
+        if self.is_searchable || self.reported_at.is_some_and(|at| at.elapsed() < PROGRESS_EVERY) {
             return Ok(());
         }
         let advanced = self.tools.trees.advance(self.id, stage).await;
-        self.reported_at = Instant::now();
+        self.reported_at = Some(Instant::now());
         match advanced {
             Ok(false) => Err(ProcessingError::Gone),
             // A failed progress update does not stop the work.

@@ -22,6 +22,7 @@ use super::route::{self, RouteRequest, Routing};
 use super::selection::{self, Ranked};
 use super::sources::{ToolChange, ToolSource};
 use super::wording::{search_text, spelling};
+use crate::builtin::general;
 use troupe_models::embedding::Embedder;
 use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 
@@ -232,6 +233,7 @@ impl RouterHandle {
         let index = self.index();
         index
             .tool(server, tool)
+            .or_else(|| general::tool(server, tool))
             .filter(|tool| self.allows(principal, tool))
             .and_then(|tool| self.shown(tool))
     }
@@ -241,6 +243,7 @@ impl RouterHandle {
         let index = self.index();
         index
             .tools()
+            .chain(general::tools())
             .filter(|tool| self.allows(principal, tool))
             .filter_map(|tool| self.shown(tool))
             .collect()
@@ -253,14 +256,14 @@ impl RouterHandle {
 
     /// Whether a server has this tool. Ignores permissions.
     pub fn has_tool(&self, server: &str, tool: &str) -> bool {
-        self.index().tool(server, tool).is_some()
+        self.index().tool(server, tool).is_some() || general::tool(server, tool).is_some()
     }
 
     /// How many tools of each server the principal may use. Servers whose tools are unknown are left out.
     pub fn tools_counts(&self, principal: &Principal) -> HashMap<Arc<str>, u32> {
         let index = self.index();
         let mut counts = HashMap::new();
-        for tool in index.tools() {
+        for tool in index.tools().chain(general::tools()) {
             let count: &mut u32 = counts.entry(Arc::clone(&tool.server)).or_default();
             *count += u32::from(self.allows(principal, tool));
         }

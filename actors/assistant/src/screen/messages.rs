@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
+use troupe_protocol::screen::{ScreenContext, ScreenFrame, ScreenSwitch};
 
 use super::looking::made;
 use super::observation::{Observation, Picture, Want};
@@ -122,6 +122,12 @@ impl GlazyrHandle {
         Self { mailbox, shared }
     }
 
+    /// Returns the handle while the node runs. It does not keep the sources of screens, and with them the store, alive.
+    pub fn downgrade(&self) -> impl Fn() -> Option<Self> + Send + Sync + use<> {
+        let (mailbox, shared) = (self.mailbox.clone(), Arc::downgrade(&self.shared));
+        move || Some(Self::new(mailbox.clone(), shared.upgrade()?))
+    }
+
     /// The context of this principal's screen, at most this old.
     ///
     /// # Errors
@@ -224,11 +230,20 @@ impl GlazyrHandle {
     pub async fn frame(&self, principal: &Principal) -> Result<FramePlace, GlazyrError> {
         let known = self.known(principal).await?;
         let frame = known.into_iter().find_map(|context| context.frame);
-        let frame = frame.ok_or(GlazyrError::NothingYet)?;
-        if let Some(bytes) = self.shared.frames.read(&frame).await? {
+        self.place_of(&frame.ok_or(GlazyrError::NothingYet)?, principal)
+            .await
+    }
+
+    /// The picture of one of this principal's contexts.
+    pub(crate) async fn place_of(
+        &self,
+        frame: &ScreenFrame,
+        principal: &Principal,
+    ) -> Result<FramePlace, GlazyrError> {
+        if let Some(bytes) = self.shared.frames.read(frame).await? {
             return Ok(FramePlace::Here {
                 bytes,
-                media_type: frame.media_type,
+                media_type: frame.media_type.clone(),
             });
         }
         let sent = self.shared.screens.get(principal)?;

@@ -11,6 +11,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::payload::{self, PayloadError};
 use super::source::{Look, Sighting, Source, SourceError};
+use crate::builtin::SERVER_NAME;
 use crate::conversation::{CallFailure, ToolCaller};
 use crate::router::RouterHandle;
 use crate::router::index::document::ToolDocument;
@@ -68,6 +69,8 @@ impl Servers {
         let place = |tool: &ToolDocument| self.named.iter().position(|name| **name == *tool.server);
         let tools = self.router.tools(principal).into_iter();
         let mut fitting: Vec<_> = tools
+            // `look_at_screen` would ask this source again.
+            .filter(|tool| &*tool.server != SERVER_NAME)
             .filter(|tool| self.named.is_empty() || place(tool).is_some())
             .filter_map(|tool| Some((sight(&tool, !self.named.is_empty())?, tool)))
             .collect();

@@ -148,6 +148,9 @@ async fn over_mcp(node: &Node, key: &str) -> String {
         ("find_tools", json!({ "query": "search mail" })),
         ("search_documents", json!({ "query": "rent" })),
         ("list_documents", json!({})),
+        ("query_tables", json!({})),
+        ("search_chats", json!({ "query": "mail rent" })),
+        ("look_at_screen", json!({})),
         ("list_servers", json!({})),
         ("cluster_status", json!({})),
     ] {

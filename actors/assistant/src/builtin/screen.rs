@@ -1,0 +1,74 @@
+//! The tool that shows the caller's own screen. The sources of screens decide who sees which, as for the API.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use serde_json::{Value, json};
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+use troupe_protocol::screen::ScreenFrame;
+
+use super::server::{BuiltinServices, failure, refused, shown, stopping};
+use crate::router::planner::chat::Picture;
+use crate::screen::messages::FramePlace;
+use crate::screen::{GlazyrHandle, Want};
+use troupe_runtime::Deadline;
+
+/// Member of the result's `_meta` with the capture.
+pub const SCREEN: &str = "troupe/screen";
+/// Age up to which a capture counts as current.
+const AGE_MAX: Duration = Duration::from_secs(1);
+const LOOK_WITHIN: Duration = Duration::from_secs(10);
+
+pub async fn look(services: &BuiltinServices, principal: &Principal, deadline: Deadline) -> Value {
+    // An open node offers its tools without a key, but no screen.
+    if principal.identity() == Principal::anonymous().identity() {
+        return refused(Code::Forbidden, "reading a screen requires a key or a sign-in");
+    }
+    let Some(screens) = (services.screens)() else {
+        return stopping();
+    };
+    let within = || deadline.earlier(Deadline::within(LOOK_WITHIN));
+    let with_frame = Want {
+        frame: true,
+        ..Want::WORDS
+    };
+    let looked = match screens.look(principal, with_frame, AGE_MAX, within()).await {
+        // A source may fail at the picture, and still have the text.
+        Err(_) => screens.look(principal, Want::WORDS, AGE_MAX, within()).await,
+        looked => looked,
+    };
+    let context = match looked {
+        Ok(context) => context,
+        Err(error) => return failure(&error),
+    };
+    let mut picture = None;
+    if let Some(frame) = &context.frame
+        && let Some(file) = file_of(frame, &screens, services, principal, within()).await
+    {
+        picture = Picture::of(file).await;
+    }
+    let mut result = shown(&context.summary_text, picture);
+    result["_meta"] = json!({ SCREEN: context });
+    result
+}
+
+async fn file_of(
+    frame: &ScreenFrame,
+    screens: &GlazyrHandle,
+    services: &BuiltinServices,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Option<Bytes> {
+    match screens.place_of(frame, principal).await.ok()? {
+        FramePlace::Here { bytes, .. } => Some(bytes),
+        FramePlace::At(node) => {
+            let mut file = services
+                .documents
+                .blob_at(node, frame.blob.parse().ok()?, deadline)
+                .await?;
+            file.truncate(frame.bytes as usize);
+            Some(file)
+        }
+    }
+}
