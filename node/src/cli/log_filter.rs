@@ -5,9 +5,9 @@ use tracing_subscriber::EnvFilter;
 /// Libraries that log only if the filter names them. openraft repeats several errors per second while a follower is down, without
 /// the reason, which [`troupe_actors::cluster`] logs once; ractor_cluster warns about each connection that a stopping node
 /// closes; rmcp logs login responses of servers at `debug`; rustls_platform_verifier logs an error for each rejected certificate,
-/// which the failed request reports, too.
+/// which the failed request reports, too; genai logs the responses of providers, which may quote conversations.
 const LIBRARIES_FILTER: &str =
-    "openraft=off,ractor=warn,ractor_cluster=error,rmcp=info,rustls_platform_verifier=off";
+    "openraft=off,ractor=warn,ractor_cluster=error,rmcp=info,rustls_platform_verifier=off,genai=off";
 
 /// The crate that contained all actors in version 0.1. Filters may still name its modules.
 const FORMER_CRATE: &str = "troupe_actors";

@@ -1,4 +1,4 @@
-//! A configured OpenAI-compatible chat endpoint fills the arguments: native tool calling, one repair when they do not fit
+//! A configured language model fills the arguments: native tool calling, one repair when they do not fit
 //! the schema, the next planner when the endpoint does not answer.
 //!
 //! The endpoint sees the question and the one tool that was selected; which tool to call is not its choice, but it may
@@ -56,11 +56,11 @@ impl EndpointPlanner {
     async fn fill_and_repair(&self, request: PlanRequest<'_>) -> Result<Plan, EndpointError> {
         let deadline = Deadline::within(request.within.min(self.client.timeout()));
         let mut asked = ask(request);
-        let first = self.client.complete(&asked, &mut |_| (), deadline).await;
-        let call = match first {
-            Ok(reply) => match called(reply) {
-                Ok(call) => call,
-                Err(words) => return Ok(declined(request, words)),
+        let first = self.client.complete_exactly(&asked, deadline).await;
+        let (native, call) = match first {
+            Ok(mut reply) => match (reply.native.take(), called(reply)) {
+                (native, Ok(call)) => (native, call),
+                (_, Err(words)) => return Ok(declined(request, words)),
             },
             Err(EndpointError::Arguments { detail, .. }) => {
                 let complaint =
@@ -82,7 +82,7 @@ impl EndpointPlanner {
         asked.messages.push(ChatMessage::Assistant {
             text: String::new(),
             calls: vec![call.clone()],
-            native: None,
+            native,
         });
         asked.messages.push(ChatMessage::Tool {
             call_id: call.id,
@@ -99,7 +99,7 @@ impl EndpointPlanner {
         asked: &ChatRequest,
         deadline: Deadline,
     ) -> Result<Plan, EndpointError> {
-        let reply = self.client.complete(asked, &mut |_| (), deadline).await?;
+        let reply = self.client.complete_exactly(asked, deadline).await?;
         Ok(match called(reply) {
             Ok(call) => repair::without_faults(request.tool, self.filled(call)),
             Err(words) => declined(request, words),

@@ -3,18 +3,21 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
+use reqwest::header::{HeaderMap, RETRY_AFTER};
 use serde_json::Value;
 
-use super::context;
+use super::context::{self, Limit};
 use super::parameters::accepted_name;
-use super::request::FunctionTool;
+use super::request::{ChatRequest, FunctionTool};
 
 /// How often one request is made again.
 const RETRIES_MAX: u32 = 2;
 /// The longest pause before the first repetition; twice as long before the next. At least half of it is waited.
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// An endpoint that wants a longer pause is not waited for.
-const RETRY_AFTER_MAX: Duration = Duration::from_secs(30);
+/// No repetition begins later than this after the first attempt, so that another model gets its turn.
+const RETRIES_WITHIN: Duration = Duration::from_secs(30);
+/// Shorter keys are placeholders, such as `none`, and may be words of an error.
+const KEY_BYTES_MIN: usize = 12;
 /// Characters of a refusal that are repeated to people.
 const DETAIL_CHARS_MAX: usize = 300;
 
@@ -23,7 +26,7 @@ const DETAIL_CHARS_MAX: usize = 300;
 pub enum EndpointError {
     /// The client cannot be made.
     #[error("cannot create the HTTP client ({0})")]
-    Client(reqwest::Error),
+    Client(String),
     /// No connection, or one that was lost.
     #[error("did not respond ({0})")]
     Unreachable(String),
@@ -61,7 +64,7 @@ pub enum EndpointError {
     Arguments { function: String, detail: String },
 }
 
-/// Why an endpoint does not respond.
+/// Why the last request to an endpoint failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Outage {
     /// No connection, or one that was lost.
@@ -70,21 +73,46 @@ pub enum Outage {
     Late,
     /// HTTP 502, 503 or 504: the server is starting, or a proxy does not reach it.
     Status(u16),
+    /// Another error status, with the reason that the endpoint gives.
+    Refused { status: u16, detail: String },
+    /// A response that cannot be used. The text follows "the endpoint".
+    Failed(String),
+}
+
+impl Outage {
+    /// Whether the endpoint is down, which any response of it disproves. Other outages end only when the model replies.
+    pub fn is_down(&self) -> bool {
+        matches!(self, Self::Unreachable(_) | Self::Status(_))
+    }
 }
 
 impl EndpointError {
-    /// Whether the endpoint is down. Other errors are responses to one request.
-    pub(super) fn outage(&self) -> Option<Outage> {
-        match self {
-            Self::Unreachable(detail) => Some(Outage::Unreachable(detail.clone())),
-            Self::Interrupted => Some(Outage::Unreachable("connection interrupted".to_owned())),
-            Self::Late => Some(Outage::Late),
+    /// What operators are told of this failure of a request. Nothing for a mistake of the model.
+    pub(super) fn outage(&self, request: &ChatRequest) -> Option<Outage> {
+        Some(match self {
+            Self::Unreachable(detail) => Outage::Unreachable(detail.clone()),
+            Self::Late => Outage::Late,
             Self::Status {
                 status: status @ 502..=504,
                 ..
-            } => Some(Outage::Status(*status)),
-            _ => None,
+            } => Outage::Status(*status),
+            Self::Status { status, detail, .. } => Outage::Refused {
+                status: *status,
+                detail: request.without_quotation(detail),
+            },
+            Self::Arguments { .. } => return None,
+            other => Outage::Failed(request.without_quotation(&other.to_string())),
+        })
+    }
+
+    /// The same error without the API key, which some endpoints repeat.
+    pub(super) fn without_key(mut self, key: &str) -> Self {
+        if let Self::Status { detail, body, .. } = &mut self
+            && key.len() >= KEY_BYTES_MIN
+        {
+            (*detail, *body) = (detail.replace(key, "…"), body.replace(key, "…"));
         }
+        self
     }
 
     /// What a request ended with. The address is left out: it may carry credentials.
@@ -128,6 +156,7 @@ impl EndpointError {
             Value::Array(mut errors) if !errors.is_empty() => errors.swap_remove(0),
             said => said,
         });
+        let retry_after = retry_after.or_else(|| retry_delay(said.as_ref()?));
         let text = said
             .as_ref()
             .and_then(message)
@@ -146,11 +175,31 @@ impl EndpointError {
         }
     }
 
-    /// What a refusal of the request itself says.
+    /// An error event in a stream, as the refusal that it would have been before the stream began.
+    pub(super) fn in_stream(said: &Value) -> Self {
+        let error = said.get("error").unwrap_or(said);
+        let kind = format!("{} {}", error["type"], error["code"]);
+        let status = match error["code"].as_u64().and_then(|code| u16::try_from(code).ok()) {
+            Some(code @ 400..=599) => code,
+            _ if kind.contains("rate_limit") || kind.contains("quota") => 429,
+            _ if kind.contains("invalid_") => 400,
+            _ => 500,
+        };
+        Self::refused(status, error.to_string().as_bytes(), None)
+    }
+
+    pub(super) fn status(&self) -> Option<u16> {
+        match self {
+            Self::Status { status, .. } => Some(*status),
+            _ => None,
+        }
+    }
+
+    /// What a refusal of the request itself says. Errors about the key, the credit or the rate say nothing about it.
     fn refusal(&self) -> Option<&str> {
         match self {
             Self::Status {
-                status: 400..=500, // llama.cpp says 500
+                status: 400 | 404 | 413 | 415 | 422 | 500, // llama.cpp says 500
                 body,
                 ..
             } => Some(body),
@@ -158,14 +207,10 @@ impl EndpointError {
         }
     }
 
-    /// Whether the request was refused for this member of it.
-    pub(super) fn refuses_member(&self, member: &str) -> bool {
-        self.refusal().is_some_and(|said| said.contains(member))
-    }
-
-    /// Whether the request was refused because calls in it lack a signature.
-    pub(super) fn wants_signatures(&self) -> bool {
-        self.refuses_member("thought_signature")
+    /// Whether the request was refused with one of these words, which are in lower case.
+    pub(super) fn mentions(&self, words: &[&str]) -> bool {
+        let said = self.refusal().unwrap_or_default().to_lowercase();
+        words.iter().any(|word| said.contains(word))
     }
 
     /// Whether the request was refused for the description of a function.
@@ -179,8 +224,7 @@ impl EndpointError {
             "function.name",
             "function.description",
         ];
-        let said = self.refusal().unwrap_or_default().to_lowercase();
-        WORDS.iter().any(|word| said.contains(word))
+        self.mentions(&WORDS)
     }
 
     /// The places of the functions that a refusal names, by their names or by their places.
@@ -204,37 +248,28 @@ impl EndpointError {
         sent.iter().enumerate().filter_map(is_named).collect()
     }
 
-    /// The same error, or that the request was too long, of which so many bytes were sent.
-    pub(super) fn or_too_long(self, bytes_sent: usize) -> Self {
-        let limit = self
-            .refusal()
-            .and_then(|said| context::limit_in(said, bytes_sent));
-        match limit {
-            Some(tokens_max) => Self::TooLong { tokens_max },
-            None => self,
-        }
+    /// The model's context, if a request with so many bytes of text was refused as too long for it.
+    pub(super) fn context_limit(&self, text_bytes: usize) -> Option<Limit> {
+        context::limit_in(self.refusal()?, text_bytes)
     }
 
-    /// How long to wait before the request is made again; nothing if that would not help. `retries` have been made,
+    /// How long to wait before the request is made again; nothing if that would not help. `retries` have been made within `spent`;
     /// `chance` is between 0 and 1.
-    pub(super) fn pause_before_retry(&self, retries: u32, chance: f64) -> Option<Duration> {
+    pub(super) fn pause_before_retry(&self, retries: u32, spent: Duration, chance: f64) -> Option<Duration> {
         if retries >= RETRIES_MAX {
             return None;
         }
         let own = (PAUSE_MAX * (1 << retries)).mul_f64(0.5 + chance / 2.0);
-        match self {
-            Self::Unreachable(_) | Self::Interrupted => Some(own),
+        let pause = match self {
+            Self::Unreachable(_) | Self::Interrupted => own,
             Self::Status {
                 status: 408 | 429 | 500..=599,
                 retry_after,
                 ..
-            } => match retry_after {
-                Some(wanted) if *wanted > RETRY_AFTER_MAX => None,
-                Some(wanted) => Some(own.max(*wanted)),
-                None => Some(own),
-            },
-            _ => None,
-        }
+            } => own.max(retry_after.unwrap_or_default()),
+            _ => return None,
+        };
+        (spent.saturating_add(pause) <= RETRIES_WITHIN).then_some(pause)
     }
 }
 
@@ -244,7 +279,7 @@ fn leading_number(text: &str) -> Option<usize> {
 }
 
 /// What an error object says: `{"error": {"message": …}}`, `{"error": "…"}`, `{"message": …}` or `{"detail": …}`.
-pub(super) fn message(said: &Value) -> Option<String> {
+fn message(said: &Value) -> Option<String> {
     let error = said.get("error").unwrap_or(said);
     let text = [Some(error), error.get("message"), error.get("detail")]
         .into_iter()
@@ -253,8 +288,19 @@ pub(super) fn message(said: &Value) -> Option<String> {
     Some(text.to_owned())
 }
 
+/// Gemini names the pause in its error: `"details": [{"retryDelay": "7s"}]`.
+fn retry_delay(said: &Value) -> Option<Duration> {
+    let mut details = said["error"]["details"].as_array()?.iter();
+    let delay = details.find_map(|detail| detail["retryDelay"].as_str())?;
+    Duration::try_from_secs_f64(delay.strip_suffix('s')?.parse().ok()?).ok()
+}
+
+pub(super) fn retry_after(headers: &HeaderMap) -> Option<Duration> {
+    read_retry_after(headers.get(RETRY_AFTER)?.to_str().ok()?)
+}
+
 /// `Retry-After`: seconds or a date (RFC 9110, section 10.2.3).
-pub(super) fn read_retry_after(value: &str) -> Option<Duration> {
+fn read_retry_after(value: &str) -> Option<Duration> {
     if let Ok(seconds) = value.trim().parse::<u32>() {
         return Some(Duration::from_secs(seconds.into()));
     }
@@ -270,13 +316,18 @@ mod tests {
     #[test]
     fn only_what_may_pass_is_tried_again_and_never_for_long() {
         let refused = |status, retry_after| EndpointError::refused(status, b"", retry_after);
-        let pause = |error: &EndpointError, retries| error.pause_before_retry(retries, 1.0);
+        let pause = |error: &EndpointError, retries| error.pause_before_retry(retries, Duration::ZERO, 1.0);
         assert_eq!(pause(&refused(503, None), 0), Some(PAUSE_MAX));
         assert_eq!(pause(&refused(429, None), 1), Some(PAUSE_MAX * 2));
         assert_eq!(pause(&refused(429, None), RETRIES_MAX), None);
         let wanted = Duration::from_secs(3);
         assert_eq!(pause(&refused(429, Some(wanted)), 0), Some(wanted));
-        assert_eq!(pause(&refused(429, Some(RETRY_AFTER_MAX * 2)), 0), None);
+        assert_eq!(pause(&refused(429, Some(RETRIES_WITHIN * 2)), 0), None);
+        let late = refused(429, Some(wanted)).pause_before_retry(1, RETRIES_WITHIN - wanted / 2, 1.0);
+        assert_eq!(late, None);
+        let of_gemini =
+            EndpointError::refused(429, br#"{"error":{"details":[{},{"retryDelay":"3s"}]}}"#, None);
+        assert_eq!(pause(&of_gemini, 0), Some(wanted));
         assert_eq!(pause(&refused(401, None), 0), None);
         assert_eq!(pause(&EndpointError::Late, 0), None);
     }
@@ -298,7 +349,7 @@ mod tests {
     #[test]
     fn retry_after_is_a_time_or_a_date() {
         assert_eq!(read_retry_after("7"), Some(Duration::from_secs(7)));
-        assert!(read_retry_after("Tue, 31 Dec 2999 23:59:59 GMT").unwrap() > RETRY_AFTER_MAX);
+        assert!(read_retry_after("Tue, 31 Dec 2999 23:59:59 GMT").unwrap() > RETRIES_WITHIN);
         assert_eq!(read_retry_after("soon"), None);
     }
 }

@@ -1,58 +1,62 @@
-//! A client of OpenAI-compatible chat endpoints: Ollama, vLLM, llama.cpp, a cloud.
+//! A client of language models: local servers and cloud services, each by its API.
 //!
 //! It streams, takes a whole answer where the server sends one, puts tool calls together, tries again what may work the
 //! second time, and counts what it costs. What is said and what follows from it is its callers' business.
-//! Source: OpenAI API reference, "Create chat completion".
 //!
 //! # Layout
-//! - [`request`]: what is asked; `parameters`: JSON Schemas that every endpoint accepts. Pure
-//! - [`reply`]: what is answered, put together from its pieces; `thoughts`: what is no part of the answer; `written_calls`: calls
-//!   within its text; [`repetition`]: answers without an end. Pure
+//! - [`request`]: what is asked; `dialogue`: in the order that every API accepts; `parameters`: JSON Schemas that every endpoint
+//!   accepts; `picture`: pictures that every provider accepts. Pure
+//! - `service`: which API an endpoint has; `completions`: Chat Completions; `own_apis`: Responses, Anthropic and Gemini
+//! - [`reply`]: what is answered, put together from its pieces; `native`: what goes back to the provider; `thoughts`: what is no part
+//!   of the answer; `written_calls`: calls within its text; [`repetition`]: answers without an end. Pure. `listener`: hands text on
 //! - [`error`]: what goes wrong, and whether another attempt may help. Pure
 //! - `adaptation`: what an endpoint refuses, and how requests change because of it; `context`: how much its model reads. Pure
-//! - here: the client
+//! - here: the client, with retries, outages and costs for all APIs
 
 mod adaptation;
+mod completions;
 mod context;
+mod dialogue;
 pub mod error;
+mod listener;
+mod native;
+mod own_apis;
 mod parameters;
 mod picture;
 pub mod repetition;
 pub mod reply;
 pub mod request;
+mod service;
 mod thoughts;
 mod written_calls;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
-use futures::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
-use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use secrecy::{ExposeSecret, SecretString};
-use sse_stream::SseByteStream;
+use serde_json::{Map, Value};
+use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep, timeout_at};
 use troupe_protocol::language_model::{ModelApi, ModelUsage};
 use url::Url;
 
 pub use error::{EndpointError, Outage};
+pub use native::NativeReply;
 pub use picture::Picture;
-pub use reply::{ChatReply, FunctionCall, NativeReply};
+pub use reply::{ChatReply, FunctionCall};
 pub use request::{ChatMessage, ChatRequest, FunctionTool, ToolChoice};
+pub use service::Service;
 
 use adaptation::{Adaptation, Habits};
-use reply::Assembly;
+use context::{KnownContext, Limit};
+use dialogue::Dialogue;
+use listener::Listener;
 use thoughts::Spoken;
-use troupe_models::endpoint::below;
 use troupe_models::endpoint::usage::{Account, EndpointTotals, Prices, TokenUsage};
 use troupe_runtime::Deadline;
 
-/// Largest answer that is read, in bytes as they come: a stream has some 250 for each token.
-const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Bytes that are read of a refusal.
-const REFUSAL_BYTES_MAX: usize = 16 * 1024;
 /// Longest wait for a connection.
 const CONNECT_WITHIN: Duration = Duration::from_secs(10);
 /// How often one request changes because the endpoint refuses a part of it.
@@ -65,10 +69,9 @@ const SILENCE_MIN: Duration = Duration::from_secs(10);
 /// Where the endpoint is and how to use it.
 #[derive(Clone)]
 pub struct EndpointSettings {
-    /// The base, as `https://api.example.com/v1`; `/chat/completions` is added.
+    /// The base, as `https://api.example.com/v1`; the API's path is added.
     pub base_url: Url,
     pub model: String,
-    /// The key, sent as a bearer token.
     pub api_key: Option<SecretString>,
     /// How long the endpoint may be silent.
     pub timeout: Duration,
@@ -78,8 +81,8 @@ pub struct EndpointSettings {
     pub name: String,
     /// Nothing: the API that the provider at `base_url` recommends.
     pub api: Option<ModelApi>,
-    /// Members that are added to each request.
-    pub extra: serde_json::Map<String, serde_json::Value>,
+    /// Members that are added to each request; `null` removes a member.
+    pub extra: Map<String, Value>,
 }
 
 impl EndpointSettings {
@@ -93,22 +96,52 @@ impl EndpointSettings {
             prices: Prices::default(),
             name: model.to_owned(),
             api: None,
-            extra: serde_json::Map::new(),
+            extra: Map::new(),
         }
     }
+
+    pub fn service(&self) -> Service<'_> {
+        Service::new(&self.base_url, self.api, self.api_key.as_ref())
+    }
+
+    fn add_extra(&self, body: &mut Map<String, Value>) {
+        for (name, value) in &self.extra {
+            match value {
+                Value::Null => body.shift_remove(name),
+                value => body.insert(name.clone(), value.clone()),
+            };
+        }
+    }
+
+    /// Identifies the model in stored replies. A digest, because the URL may carry credentials.
+    fn origin(&self) -> String {
+        let service = self.service();
+        let digest = Sha256::digest(format!("{} {} {}", service.api, service.url(""), self.model));
+        hex::encode(&digest[..8])
+    }
+}
+
+/// One attempt of a request, before it is written in an API.
+struct Asked<'a> {
+    request: &'a ChatRequest,
+    dialogue: Dialogue<'a>,
+    habits: Habits,
+    /// Whether the model is to choose its most likely words.
+    is_exact: bool,
 }
 
 /// Asks one endpoint. Shared by all who need a language model.
 pub struct ChatClient {
     settings: EndpointSettings,
     client: reqwest::Client,
+    /// Uses `client`.
+    own_apis: genai::Client,
+    origin: String,
     adaptation: Mutex<Adaptation>,
-    /// How much the model reads at once, in tokens; 0 if unknown.
-    context_tokens: AtomicU32,
+    context: Mutex<KnownContext>,
     /// Whether the last answer began with thoughts without an opening tag.
     began_with_thoughts: AtomicBool,
     failed_at: Mutex<Option<Instant>>,
-    /// Why the endpoint did not respond last; nothing if it did.
     outage: Mutex<Option<Outage>>,
     account: Account,
 }
@@ -127,12 +160,15 @@ impl ChatClient {
             .read_timeout(settings.timeout)
             .redirect(reqwest::redirect::Policy::none())
             .build()
-            .map_err(EndpointError::Client)?;
+            .map_err(|error| EndpointError::Client(error.to_string()))?;
+        let own_apis = genai::Client::builder().with_reqwest(client.clone()).build();
         Ok(Arc::new(Self {
+            origin: settings.origin(),
             settings,
             client,
+            own_apis: own_apis.map_err(|error| EndpointError::Client(error.to_string()))?,
             adaptation: Mutex::default(),
-            context_tokens: AtomicU32::new(0),
+            context: Mutex::default(),
             began_with_thoughts: AtomicBool::new(false),
             failed_at: Mutex::default(),
             outage: Mutex::default(),
@@ -174,12 +210,12 @@ impl ChatClient {
 
     /// How much the model reads at once, in tokens, if that is known.
     pub fn context_tokens(&self) -> Option<u32> {
-        Some(self.context_tokens.load(Ordering::Relaxed)).filter(|tokens| *tokens > 0)
+        self.context.lock().tokens(Instant::now())
     }
 
     /// Takes note of how much the model reads at once.
     pub fn set_context_tokens(&self, tokens: u32) {
-        self.context_tokens.store(tokens, Ordering::Relaxed);
+        self.context.lock().learn(Limit::Stated(tokens), Instant::now());
     }
 
     /// Whether the endpoint failed a moment ago, so that asking it again would only take time.
@@ -188,15 +224,15 @@ impl ChatClient {
         failed_at.is_some_and(|at| at.elapsed() < AVOIDED_AFTER_FAILURE)
     }
 
-    /// Why the endpoint did not respond to the last request or check; nothing if it did.
+    /// Why the last request or check failed; nothing if it succeeded.
     pub fn outage(&self) -> Option<Outage> {
         self.outage.lock().clone()
     }
 
-    /// Takes note of the result of a check that did not ask the model. It does not end the outage of a silent model.
+    /// Takes note of the result of a check that did not ask the model. It ends only the outage of an endpoint that was down.
     pub fn checked(&self, outage: Option<Outage>) {
         let mut known = self.outage.lock();
-        if outage.is_some() || *known != Some(Outage::Late) {
+        if outage.is_some() || known.as_ref().is_some_and(Outage::is_down) {
             *known = outage;
         }
     }
@@ -221,66 +257,126 @@ impl ChatClient {
         on_text: &mut (dyn FnMut(&str) + Send),
         deadline: Deadline,
     ) -> Result<ChatReply, EndpointError> {
-        let began = Instant::now();
+        self.complete_with_retries(request, false, on_text, deadline)
+            .await
+    }
+
+    /// As [`Self::complete`], for a single call of a function. With Chat Completions the temperature is 0, which small models need.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn complete_exactly(
+        &self,
+        request: &ChatRequest,
+        deadline: Deadline,
+    ) -> Result<ChatReply, EndpointError> {
+        self.complete_with_retries(request, true, &mut |_| (), deadline)
+            .await
+    }
+
+    async fn complete_with_retries(
+        &self,
+        request: &ChatRequest,
+        is_exact: bool,
+        on_text: &mut (dyn FnMut(&str) + Send),
+        deadline: Deadline,
+    ) -> Result<ChatReply, EndpointError> {
+        let (began, api) = (Instant::now(), self.settings.service().api);
         let (mut retries, mut changes, mut has_told) = (0, 0, false);
-        let mut offered = self.adaptation.lock().accepted(request);
-        if offered.is_empty() && !request.tools.is_empty() {
-            return Err(EndpointError::NoFunction);
-        }
+        let mut attempt = self.adaptation.lock().first_attempt(request);
         let error = loop {
-            let habits = self.adaptation.lock().habits();
-            let body = self.body(request, habits, &offered);
+            if attempt.offered.is_empty() && !request.tools.is_empty() {
+                break EndpointError::NoFunction;
+            }
+            let asked = Asked {
+                request,
+                dialogue: Dialogue::of(request, &self.origin, &attempt),
+                habits: attempt.habits,
+                is_exact,
+            };
             let mut tell = |text: &str| {
                 has_told = true;
                 on_text(text);
             };
-            let asked = timeout_at(deadline.instant(), self.ask(request, &body, &mut tell)).await;
-            let error = match asked.unwrap_or(Err(EndpointError::Late)) {
-                Ok(reply) => return Ok(self.answered(request, reply, body.len())),
-                Err(EndpointError::Arguments { function, detail }) => {
-                    let own = request.function(&function).map(|tool| tool.name.clone());
-                    let function = own.unwrap_or(function);
-                    EndpointError::Arguments { function, detail }
+            let answer = timeout_at(deadline.instant(), self.ask(&asked, &mut tell)).await;
+            let text_bytes = asked.dialogue.text_bytes();
+            let error = match answer.unwrap_or(Err(EndpointError::Late)) {
+                Ok(reply) => {
+                    self.adaptation.lock().succeeded(request, attempt);
+                    return Ok(self.answered(request, reply, text_bytes));
                 }
-                Err(error) => error.or_too_long(body.len()),
+                Err(error) if has_told => break error,
+                Err(error) => error,
             };
-            let learned = self
-                .adaptation
-                .lock()
-                .learn(&error, request, habits, &mut offered);
-            if learned && changes < CHANGES_MAX {
+            if let Some(limit) = error.context_limit(text_bytes) {
+                break self.too_long(limit);
+            }
+            if changes < CHANGES_MAX && self.adaptation.lock().learn(&error, request, api, &mut attempt) {
                 changes += 1;
                 continue;
             }
-            let pause = error.pause_before_retry(retries, fastrand::f64());
-            match pause.filter(|pause| !has_told && *pause < deadline.remaining()) {
+            if error.status() == Some(413) {
+                break self.too_long(Limit::below(text_bytes));
+            }
+            let pause = error.pause_before_retry(retries, began.elapsed(), fastrand::f64());
+            match pause.filter(|pause| *pause < deadline.remaining()) {
                 Some(pause) => sleep(pause).await,
                 None => break error,
             }
             retries += 1;
             self.account.retried();
         };
-        match &error {
-            EndpointError::TooLong { tokens_max } => self.set_context_tokens(*tokens_max),
-            EndpointError::Arguments { .. } => {}
-            _ => *self.failed_at.lock() = Some(Instant::now()),
-        }
-        // An answer that began and broke off came from a running server.
-        self.note_outage(error.outage().filter(|_| !has_told), began.elapsed());
-        self.account.failed();
-        Err(error)
+        Err(self.failed(request, error, began.elapsed()))
     }
 
-    /// Takes note of what a failed request of this duration shows about the endpoint.
-    fn note_outage(&self, outage: Option<Outage>, took: Duration) {
+    async fn ask(
+        &self,
+        asked: &Asked<'_>,
+        tell: &mut (dyn FnMut(&str) + Send),
+    ) -> Result<ChatReply, EndpointError> {
+        let spoken = Spoken::after(self.began_with_thoughts.load(Ordering::Relaxed));
+        let listener = Listener::new(spoken, tell);
+        // Boxed, because callers would otherwise have room for both in their futures.
+        match self.settings.service().api {
+            ModelApi::ChatCompletions => {
+                Box::pin(completions::ask(&self.client, &self.settings, asked, listener)).await
+            }
+            _ => Box::pin(own_apis::ask(&self.own_apis, &self.settings, asked, listener)).await,
+        }
+    }
+
+    fn too_long(&self, limit: Limit) -> EndpointError {
+        self.context.lock().learn(limit, Instant::now());
+        let tokens_max = limit.tokens();
+        EndpointError::TooLong { tokens_max }
+    }
+
+    /// Takes note of a request that failed after this time. Returns the error for the caller.
+    fn failed(&self, request: &ChatRequest, error: EndpointError, took: Duration) -> EndpointError {
+        let key = self.settings.api_key.as_ref();
+        let mut error = error.without_key(key.map_or("", |key| key.expose_secret()));
+        match &mut error {
+            EndpointError::Arguments { function, .. } => {
+                if let Some(tool) = request.function(function) {
+                    function.clone_from(&tool.name);
+                }
+            }
+            EndpointError::TooLong { .. } | EndpointError::NoFunction => {}
+            _ => *self.failed_at.lock() = Some(Instant::now()),
+        }
+        let outage = error.outage(request);
         if outage != Some(Outage::Late) || took >= SILENCE_MIN.min(self.settings.timeout) {
             *self.outage.lock() = outage;
         }
+        self.account.failed();
+        error
     }
 
-    fn answered(&self, request: &ChatRequest, mut reply: ChatReply, bytes_sent: usize) -> ChatReply {
+    fn answered(&self, request: &ChatRequest, mut reply: ChatReply, text_bytes: usize) -> ChatReply {
         *self.outage.lock() = None;
-        if let Some(tokens) = context::cut_at(reply.usage, bytes_sent) {
+        // Only local servers drop a part without a word.
+        let may_cut = self.settings.service().api == ModelApi::ChatCompletions;
+        if let Some(tokens) = context::cut_at(reply.usage, text_bytes).filter(|_| may_cut) {
             let model = self.model();
             tracing::warn!(
                 model,
@@ -288,14 +384,17 @@ impl ChatClient {
                 "the language model read only a part of a request, because its context length is too small. \
                  Configure a larger context length at the model server"
             );
-            self.set_context_tokens(tokens);
+            self.context.lock().learn(Limit::Guessed(tokens), Instant::now());
         }
         if reply.began_with_thoughts || !(reply.text.is_empty() || reply.is_cut_off) {
             self.began_with_thoughts
                 .store(reply.began_with_thoughts, Ordering::Relaxed);
         }
-        reply.usage = reply.usage.or_estimated(bytes_sent, reply.bytes());
+        reply.usage = reply.usage.or_estimated(text_bytes, reply.bytes());
         self.account.add(reply.usage, self.settings.prices);
+        if let Some(native) = &mut reply.native {
+            native.origin.clone_from(&self.origin);
+        }
         reply.calls = reply
             .calls
             .into_iter()
@@ -303,116 +402,6 @@ impl ChatClient {
             .collect();
         reply
     }
-
-    fn body(&self, request: &ChatRequest, habits: Habits, offered: &[usize]) -> Bytes {
-        let mut body = request.to_json(&self.settings.model, habits, offered);
-        habits.apply(&mut body);
-        serde_json::Value::Object(body).to_string().into()
-    }
-
-    async fn ask(
-        &self,
-        request: &ChatRequest,
-        body: &Bytes,
-        tell: &mut (dyn FnMut(&str) + Send),
-    ) -> Result<ChatReply, EndpointError> {
-        let mut post = self
-            .client
-            .post(below(&self.settings.base_url, "/chat/completions"))
-            .header(CONTENT_TYPE, "application/json")
-            .body(body.clone());
-        if let Some(key) = &self.settings.api_key {
-            post = post.bearer_auth(key.expose_secret());
-        }
-        let response = post.send().await.map_err(EndpointError::unreachable)?;
-        if !response.status().is_success() {
-            return Err(refusal(response).await);
-        }
-        let is_stream = header(&response, &CONTENT_TYPE).is_some_and(|kind| kind.contains("event-stream"));
-        if is_stream {
-            let spoken = Spoken::after(self.began_with_thoughts.load(Ordering::Relaxed));
-            read_stream(response, request, Assembly::new(spoken), tell).await
-        } else {
-            let body = read_start(response, ANSWER_BYTES_MAX).await?;
-            let reply = reply::whole(&body, request)?;
-            if !reply.text.is_empty() {
-                tell(&reply.text);
-            }
-            Ok(reply)
-        }
-    }
-}
-
-async fn read_stream(
-    response: reqwest::Response,
-    request: &ChatRequest,
-    mut assembly: Assembly,
-    tell: &mut (dyn FnMut(&str) + Send),
-) -> Result<ChatReply, EndpointError> {
-    let mut bytes_read = 0;
-    let bytes = response
-        .bytes_stream()
-        .map_err(EndpointError::in_body)
-        .and_then(move |chunk| {
-            bytes_read += chunk.len();
-            std::future::ready(if bytes_read > ANSWER_BYTES_MAX {
-                Err(EndpointError::TooLarge(ANSWER_BYTES_MAX))
-            } else {
-                Ok(chunk)
-            })
-        });
-    let mut events = SseByteStream::new(Box::pin(bytes));
-    let (mut told_bytes, mut is_over) = (0, false);
-    while !is_over && let Some(event) = events.next().await {
-        let Some(data) = event.map_err(EndpointError::of_stream)?.data else {
-            continue;
-        };
-        if data.trim() == "[DONE]" {
-            is_over = true;
-            continue;
-        }
-        let said = assembly.take(&data)?;
-        if said.begins_anew {
-            told_bytes = 0;
-        }
-        if !said.text.is_empty() {
-            told_bytes += said.text.len();
-            tell(&said.text);
-        }
-        is_over = assembly.is_endless();
-    }
-    // Some servers end without the last word; then the reason for the end is what shows that it is whole.
-    if !is_over && !assembly.is_complete() {
-        return Err(EndpointError::Interrupted);
-    }
-    let reply = assembly.finish(request)?;
-    if let Some(rest) = reply.text.get(told_bytes..).filter(|rest| !rest.is_empty()) {
-        tell(rest);
-    }
-    Ok(reply)
-}
-
-async fn refusal(response: reqwest::Response) -> EndpointError {
-    let status = response.status().as_u16();
-    let retry_after = header(&response, &RETRY_AFTER).and_then(error::read_retry_after);
-    let body = read_start(response, REFUSAL_BYTES_MAX).await.unwrap_or_default();
-    EndpointError::refused(status, &body, retry_after)
-}
-
-/// The body up to a bound; beyond it, an error.
-async fn read_start(mut response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, EndpointError> {
-    let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(EndpointError::in_body)? {
-        if body.len() + chunk.len() > bytes_max {
-            return Err(EndpointError::TooLarge(bytes_max));
-        }
-        body.extend_from_slice(&chunk);
-    }
-    Ok(body)
-}
-
-fn header<'a>(response: &'a reqwest::Response, name: &reqwest::header::HeaderName) -> Option<&'a str> {
-    response.headers().get(name)?.to_str().ok()
 }
 
 #[cfg(test)]

@@ -4,9 +4,10 @@
 //! instead of text, some the whole call at once, some the model's text with the call in it. All of that is read.
 
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use super::error::{self, EndpointError};
+use super::error::EndpointError;
+use super::native::{NativeReply, Parts};
 use super::repetition::Recent;
 use super::request::ChatRequest;
 use super::thoughts::{Said, Spoken};
@@ -18,8 +19,6 @@ use troupe_models::endpoint::usage::TokenUsage;
 pub(super) const CALLS_MAX: usize = 128;
 /// Repeated calls in one answer after which the model is stopped: small models go on with the same call until their context is full.
 const REPEATED_CALLS_MAX: usize = 3;
-/// `finish_reason` of an answer that reached the server's token limit.
-const CUT_OFF: &str = "length";
 /// Longest text of an answer, in bytes. Longer ones are cut.
 const TEXT_BYTES_MAX: usize = 64 * 1024;
 
@@ -39,14 +38,6 @@ pub struct ChatReply {
     pub is_cut_off: bool,
     /// Whether it began with thoughts without an opening tag. `text` omits them, but they may have been handed on.
     pub began_with_thoughts: bool,
-}
-
-/// The parts of a reply that only its provider understands, such as reasoning and signatures. Stored with the conversation.
-#[derive(Debug, Clone, PartialEq, serde::Serialize, Deserialize)]
-pub struct NativeReply {
-    /// Identifies the endpoint and the model that replied: no other gets `parts`.
-    pub origin: String,
-    pub parts: Value,
 }
 
 /// A call of a function.
@@ -91,13 +82,14 @@ struct Choice {
 struct Message {
     #[serde(default)]
     content: Option<Value>,
-    /// Thoughts, by one of two names or by both.
+    /// The words with which an OpenAI model declines.
     #[serde(default)]
-    reasoning_content: Option<Value>,
-    #[serde(default)]
-    reasoning: Option<Value>,
+    refusal: Option<Value>,
     #[serde(default)]
     tool_calls: Option<Vec<CallPiece>>,
+    /// Among them the reasoning.
+    #[serde(flatten)]
+    others: Map<String, Value>,
 }
 
 #[derive(Deserialize)]
@@ -106,10 +98,14 @@ struct CallPiece {
     index: Option<usize>,
     #[serde(default)]
     id: Option<String>,
-    function: FunctionPiece,
+    #[serde(default)]
+    function: Option<FunctionPiece>,
+    /// Gemini's signature.
+    #[serde(default)]
+    extra_content: Option<Value>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct FunctionPiece {
     #[serde(default)]
     name: Option<String>,
@@ -124,6 +120,16 @@ struct PartialCall {
     id: String,
     name: String,
     arguments: String,
+    signature: Option<Value>,
+}
+
+/// Why an answer ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    Complete,
+    /// At the server's token limit.
+    CutOff,
+    Filtered,
 }
 
 /// An answer of which not all may have come.
@@ -133,9 +139,11 @@ pub(super) struct Assembly {
     spoken: Spoken,
     withholding: Withholding,
     calls: Vec<PartialCall>,
-    usage: TokenUsage,
+    pub usage: TokenUsage,
+    pub parts: Parts,
     is_complete: bool,
     is_cut_off: bool,
+    is_filtered: bool,
     began_with_thoughts: bool,
     recent: Recent,
     is_endless: bool,
@@ -164,13 +172,12 @@ impl Assembly {
         }
     }
 
-    /// Takes a piece and returns the text that it adds.
+    /// Takes a piece of a chat completion and returns the text that it adds.
     pub fn take(&mut self, piece: &str) -> Result<Said, EndpointError> {
         let piece: Completion =
             serde_json::from_str(piece).map_err(|error| EndpointError::Unexpected(error.to_string()))?;
         if let Some(said) = piece.error.filter(|said| !said.is_null()) {
-            let words = error::message(&said).unwrap_or_else(|| said.to_string());
-            return Err(EndpointError::Unexpected(words));
+            return Err(EndpointError::in_stream(&said));
         }
         if let Some(usage) = piece.usage {
             self.usage = usage;
@@ -178,26 +185,63 @@ impl Assembly {
         let Some(choice) = piece.choices.into_iter().next() else {
             return Ok(Said::default());
         };
-        self.is_complete |= choice.finish_reason.is_some();
-        self.is_cut_off |= choice.finish_reason.as_deref() == Some(CUT_OFF);
+        match choice.finish_reason.as_deref() {
+            Some("length") => self.end(Ending::CutOff),
+            Some("content_filter") => self.end(Ending::Filtered),
+            Some(_) => self.end(Ending::Complete),
+            None => {}
+        }
         let Some(message) = choice.message else {
             return Ok(Said::default());
         };
         for call in message.tool_calls.unwrap_or_default() {
             self.take_call(call)?;
         }
-        let thoughts = message.reasoning_content.or(message.reasoning);
-        self.listen(&thoughts.map(text_of).unwrap_or_default());
-        let content = message.content.map(text_of).unwrap_or_default();
-        self.listen(&content);
-        let said = self.spoken.take(&content);
+        // Thoughts come by one of two names, or by both.
+        let thoughts = ["reasoning_content", "reasoning"].map(|name| message.others.get(name)?.as_str());
+        self.listen(thoughts.into_iter().flatten().next().unwrap_or_default());
+        self.parts.take_members(message.others);
+        let content: String = [message.content, message.refusal]
+            .into_iter()
+            .flatten()
+            .map(text_of)
+            .collect();
+        Ok(self.take_text(&content))
+    }
+
+    /// Takes a piece of the model's text and returns what it adds to the answer.
+    pub fn take_text(&mut self, content: &str) -> Said {
+        self.listen(content);
+        let said = self.spoken.take(content);
         if said.begins_anew {
             self.began_with_thoughts = true;
             (self.text, self.withholding) = Default::default();
         }
         let text = self.withholding.take(&said.text);
         self.text.push_str(&text);
-        Ok(Said { text, ..said })
+        Said { text, ..said }
+    }
+
+    pub fn take_whole_call(
+        &mut self,
+        id: Option<String>,
+        name: String,
+        arguments: Value,
+        signature: Option<Value>,
+    ) -> Result<(), EndpointError> {
+        let (name, arguments) = (Some(name), Some(arguments));
+        self.take_call(CallPiece {
+            index: None,
+            id,
+            function: Some(FunctionPiece { name, arguments }),
+            extra_content: signature,
+        })
+    }
+
+    pub fn end(&mut self, ending: Ending) {
+        self.is_complete = true;
+        self.is_cut_off |= ending == Ending::CutOff;
+        self.is_filtered |= ending == Ending::Filtered;
     }
 
     /// Whether the endpoint has said why it ended.
@@ -210,16 +254,29 @@ impl Assembly {
         self.is_endless || self.text.len() > TEXT_BYTES_MAX
     }
 
-    fn listen(&mut self, piece: &str) {
+    /// Takes note of something that the model writes, to notice repetitions.
+    pub fn listen(&mut self, piece: &str) {
         self.is_endless |= self.recent.repeats_with(piece);
     }
 
     /// The answer as a whole. Its text begins with all that was returned before, without thoughts.
     pub fn finish(mut self, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
-        let mut calls = Vec::with_capacity(self.calls.len());
-        for call in self.calls.into_iter().enumerate().map(PartialCall::finish) {
-            match call {
-                Ok(call) => calls.push(call),
+        let mut calls: Vec<FunctionCall> = Vec::with_capacity(self.calls.len());
+        // What a filter has ended is not carried out.
+        for (place, mut call) in self.calls.into_iter().enumerate().filter(|_| !self.is_filtered) {
+            let has_native_id = !call.id.is_empty() && calls.iter().all(|other| other.id != call.id);
+            if !has_native_id {
+                call.id = format!("call_{place}");
+            }
+            let signature = call.signature.take();
+            match call.finish() {
+                Ok(call) => {
+                    self.parts.ids.extend(has_native_id.then(|| call.id.clone()));
+                    self.parts
+                        .signatures
+                        .extend(signature.map(|signature| (call.id.clone(), signature)));
+                    calls.push(call);
+                }
                 // Only the last call is incomplete. The model can repeat it after the results of the others.
                 Err(_) if self.is_cut_off && !calls.is_empty() => break,
                 Err(error) => return Err(error),
@@ -240,8 +297,8 @@ impl Assembly {
             text: self.text,
             calls: without_repeated(calls),
             usage: self.usage,
-            native: None,
-            is_filtered: false,
+            native: self.parts.into_reply(),
+            is_filtered: self.is_filtered,
             is_cut_off: self.is_cut_off,
             began_with_thoughts: self.began_with_thoughts,
         })
@@ -258,10 +315,18 @@ impl Assembly {
 
     fn take_call(&mut self, piece: CallPiece) -> Result<(), EndpointError> {
         let id = piece.id.unwrap_or_default();
-        let name = piece.function.name.unwrap_or_default();
-        // Some servers count all calls as the first: a call with an id and a name of its own is another one.
+        let function = piece.function.unwrap_or_default();
+        let name = function.name.unwrap_or_default();
+        let has_arguments = function
+            .arguments
+            .as_ref()
+            .is_some_and(|arguments| arguments != "");
+        // Some servers count all calls as the first. Another call has its own id, or begins after whole arguments.
         let goes_on = |call: &PartialCall| {
-            let is_another = !id.is_empty() && id != call.id;
+            let is_another = match id.is_empty() {
+                true => !name.is_empty() && (name != call.name || has_arguments) && call.is_whole(),
+                false => id != call.id,
+            };
             !is_another && (piece.index.is_some() || name.is_empty()) && piece.index == call.index
         };
         let place = match self.calls.iter().rposition(goes_on) {
@@ -290,7 +355,8 @@ impl Assembly {
         if call.name.is_empty() {
             call.name = name;
         }
-        match piece.function.arguments {
+        call.signature = call.signature.take().or(piece.extra_content);
+        match function.arguments {
             // The reference says text with JSON; several servers send the object itself.
             Some(Value::String(text)) => {
                 call.arguments.push_str(&text);
@@ -304,24 +370,23 @@ impl Assembly {
 }
 
 impl PartialCall {
-    fn finish((place, call): (usize, Self)) -> Result<FunctionCall, EndpointError> {
-        let text = call.arguments.trim();
+    fn is_whole(&self) -> bool {
+        serde_json::from_str::<Arguments>(&self.arguments).is_ok()
+    }
+
+    fn finish(self) -> Result<FunctionCall, EndpointError> {
+        let text = self.arguments.trim();
         let arguments = if text.is_empty() || text == "null" {
             Arguments::new()
         } else {
             serde_json::from_str(text).map_err(|error| EndpointError::Arguments {
-                function: call.name.clone(),
+                function: self.name.clone(),
                 detail: error.to_string(),
             })?
         };
-        let id = if call.id.is_empty() {
-            format!("call_{place}")
-        } else {
-            call.id
-        };
         Ok(FunctionCall {
-            id,
-            name: call.name,
+            id: self.id,
+            name: self.name,
             arguments,
         })
     }
@@ -411,6 +476,25 @@ mod tests {
                 ("call_0", "x", r#"{"city":"Oslo"}"#.to_owned()),
                 ("call_1", "y", r#"{"city":"Oslo"}"#.to_owned())
             ]
+        );
+    }
+
+    #[test]
+    fn whole_calls_with_the_same_index_and_no_id_stay_apart() {
+        let call = |arguments| json!({"tool_calls": [{"index": 0, "id": "", "function": {"name": "x", "arguments": arguments}}]});
+        let signed =
+            json!({"tool_calls": [{"index": 0, "extra_content": {"google": {"thought_signature": "s"}}}]});
+        let reply = assembled(&[call("{\"a\":"), call("1}"), signed, call("{\"a\":2}")]);
+        assert_eq!(
+            calls(&reply),
+            [
+                ("call_0", "x", r#"{"a":1}"#.to_owned()),
+                ("call_1", "x", r#"{"a":2}"#.to_owned())
+            ]
+        );
+        assert_eq!(
+            reply.native.unwrap().parts,
+            json!({"signatures": {"call_0": {"google": {"thought_signature": "s"}}}})
         );
     }
 

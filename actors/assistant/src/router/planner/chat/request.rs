@@ -2,15 +2,18 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::adaptation::Habits;
-use super::parameters::{self, FreeObjects, accepted_name};
+use super::native::NativeReply;
+use super::parameters::{self, accepted_name};
 use super::picture::Picture;
-use super::reply::{FunctionCall, NativeReply};
+use super::reply::FunctionCall;
 
-/// Longest description of a function that every endpoint accepts, in characters.
-const DESCRIPTION_CHARS_MAX: usize = 1_024;
+/// Longest description of a function for endpoints that refuse long ones, in characters.
+pub(super) const SHORT_DESCRIPTION_CHARS_MAX: usize = 1_024;
+/// So many bytes of a message in an error are a quotation, and so is a whole message of at least half that length.
+const QUOTATION_BYTES: usize = 16;
 
 /// A conversation that is to go on.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -70,38 +73,34 @@ pub enum ToolChoice {
 }
 
 impl ChatRequest {
-    /// The body of the request, streamed and with as little chance as possible. Of the functions it has those at these places.
-    pub(super) fn to_json(&self, model: &str, habits: Habits, offered: &[usize]) -> Map<String, Value> {
-        let mut body = Map::new();
-        body.insert("model".to_owned(), json!(model));
-        body.insert("messages".to_owned(), Value::Array(self.messages_to_json(habits)));
-        let tools = offered.iter().filter_map(|place| self.tools.get(*place));
-        let tools: Vec<Value> = tools.map(|tool| tool.to_json(habits.free_objects)).collect();
-        if !tools.is_empty() {
-            body.insert("tools".to_owned(), Value::Array(tools));
-            body.insert("tool_choice".to_owned(), self.tool_choice.to_json());
-        }
-        body.insert("temperature".to_owned(), json!(0));
-        body.insert("stream".to_owned(), json!(true));
-        body.insert("stream_options".to_owned(), json!({"include_usage": true}));
-        body
+    pub(super) fn has_pictures(&self) -> bool {
+        self.messages.iter().any(|message| message.picture().is_some())
     }
 
-    /// Questions that follow each other become one: many models accept only questions and answers in turn.
-    fn messages_to_json(&self, habits: Habits) -> Vec<Value> {
-        let mut ids = CallIds::default();
-        let mut messages: Vec<Value> = Vec::with_capacity(self.messages.len());
-        for message in &self.messages {
-            let before = messages.last_mut().filter(|before| before["role"] == "user");
-            match (message, before) {
-                (ChatMessage::User(text), Some(before)) => {
-                    let both = format!("{}\n\n{text}", before["content"].as_str().unwrap_or_default());
-                    before["content"] = json!(both);
-                }
-                _ => messages.push(message.to_json(&mut ids, habits)),
+    pub(super) fn natives(&self) -> impl Iterator<Item = &NativeReply> {
+        self.messages.iter().filter_map(|message| match message {
+            ChatMessage::Assistant { native, .. } => native.as_ref(),
+            _ => None,
+        })
+    }
+
+    /// An endpoint's error up to where it quotes the conversation, which operators may not read.
+    pub(super) fn without_quotation(&self, error: &str) -> String {
+        let is_in = |rest: &str, message: &ChatMessage| match message {
+            ChatMessage::User(text)
+            | ChatMessage::Assistant { text, .. }
+            | ChatMessage::Tool { text, .. } => {
+                let start = rest.get(..rest.floor_char_boundary(text.len().min(QUOTATION_BYTES)));
+                start.is_some_and(|start| start.len() >= QUOTATION_BYTES / 2 && text.contains(start))
             }
+            ChatMessage::System(_) | ChatMessage::Picture(_) => false,
+        };
+        let after_signs = error.match_indices(|c: char| !c.is_alphanumeric());
+        let mut words = std::iter::once(0).chain(after_signs.map(|(at, sign)| at + sign.len()));
+        match words.find(|at| self.messages.iter().any(|message| is_in(&error[*at..], message))) {
+            Some(at) => format!("{}…", &error[..at]),
+            None => error.to_owned(),
         }
-        messages
     }
 
     /// The call with the names and types that the function itself has.
@@ -126,87 +125,56 @@ impl ChatRequest {
     }
 }
 
-/// Ids of calls that every endpoint accepts: nine letters and digits. They count the calls of a request.
-#[derive(Default)]
-struct CallIds<'a>(Vec<&'a str>);
-
-impl<'a> CallIds<'a> {
-    fn accepted(&mut self, id: &'a str) -> String {
-        let known = self.0.iter().position(|known| *known == id);
-        let number = known.unwrap_or_else(|| {
-            self.0.push(id);
-            self.0.len() - 1
-        });
-        format!("call{number:05}")
-    }
-}
-
 impl ChatMessage {
-    fn to_json<'a>(&'a self, ids: &mut CallIds<'a>, habits: Habits) -> Value {
-        // Several endpoints accept no empty text.
-        let or = |text: &str, empty: &str| {
-            if text.trim().is_empty() {
-                empty.to_owned()
-            } else {
-                text.to_owned()
-            }
-        };
+    pub(super) fn picture(&self) -> Option<&Picture> {
         match self {
-            Self::System(text) => json!({"role": "system", "content": text}),
-            Self::User(text) => json!({"role": "user", "content": or(text, "…")}),
-            Self::Assistant { text, calls, .. } if calls.is_empty() => {
-                json!({"role": "assistant", "content": or(text, "…")})
-            }
-            Self::Assistant { text, calls, .. } => {
-                let content = Some(text).filter(|text| !text.is_empty());
-                let calls: Vec<Value> = calls.iter().map(|call| call_to_json(call, ids, habits)).collect();
-                json!({"role": "assistant", "content": content, "tool_calls": calls})
-            }
-            Self::Picture(Picture { media_type, data }) => {
-                let url = format!("data:{media_type};base64,{data}");
-                json!({"role": "user", "content": [{"type": "image_url", "image_url": {"url": url}}]})
-            }
-            Self::Tool { call_id, text, .. } => {
-                json!({"role": "tool", "tool_call_id": ids.accepted(call_id), "content": or(text, "(empty)")})
-            }
+            Self::Picture(picture) => Some(picture),
+            _ => None,
         }
     }
 }
 
-fn call_to_json<'a>(call: &'a FunctionCall, ids: &mut CallIds<'a>, habits: Habits) -> Value {
-    let arguments = Value::Object(call.arguments.clone()).to_string();
-    let function = json!({"name": accepted_name(&call.name), "arguments": arguments});
-    let mut written = json!({"id": ids.accepted(&call.id), "type": "function", "function": function});
-    if habits.wants_signatures {
-        // For calls without a signature of Gemini's own: Gemini API, "Thought signatures".
-        written["extra_content"] =
-            json!({"google": {"thought_signature": "skip_thought_signature_validator"}});
-    }
-    written
+/// A function as an endpoint gets it.
+pub(super) struct Declaration {
+    pub name: String,
+    /// Never empty.
+    pub description: String,
+    pub parameters: Option<Value>,
 }
 
-impl FunctionTool {
-    fn to_json(&self, free_objects: FreeObjects) -> Value {
-        let description: String = self
-            .description
-            .trim()
-            .chars()
-            .take(DESCRIPTION_CHARS_MAX)
-            .collect();
-        let name = accepted_name(&self.name);
-        let mut function = json!({"name": name, "description": match description.is_empty() {
-            true => name.as_str(),
-            false => description.as_str(),
-        }});
-        if let Some(parameters) = parameters::accepted_everywhere(&self.parameters, free_objects) {
-            function["parameters"] = parameters;
+impl Declaration {
+    /// In the form of Chat Completions.
+    pub fn to_json(&self) -> Value {
+        let mut function = json!({"name": self.name, "description": self.description});
+        if let Some(parameters) = &self.parameters {
+            function["parameters"] = parameters.clone();
         }
         json!({"type": "function", "function": function})
     }
 
+    pub fn bytes(&self) -> usize {
+        self.to_json().to_string().len()
+    }
+}
+
+impl FunctionTool {
+    pub(super) fn declared(&self, habits: Habits) -> Declaration {
+        let name = accepted_name(&self.name);
+        let description = match self.description.trim() {
+            "" => name.clone(),
+            text if habits.short_descriptions => text.chars().take(SHORT_DESCRIPTION_CHARS_MAX).collect(),
+            text => text.to_owned(),
+        };
+        Declaration {
+            name,
+            description,
+            parameters: parameters::accepted_everywhere(&self.parameters, habits.free_objects),
+        }
+    }
+
     /// About how many bytes it takes in a request.
     pub fn bytes(&self) -> usize {
-        self.to_json(FreeObjects::Described).to_string().len()
+        self.declared(Habits::default()).bytes()
     }
 
     /// The same for functions with the same name and parameters.
@@ -217,56 +185,24 @@ impl FunctionTool {
     }
 }
 
-impl ToolChoice {
-    fn to_json(&self) -> Value {
-        match self {
-            Self::Auto => json!("auto"),
-            Self::None => json!("none"),
-            Self::Required => json!("required"),
-            Self::Function(name) => json!({"type": "function", "function": {"name": name}}),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn messages_are_as_the_strictest_endpoint_wants_them() {
-        let call = |id: &str| FunctionCall {
-            id: id.to_owned(),
-            name: "3d__print".to_owned(),
-            arguments: Map::new(),
-        };
-        let result = |id: &str| ChatMessage::Tool {
-            call_id: id.to_owned(),
-            text: String::new(),
-            is_error: false,
-        };
+    fn an_error_ends_where_it_quotes_the_conversation() {
+        let said = ["yes", "PIN 1234", "My salary is 4,200 euros a month."];
         let request = ChatRequest {
-            messages: vec![
-                ChatMessage::User("print it".to_owned()),
-                ChatMessage::User("This is on my screen.".to_owned()),
-                ChatMessage::Assistant {
-                    text: String::new(),
-                    calls: vec![call("call_01KX_0"), call("call_01KX_1")],
-                    native: None,
-                },
-                result("call_01KX_0"),
-                result("call_01KX_1"),
-            ],
+            messages: said.map(|text| ChatMessage::User(text.to_owned())).into(),
             ..ChatRequest::default()
         };
-        let body = Value::Object(request.to_json("m", Habits::default(), &[]));
-        let messages = &body["messages"];
-        assert_eq!(messages[0]["content"], "print it\n\nThis is on my screen.");
-        assert_eq!(messages[1]["tool_calls"][1]["id"], "call00001");
-        assert_eq!(messages[1]["tool_calls"][1]["function"]["name"], "_3d__print");
-        assert_eq!(
-            (&messages[3]["tool_call_id"], &messages[3]["content"]),
-            (&json!("call00001"), &json!("(empty)"))
-        );
+        for (error, shown) in [
+            ("invalid input: 'salary is 4,200 euros'", "invalid input: '…"),
+            ("cannot parse \"PIN 1234\" here", "cannot parse \"…"),
+            ("no credit, says the provider", "no credit, says the provider"),
+        ] {
+            assert_eq!(request.without_quotation(error), shown);
+        }
     }
 
     #[test]
@@ -284,7 +220,9 @@ mod tests {
         assert_eq!(name("_3d__print"), Some("3d__print"));
         assert_eq!(name("functions.time__now"), Some("time__now"));
         assert_eq!(name("weather"), None);
-        let described = tool("time__now").to_json(FreeObjects::Described);
-        assert_eq!(described["function"]["description"], "time__now");
+        assert_eq!(
+            tool("time__now").declared(Habits::default()).description,
+            "time__now"
+        );
     }
 }

@@ -1,5 +1,8 @@
 #![allow(clippy::unwrap_used)]
 
+mod own_apis;
+mod refusals;
+
 use std::collections::VecDeque;
 
 use axum::body::Body;
@@ -71,7 +74,7 @@ impl Script {
             seen: Mutex::default(),
         });
         let app = axum::Router::new()
-            .route("/v1/chat/completions", post(answer))
+            .fallback(post(answer))
             .with_state(Arc::clone(&scene));
         let server = tokio::spawn(async move { axum::serve(listener, app).await.unwrap() });
         Self {
@@ -97,35 +100,78 @@ async fn answer(State(scene): State<Arc<Scene>>, request: axum::Json<Value>) -> 
     response.body(Body::from(answer.body)).unwrap()
 }
 
-pub(in crate::router::planner) fn client(script: &Script) -> Arc<ChatClient> {
-    let settings = EndpointSettings {
-        name: "m".to_owned(),
-        api: None,
-        extra: serde_json::Map::new(),
-        base_url: script.url.clone(),
-        model: "m".to_owned(),
-        api_key: None,
-        timeout: Duration::from_secs(60),
+fn settings(script: &Script) -> EndpointSettings {
+    EndpointSettings {
         prices: Prices {
             input: 2.0,
             cached_input: None,
             output: 10.0,
         },
-    };
-    ChatClient::new(settings).unwrap()
+        ..EndpointSettings::new(script.url.clone(), "m", Duration::from_secs(60))
+    }
 }
 
-async fn complete(client: &ChatClient) -> (Result<ChatReply, EndpointError>, Vec<String>) {
+pub(in crate::router::planner) fn client(script: &Script) -> Arc<ChatClient> {
+    ChatClient::new(settings(script)).unwrap()
+}
+
+fn request(messages: Vec<ChatMessage>) -> ChatRequest {
     let now = FunctionTool {
         name: "time__now".to_owned(),
         description: String::new(),
         parameters: json!({ "type": "object" }),
     };
-    let request = ChatRequest {
-        messages: vec![ChatMessage::User("hello".to_owned())],
+    ChatRequest {
+        messages,
         tools: vec![now],
         ..ChatRequest::default()
+    }
+}
+
+fn user(text: &str) -> ChatMessage {
+    ChatMessage::User(text.to_owned())
+}
+
+/// A reply that no model wrote, with a call for each ID.
+fn calling(ids: &[&str]) -> ChatMessage {
+    let call = |id: &&str| FunctionCall {
+        id: (*id).to_owned(),
+        name: "time__now".to_owned(),
+        arguments: Map::new(),
     };
+    ChatMessage::Assistant {
+        text: String::new(),
+        calls: ids.iter().map(call).collect(),
+        native: None,
+    }
+}
+
+fn replied(reply: ChatReply) -> ChatMessage {
+    let ChatReply {
+        text, calls, native, ..
+    } = reply;
+    ChatMessage::Assistant { text, calls, native }
+}
+
+fn result(id: &str, text: &str) -> ChatMessage {
+    ChatMessage::Tool {
+        call_id: id.to_owned(),
+        text: text.to_owned(),
+        is_error: false,
+    }
+}
+
+fn refusal(status: u16, message: &str) -> Answer {
+    Answer::json(json!({"error": {"message": message}})).status(status)
+}
+
+async fn ask(client: &ChatClient, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
+    let deadline = Deadline::within(Duration::from_secs(60));
+    client.complete(request, &mut |_| (), deadline).await
+}
+
+async fn complete(client: &ChatClient) -> (Result<ChatReply, EndpointError>, Vec<String>) {
+    let request = request(vec![user("hello")]);
     let mut streamed = Vec::new();
     let deadline = Deadline::within(Duration::from_secs(60));
     let reply = client
@@ -183,7 +229,11 @@ async fn overload_passes_and_a_member_that_is_refused_is_left_out() {
     ])
     .await;
     let client = client(&script);
-    assert_eq!(complete(&client).await.0.unwrap().text, "Hello");
+    let deadline = Deadline::within(Duration::from_secs(60));
+    let reply = client
+        .complete_exactly(&request(vec![user("hello")]), deadline)
+        .await;
+    assert_eq!(reply.unwrap().text, "Hello");
     assert_eq!((client.totals().retries, client.totals().failed), (1, 0));
     let seen = script.seen();
     assert!(seen[1].get("temperature").is_some() && seen[2].get("temperature").is_none());
@@ -191,7 +241,7 @@ async fn overload_passes_and_a_member_that_is_refused_is_left_out() {
 }
 
 #[tokio::test]
-async fn an_outage_is_known_until_the_endpoint_responds() {
+async fn a_failure_is_known_until_a_request_succeeds() {
     let starting = || Answer::json(json!({"error": "starting"})).status(503);
     let refused = Answer::json(json!({"error": "no credit"})).status(402);
     let mut answers: Vec<Answer> = (0..3).map(|_| starting()).collect();
@@ -204,7 +254,9 @@ async fn an_outage_is_known_until_the_endpoint_responds() {
     assert!(complete(&client).await.0.is_ok());
     assert_eq!(client.outage(), None);
     assert!(complete(&client).await.0.is_err());
-    assert_eq!(client.outage(), None, "a refusal is a response");
+    client.checked(None);
+    let (status, detail) = (402, "no credit".to_owned());
+    assert_eq!(client.outage(), Some(Outage::Refused { status, detail }));
 }
 
 #[tokio::test]

@@ -1,0 +1,49 @@
+//! Hands the text of a reply on as it comes, in whichever API.
+
+use super::error::EndpointError;
+use super::reply::{Assembly, ChatReply};
+use super::request::ChatRequest;
+use super::thoughts::{Said, Spoken};
+
+/// Largest answer that is read, in bytes as they come: a stream has some 250 for each token.
+pub(super) const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
+
+pub(super) struct Listener<'a> {
+    pub assembly: Assembly,
+    told_bytes: usize,
+    on_text: &'a mut (dyn FnMut(&str) + Send),
+}
+
+impl<'a> Listener<'a> {
+    pub fn new(spoken: Spoken, on_text: &'a mut (dyn FnMut(&str) + Send)) -> Self {
+        Self {
+            assembly: Assembly::new(spoken),
+            told_bytes: 0,
+            on_text,
+        }
+    }
+
+    /// Hands on what the assembly has returned for a piece.
+    pub fn tell(&mut self, said: &Said) {
+        if said.begins_anew {
+            self.told_bytes = 0;
+        }
+        if !said.text.is_empty() {
+            self.told_bytes += said.text.len();
+            (self.on_text)(&said.text);
+        }
+    }
+
+    pub fn finish(mut self, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
+        let reply = std::mem::take(&mut self.assembly).finish(request)?;
+        Ok(self.tell_whole(reply))
+    }
+
+    /// Hands on the text that is still untold.
+    pub fn tell_whole(self, reply: ChatReply) -> ChatReply {
+        if let Some(rest) = reply.text.get(self.told_bytes..).filter(|rest| !rest.is_empty()) {
+            (self.on_text)(rest);
+        }
+        reply
+    }
+}
