@@ -5,9 +5,10 @@
 
 use futures::future::join_all;
 use serde_json::Value;
+use troupe_protocol::language_model::ModelApi;
 
 use super::servers::{self, GetError, own_name};
-use crate::router::planner::chat::{ChatClient, EndpointSettings};
+use crate::router::planner::chat::{ChatClient, Service};
 
 /// Enough for long results and conversations.
 const TOKENS_ENOUGH: u32 = 16_000;
@@ -59,19 +60,17 @@ pub fn advice(tokens: u32, server: Server) -> Option<String> {
 /// Asks the endpoint for the context length; nothing if it does not report one. The client learns whether the endpoint
 /// responds.
 pub async fn read(client: &ChatClient) -> Option<ReadContext> {
-    let EndpointSettings {
-        base_url,
-        model,
-        api_key,
-        ..
-    } = client.settings();
-    let key = api_key.as_ref();
-    let listed = servers::models_of(base_url, key).await;
+    let (service, model) = (client.settings().service(), client.model());
+    let base_url = service.base_url;
+    let listed = match service.api {
+        ModelApi::Anthropic | ModelApi::Gemini => servers::model_at(service, model).await.map(Some),
+        ModelApi::ChatCompletions | ModelApi::Responses => {
+            let models = servers::models_of(service).await;
+            models.map(|models| models.into_iter().find(|listed| listed.id() == own_name(model)))
+        }
+    };
     client.checked(listed.as_ref().err().and_then(GetError::outage));
-    if let Ok(models) = listed
-        && let Some(listed) = models
-            .iter()
-            .find(|listed| own_name(&listed.id) == own_name(model))
+    if let Ok(Some(listed)) = listed
         && let Some(tokens) = listed.context_tokens()
     {
         let server = match listed.max_model_len.is_some() {
@@ -80,11 +79,11 @@ pub async fn read(client: &ChatClient) -> Option<ReadContext> {
         };
         return Some(ReadContext { tokens, server });
     }
-    if servers::is_provider(base_url) {
+    if servers::is_provider(base_url) || Service::is_azure(base_url) {
         return None;
     }
     // These paths are outside the OpenAI-compatible endpoint.
-    let base = base_url.as_str().trim_end_matches('/');
+    let base = base_url.path().trim_end_matches('/');
     let root = base.strip_suffix("/v1").unwrap_or(base);
     let own = [
         (Server::Ollama, "/api/ps"),
@@ -92,7 +91,9 @@ pub async fn read(client: &ChatClient) -> Option<ReadContext> {
         (Server::LlamaCpp, "/props"),
     ];
     let asked = own.map(async |(server, path)| {
-        let answer = servers::get(&format!("{root}{path}"), key, servers::LOCAL_ANSWER_TIMEOUT).await;
+        let mut url = base_url.clone();
+        url.set_path(&format!("{root}{path}"));
+        let answer = servers::get(service, url, servers::LOCAL_ANSWER_TIMEOUT).await;
         let tokens = tokens_in(&answer.ok()?, server, model)?;
         Some(ReadContext { tokens, server })
     });

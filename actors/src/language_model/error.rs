@@ -13,8 +13,8 @@ use crate::vault::VaultError;
 #[derive(Debug, thiserror::Error)]
 pub enum LanguageModelError {
     #[error(
-        "{0:?} is neither a known provider nor the base URL of an OpenAI-compatible endpoint. Use a URL \
-         without a query, such as http://127.0.0.1:11434/v1"
+        "{0:?} is neither a known provider nor the base URL of an endpoint. Use a URL such as \
+         http://127.0.0.1:11434/v1; the only query allowed is Azure's api-version"
     )]
     InvalidUrl(String),
     #[error("cannot reach {url} ({detail}). Start the model server, or correct the URL")]
@@ -85,13 +85,25 @@ pub enum LanguageModelError {
 }
 
 impl LanguageModelError {
-    /// Why the endpoint at this URL does not respond, and what to do.
+    /// Why the last request to the endpoint at this URL failed, and what to do.
     pub(super) fn of_outage(outage: Outage, url: &Url) -> Self {
         let url = url.to_string();
         match outage {
             Outage::Unreachable(detail) => Self::Unreachable { url, detail },
             Outage::Late => Self::Silent { url },
             Outage::Status(status) => Self::Unavailable { url, status },
+            Outage::Refused {
+                status: 401 | 403,
+                detail,
+            } => Self::KeyRejected { url, detail },
+            Outage::Refused {
+                status: 402 | 429,
+                detail,
+            } => Self::LimitReached(detail),
+            Outage::Refused { status, detail } => {
+                Self::Endpoint(format!("returned HTTP {status} ({detail})"))
+            }
+            Outage::Failed(text) => Self::Endpoint(text),
         }
     }
 }

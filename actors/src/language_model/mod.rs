@@ -34,7 +34,7 @@ use url::Url;
 
 use crate::cluster::ClusterHandle;
 use crate::router::planner::Planner;
-use crate::router::planner::chat::{ChatClient, EndpointSettings};
+use crate::router::planner::chat::{ChatClient, EndpointSettings, Service};
 use crate::router::planner::connected::ConnectedPlanner;
 use crate::runtime::{ActorPath, AskError, ChildSpec, Deadline, Mailbox, System};
 use crate::store::replicated::WRITE_WITHIN;
@@ -309,7 +309,7 @@ impl LanguageModelHandle {
         };
         let model = match model {
             Some(model) => model,
-            None => servers::only_model(&url, key.as_ref()).await?,
+            None => servers::only_model(Service::new(&url, api, key.as_ref())).await?,
         };
         if let Some(trial) = &mut self.seen.lock().trial {
             trial.model = Some(model.clone());

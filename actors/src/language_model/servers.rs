@@ -3,18 +3,17 @@
 use std::time::Duration;
 
 use futures::future::join_all;
-use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep};
 use troupe_protocol::error::innermost;
-use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer};
+use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer, ModelApi};
 use url::Url;
 
 use super::LanguageModelError;
-use crate::router::planner::chat::{ChatClient, EndpointSettings, Outage};
+use crate::router::planner::chat::{ChatClient, Outage, Service};
 
-/// Name, title and base URL of services with an OpenAI-compatible endpoint.
+/// Name, title and base URL of services. Each URL has Chat Completions, which nodes of 0.2 use.
 const PROVIDERS: [(&str, &str, &str); 9] = [
     ("anthropic", "Anthropic", "https://api.anthropic.com/v1"),
     ("deepseek", "DeepSeek", "https://api.deepseek.com/v1"),
@@ -38,6 +37,9 @@ const LOCAL_PROGRAMS: [(&str, u16); 4] = [
     ("llama.cpp", 8080),
     ("vLLM", 8000),
 ];
+
+/// What people copy with a base URL.
+const CHAT_PATHS: [&str; 3] = ["/chat/completions", "/responses", "/messages"];
 
 pub const LOCAL_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const REMOTE_ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
@@ -75,15 +77,25 @@ pub fn base_url(given: &str) -> Result<Url, LanguageModelError> {
         program.map(|(_, port)| local_url(*port))
     };
     let text = known.or_else(local).unwrap_or_else(|| given.to_owned());
-    let text = text.trim_end_matches('/');
-    let text = text.strip_suffix("/chat/completions").unwrap_or(text);
-    let url = Url::parse(text).ok().filter(|url| {
-        matches!(url.scheme(), "http" | "https") && url.host().is_some() && url.query().is_none()
+    // Other queries may carry a key, and the URL is stored and shown in clear text.
+    let url = Url::parse(&text).ok().filter(|url| {
+        let has_other_query = url.query_pairs().any(|(name, _)| name != Service::API_VERSION);
+        matches!(url.scheme(), "http" | "https") && url.host().is_some() && !has_other_query
     });
     let mut url = url.ok_or_else(|| LanguageModelError::InvalidUrl(given.to_owned()))?;
-    if url.path() == "/" {
-        url.set_path("/v1");
-    }
+    let path = url.path().trim_end_matches('/');
+    let path = match CHAT_PATHS
+        .iter()
+        .find_map(|end| path.strip_suffix(end))
+        .unwrap_or(path)
+    {
+        "" if Service::is_azure(&url) => "/openai/v1",
+        "" if Service::new(&url, None, None).api == ModelApi::Gemini => "/v1beta",
+        "" => "/v1",
+        path => path,
+    };
+    let path = path.to_owned();
+    url.set_path(&path);
     Ok(url)
 }
 
@@ -114,7 +126,10 @@ pub async fn find_local() -> Vec<LocalModelServer> {
 pub async fn find_at(programs: &[(&str, u16)]) -> Vec<LocalModelServer> {
     let find = async |(program, port): &(&str, u16)| {
         let url = local_url(*port);
-        let models = list(&url, None, LOCAL_ANSWER_TIMEOUT).await.ok()?;
+        let base_url = Url::parse(&url).ok()?;
+        let models = list(Service::new(&base_url, None, None), LOCAL_ANSWER_TIMEOUT)
+            .await
+            .ok()?;
         Some(LocalModelServer {
             program: (*program).to_owned(),
             url,
@@ -126,12 +141,16 @@ pub async fn find_at(programs: &[(&str, u16)]) -> Vec<LocalModelServer> {
 }
 
 /// The only model of an endpoint that can chat.
-pub async fn only_model(url: &Url, key: Option<&SecretString>) -> Result<String, LanguageModelError> {
+pub async fn only_model(service: Service<'_>) -> Result<String, LanguageModelError> {
+    // A deployment at Azure is one model, and has no list.
+    if let Some((_, deployment)) = service.base_url.path().split_once("/openai/deployments/") {
+        return Ok(deployment.to_owned());
+    }
     let until = Instant::now() + LOADING_TIMEOUT;
     let models = loop {
-        match models_of(url, key).await {
+        match models_of(service).await {
             Err(GetError::Status(503)) if Instant::now() < until => sleep(LOADING_PAUSE).await,
-            listed => break listed.map_err(|failure| failure.explained(url, key.is_some()))?,
+            listed => break listed.map_err(|failure| failure.explained(service))?,
         }
     };
     let names: Vec<&str> = chat_models(&models).collect();
@@ -142,28 +161,24 @@ pub async fn only_model(url: &Url, key: Option<&SecretString>) -> Result<String,
     }
 }
 
-/// Why an endpoint does not respond at the moment, and what to do. An endpoint without a list of models is available.
+/// Why an endpoint does not respond at the moment or has refused the last request, and what to do. An endpoint without a list of
+/// models is available.
 pub async fn problem_of(client: &ChatClient) -> Option<LanguageModelError> {
-    let EndpointSettings {
-        base_url, api_key, ..
-    } = client.settings();
-    let list = format!("{}/models", base_url.as_str().trim_end_matches('/'));
-    let failure = request(&list, api_key.as_ref(), CHECK_TIMEOUT).await.err();
-    let outage = failure.as_ref().and_then(GetError::outage);
-    client.checked(outage.clone());
-    match (outage, failure) {
-        (Some(outage), _) => Some(LanguageModelError::of_outage(outage, base_url)),
-        (None, Some(failure @ GetError::Status(401))) => Some(failure.explained(base_url, api_key.is_some())),
-        (None, _) => None,
+    let service = client.settings().service();
+    let failure = request(service, service.url("/models"), CHECK_TIMEOUT)
+        .await
+        .err();
+    client.checked(failure.as_ref().and_then(GetError::outage));
+    match failure {
+        Some(failure @ GetError::Status(401)) => Some(failure.explained(service)),
+        _ => Some(LanguageModelError::of_outage(client.outage()?, service.base_url)),
     }
 }
 
 /// The models of an endpoint for the person who asked for an unknown one; nothing if it has the model, or does not tell.
-pub async fn models_instead_of(model: &str, url: &Url, key: Option<&SecretString>) -> Option<String> {
-    let models = models_of(url, key).await.ok()?;
-    let is_known = models
-        .iter()
-        .any(|listed| own_name(&listed.id) == own_name(model));
+pub async fn models_instead_of(model: &str, service: Service<'_>) -> Option<String> {
+    let models = models_of(service).await.ok()?;
+    let is_known = models.iter().any(|listed| listed.id() == own_name(model));
     let names: Vec<&str> = chat_models(&models).collect();
     (!is_known && !names.is_empty()).then(|| named(&names))
 }
@@ -179,25 +194,31 @@ fn named(names: &[&str]) -> String {
 fn chat_models(models: &[ListedModel]) -> impl Iterator<Item = &str> {
     models
         .iter()
-        .map(|model| own_name(&model.id))
+        .filter(|model| model.generates_content())
+        .map(ListedModel::id)
         .filter(|id| is_chat_model(id))
 }
 
 /// All models of an endpoint.
-pub async fn models_of(url: &Url, key: Option<&SecretString>) -> Result<Vec<ListedModel>, GetError> {
-    list(url.as_str(), key, REMOTE_ANSWER_TIMEOUT).await
+pub async fn models_of(service: Service<'_>) -> Result<Vec<ListedModel>, GetError> {
+    list(service, REMOTE_ANSWER_TIMEOUT).await
 }
 
-async fn list(
-    url: &str,
-    key: Option<&SecretString>,
-    timeout: Duration,
-) -> Result<Vec<ListedModel>, GetError> {
-    let url = format!("{}/models", url.trim_end_matches('/'));
-    Ok(match get(&url, key, timeout).await? {
-        ModelList::Object { data } => data,
-        ModelList::Array(models) => models,
-    })
+/// One model of Anthropic or Gemini, also by an alias that their lists omit.
+pub async fn model_at(service: Service<'_>, model: &str) -> Result<ListedModel, GetError> {
+    let url = service.url(&format!("/models/{}", own_name(model)));
+    get(service, url, REMOTE_ANSWER_TIMEOUT).await
+}
+
+async fn list(service: Service<'_>, timeout: Duration) -> Result<Vec<ListedModel>, GetError> {
+    let mut url = service.url("/models");
+    // These lists have pages, of 1,000 models at most.
+    match service.api {
+        ModelApi::Anthropic => url.set_query(Some("limit=1000")),
+        ModelApi::Gemini => url.set_query(Some("pageSize=1000")),
+        ModelApi::ChatCompletions | ModelApi::Responses => {}
+    }
+    Ok(get::<ModelList>(service, url, timeout).await?.into_models())
 }
 
 /// A list of models; Together sends the bare array.
@@ -205,13 +226,27 @@ async fn list(
 #[serde(untagged)]
 enum ModelList {
     Object { data: Vec<ListedModel> },
+    Gemini { models: Vec<ListedModel> },
     Array(Vec<ListedModel>),
+}
+
+impl ModelList {
+    fn into_models(self) -> Vec<ListedModel> {
+        let (Self::Object { data: models } | Self::Gemini { models } | Self::Array(models)) = self;
+        models
+    }
 }
 
 /// A model in such a list. Each service names the length of the context in its own way.
 #[derive(Debug, Deserialize)]
 pub struct ListedModel {
-    pub id: String,
+    id: Option<String>,
+    /// Gemini's ID; a title elsewhere.
+    name: Option<String>,
+    #[serde(default, rename = "supportedGenerationMethods")]
+    gemini_methods: Option<Vec<String>>,
+    #[serde(default, rename = "inputTokenLimit")]
+    gemini_context: Option<u32>,
     /// Of OpenRouter and Together.
     #[serde(default)]
     context_length: Option<u32>,
@@ -230,9 +265,20 @@ pub struct ListedModel {
 }
 
 impl ListedModel {
+    /// Its name in requests.
+    pub fn id(&self) -> &str {
+        own_name(self.id.as_deref().or(self.name.as_deref()).unwrap_or_default())
+    }
+
+    fn generates_content(&self) -> bool {
+        let methods = self.gemini_methods.as_ref();
+        methods.is_none_or(|methods| methods.iter().any(|method| method == "generateContent"))
+    }
+
     /// How much the model reads at once, if the list tells.
     pub fn context_tokens(&self) -> Option<u32> {
         let known = [
+            self.gemini_context,
             self.context_length,
             self.context_window,
             self.max_context_length,
@@ -266,8 +312,8 @@ impl GetError {
     }
 
     /// Why the models of an endpoint cannot be listed.
-    fn explained(self, url: &Url, has_key: bool) -> LanguageModelError {
-        let url = url.to_string();
+    fn explained(self, service: Service<'_>) -> LanguageModelError {
+        let (url, has_key) = (service.base_url.to_string(), service.key.is_some());
         let detail = match self {
             Self::Unreachable(detail) => return LanguageModelError::Unreachable { url, detail },
             Self::Status(401 | 403) if !has_key => return LanguageModelError::KeyNeeded { url },
@@ -284,11 +330,11 @@ impl GetError {
 
 /// Reads JSON from an endpoint.
 pub async fn get<T: DeserializeOwned>(
-    url: &str,
-    key: Option<&SecretString>,
+    service: Service<'_>,
+    url: Url,
     timeout: Duration,
 ) -> Result<T, GetError> {
-    let mut response = request(url, key, timeout).await?;
+    let mut response = request(service, url, timeout).await?;
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await.map_err(GetError::unreachable)? {
         if body.len() + chunk.len() > LIST_BYTES_MAX {
@@ -302,27 +348,14 @@ pub async fn get<T: DeserializeOwned>(
 }
 
 /// Sends a GET request and checks the status of the response. The timeout includes the body.
-async fn request(
-    url: &str,
-    key: Option<&SecretString>,
-    timeout: Duration,
-) -> Result<reqwest::Response, GetError> {
+async fn request(service: Service<'_>, url: Url, timeout: Duration) -> Result<reqwest::Response, GetError> {
     let client = reqwest::Client::builder()
         .no_gzip()
         .timeout(timeout)
         .redirect(reqwest::redirect::Policy::none())
         .build()
         .map_err(GetError::unreachable)?;
-    let mut request = client.get(url);
-    if let Some(key) = key {
-        request = request.bearer_auth(key.expose_secret());
-        // Anthropic accepts bearer tokens for chats only.
-        if url.starts_with("https://api.anthropic.com/") {
-            request = request
-                .header("x-api-key", key.expose_secret())
-                .header("anthropic-version", "2023-06-01");
-        }
-    }
+    let request = service.authorized(client.get(url));
     let response = request.send().await.map_err(GetError::unreachable)?;
     match response.status() {
         status if status.is_success() => Ok(response),
@@ -360,7 +393,15 @@ mod tests {
         assert_eq!(url(" http://gpu:8000/v1/ ").unwrap(), "http://gpu:8000/v1");
         assert_eq!(url("http://gpu:8000").unwrap(), "http://gpu:8000/v1");
         assert_eq!(url("https://x/api/chat/completions").unwrap(), "https://x/api");
-        for wrong in ["opnai", "ftp://x/v1", "https://x/v1?api-version=1", ""] {
+        assert_eq!(
+            url("https://x.openai.azure.com/").unwrap(),
+            "https://x.openai.azure.com/openai/v1"
+        );
+        assert_eq!(
+            url("https://x/openai/deployments/d/chat/completions?api-version=1").unwrap(),
+            "https://x/openai/deployments/d?api-version=1"
+        );
+        for wrong in ["opnai", "ftp://x/v1", "https://x/v1?key=1", ""] {
             assert!(url(wrong).is_err(), "{wrong}");
         }
     }
@@ -372,18 +413,26 @@ mod tests {
                 r#"{"data": [{"id": "m", "context_length": 8192, "pricing": {}}]}"#,
                 Some(8_192),
             ),
-            (r#"[{"id": "m", "context_length": 8192}]"#, Some(8_192)),
+            (
+                r#"[{"id": "m", "name": "Title", "context_length": 8192}]"#,
+                Some(8_192),
+            ),
+            (
+                r#"{"models": [{"name": "models/m", "inputTokenLimit": 4096}]}"#,
+                Some(4_096),
+            ),
             (r#"{"data": [{"id": "m", "max_model_len": 4096}]}"#, Some(4_096)),
             (
                 r#"{"object": "list", "data": [{"id": "m", "owned_by": "library"}]}"#,
                 None,
             ),
         ] {
-            let models = match serde_json::from_str(list).unwrap() {
-                ModelList::Object { data } => data,
-                ModelList::Array(models) => models,
-            };
-            assert_eq!(models[0].context_tokens(), tokens, "{list}");
+            let models = serde_json::from_str::<ModelList>(list).unwrap().into_models();
+            assert_eq!(
+                (models[0].id(), models[0].context_tokens()),
+                ("m", tokens),
+                "{list}"
+            );
         }
     }
 

@@ -16,7 +16,7 @@ use url::Url;
 
 use super::{LanguageModelError, servers, trial};
 use crate::pipeline::endpoint::usage::Prices;
-use crate::router::planner::chat::{ChatClient, EndpointSettings};
+use crate::router::planner::chat::{ChatClient, EndpointSettings, Service};
 
 const KEY: &str = "right";
 
@@ -183,5 +183,10 @@ async fn programs_are_found_at_their_ports() {
         (found[0].program.as_str(), found[0].models.as_slice()),
         ("Ollama", &["good".to_owned()][..])
     );
-    assert_eq!(servers::only_model(&endpoint.url, None).await.unwrap(), "good");
+    assert_eq!(
+        servers::only_model(Service::new(&endpoint.url, None, None))
+            .await
+            .unwrap(),
+        "good"
+    );
 }

@@ -1,4 +1,4 @@
-//! Tries a language model with one real tool call, as questions need it.
+//! Tries a language model as questions need it: the model calls a tool, and gets the result.
 
 use std::time::{Duration, Instant};
 
@@ -7,7 +7,8 @@ use tokio::time::sleep;
 
 use super::{LanguageModelError, servers};
 use crate::router::planner::chat::{
-    ChatClient, ChatMessage, ChatRequest, EndpointError, EndpointSettings, FunctionTool, ToolChoice,
+    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, EndpointSettings, FunctionCall,
+    FunctionTool, ToolChoice,
 };
 use crate::runtime::Deadline;
 
@@ -25,19 +26,36 @@ pub struct Tried {
     pub reply: Duration,
 }
 
-/// Has the model call a tool.
+/// Has the model call a tool, and sends the result. Some providers refuse only the second request.
 pub async fn run(client: &ChatClient) -> Result<Tried, LanguageModelError> {
     let deadline = Deadline::within(WITHIN);
-    let load = call_tool(client, deadline).await?;
-    let reply = match load > LOADED_WITHIN {
-        true => call_tool(client, deadline).await?,
-        false => load,
+    let mut request = question();
+    let (load, mut called) = call_tool(client, &request, deadline).await?;
+    let mut reply = load;
+    if load > LOADED_WITHIN {
+        (reply, called) = call_tool(client, &request, deadline).await?;
+    }
+    let ChatReply {
+        text, calls, native, ..
+    } = called;
+    let result = |call: &FunctionCall| ChatMessage::Tool {
+        call_id: call.id.clone(),
+        text: "Sunny, 21 °C".to_owned(),
+        is_error: false,
     };
-    Ok(Tried { load, reply })
+    let results: Vec<ChatMessage> = calls.iter().map(result).collect();
+    request
+        .messages
+        .push(ChatMessage::Assistant { text, calls, native });
+    request.messages.extend(results);
+    match client.complete_exactly(&request, deadline).await {
+        Ok(_) | Err(EndpointError::Arguments { .. }) => Ok(Tried { load, reply }),
+        Err(error) => Err(explained(error, client.settings()).await),
+    }
 }
 
-async fn call_tool(client: &ChatClient, deadline: Deadline) -> Result<Duration, LanguageModelError> {
-    let request = ChatRequest {
+fn question() -> ChatRequest {
+    ChatRequest {
         messages: vec![
             ChatMessage::System("Answer with the tool.".to_owned()),
             ChatMessage::User("What is the weather in Paris?".to_owned()),
@@ -52,10 +70,18 @@ async fn call_tool(client: &ChatClient, deadline: Deadline) -> Result<Duration, 
             }),
         }],
         tool_choice: ToolChoice::Auto,
-    };
+    }
+}
+
+/// The reply with the call, and how long it took.
+async fn call_tool(
+    client: &ChatClient,
+    request: &ChatRequest,
+    deadline: Deadline,
+) -> Result<(Duration, ChatReply), LanguageModelError> {
     let began = Instant::now();
     let reply = loop {
-        match client.complete(&request, &mut |_| (), deadline).await {
+        match client.complete_exactly(request, deadline).await {
             Ok(reply) => break reply,
             // llama.cpp refuses requests until its model is loaded.
             Err(EndpointError::Status {
@@ -71,7 +97,7 @@ async fn call_tool(client: &ChatClient, deadline: Deadline) -> Result<Duration, 
         call.name == "get_weather" && city.is_some_and(|city| city.to_lowercase().contains("paris"))
     });
     match has_called {
-        true => Ok(began.elapsed()),
+        true => Ok((began.elapsed(), reply)),
         false => Err(LanguageModelError::NoToolCall {
             model: client.model().to_owned(),
             detail: String::new(),
@@ -94,9 +120,9 @@ async fn explained(error: EndpointError, settings: &EndpointSettings) -> Languag
     };
     let said = detail.to_lowercase();
     let says = |words: &[&str]| words.iter().any(|words| said.contains(words));
-    let key = settings.api_key.as_ref();
+    let service = settings.service();
     if matches!(status, 401 | 403) || says(&["api key not valid", "invalid api key"]) {
-        return match key {
+        return match service.key {
             Some(_) => LanguageModelError::KeyRejected { url, detail },
             None => LanguageModelError::KeyNeeded { url },
         };
@@ -115,10 +141,10 @@ async fn explained(error: EndpointError, settings: &EndpointSettings) -> Languag
         return LanguageModelError::NoToolCall { model, detail };
     }
     if status == 404 || (status == 400 && says(&["model"])) {
-        if let Some(others) = servers::models_instead_of(&model, &settings.base_url, key).await {
+        if let Some(others) = servers::models_instead_of(&model, service).await {
             return LanguageModelError::UnknownModel { model, others };
         }
-        if status == 404 && servers::models_of(&settings.base_url, key).await.is_err() {
+        if status == 404 && servers::models_of(service).await.is_err() {
             return LanguageModelError::NoChat { url };
         }
     }
