@@ -83,11 +83,13 @@ test-sight: ## how well text in images is read and photographs are recognised, w
 	fi; \
 	TROUPE_MODELS="$$models" $(CARGO) test --workspace --lib -- --ignored --nocapture --test-threads=1 vision::
 
-test-planner: ## the language model in the node; needs cmake, libclang and tests/setup planner once; minutes to compile
+test-planner: ## a real llama-server, and the language model in the node; needs cmake, libclang and tests/setup planner once; minutes to compile
 	@models="$(CURDIR)/tests/.cache/models"; \
 	if [ ! -f "$$models/qwen2.5-coder-0.5b-instruct-q4_k_m.gguf" ]; then \
 	    echo "language model in the node: SKIPPED: it is not in $$models (tests/setup planner)"; test -z "$${CI:-}"; exit; \
 	fi; \
+	$(CARGO) build --workspace --bins && \
+	TROUPE_BIN="$(DEBUG_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture providers::llama_server && \
 	CMAKE_PROJECT_INCLUDE="$(CURDIR)/actors/llm/engine.cmake" LLAMA_LIB_PROFILE=Release TROUPE_MODELS="$$models" \
 	    $(CARGO) test --workspace --features troupe-llm/engine --test planner -- --nocapture --test-threads=1
 

@@ -56,6 +56,24 @@ fn command(part: &str, program: &str, arguments: &[&str]) -> Option<CommandLine>
     Some(line)
 }
 
+/// `llama-server` with the small language model, on this port of 127.0.0.1.
+pub fn llama_server(port: u16) -> Option<CommandLine> {
+    let model = fetched("planner", "models/qwen2.5-coder-0.5b-instruct-q4_k_m.gguf")?;
+    let (model, port) = (model.display().to_string(), port.to_string());
+    let arguments = [
+        "--model",
+        &model,
+        "--port",
+        &port,
+        "--jinja",
+        "--ctx-size",
+        "16384",
+        "--parallel",
+        "1",
+    ];
+    command("llama", "llama/bin/llama-server", &arguments)
+}
+
 /// `mcp-server-time`: dual-era, 2 tools.
 pub fn time() -> Option<CommandLine> {
     command("pypi", "pypi/bin/mcp-server-time", &["--local-timezone", "UTC"])

@@ -11,6 +11,7 @@ mod language_model;
 mod model_loop;
 mod openai_api;
 mod openai_clients;
+mod providers;
 mod qdrant;
 mod screen;
 mod screen_rate;
