@@ -68,6 +68,9 @@ pub fn llama_server(port: u16) -> Option<CommandLine> {
         "--jinja",
         "--ctx-size",
         "16384",
+        // Several threads wait for each other, which takes minutes on a busy machine.
+        "--threads",
+        "1",
         "--parallel",
         "1",
     ];

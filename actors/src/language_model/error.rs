@@ -97,9 +97,9 @@ impl LanguageModelError {
                 detail,
             } => Self::KeyRejected { url, detail },
             Outage::Refused {
-                status: 402 | 429,
+                status: status @ (402 | 429),
                 detail,
-            } => Self::LimitReached(detail),
+            } => Self::LimitReached(format!("HTTP {status}: {detail}")),
             Outage::Refused { status, detail } => {
                 Self::Endpoint(format!("returned HTTP {status} ({detail})"))
             }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 use troupe_tests::conversation::last_turn;
 use troupe_tests::node::free_address;
-use troupe_tests::{Api, Node, eventually, parts};
+use troupe_tests::{Api, Node, NodeOptions, eventually, parts};
 
 use super::{open, send, shop};
 
@@ -38,7 +38,11 @@ async fn a_model_calls_a_tool_and_the_server_reuses_the_earlier_request() {
     })
     .await;
 
-    let node = Node::start().await;
+    let node = NodeOptions::default()
+        .environment("TROUPE_ROUTER_PLANNER_TIMEOUT_MS", "600000")
+        .environment("TROUPE_CONVERSATION_TURN_TIMEOUT_MS", "600000")
+        .start()
+        .await;
     shop::add_to(&node).await;
     // With a temperature of 0 the model does the same in each run.
     let wanted =
@@ -47,7 +51,8 @@ async fn a_model_calls_a_tool_and_the_server_reuses_the_earlier_request() {
     let connected = eventually("the trial ends", WITHIN, async || {
         let status = node.api.get("/api/v1/language-model").await.ok();
         assert!(status["trial"]["problem"].is_null(), "{status:#}");
-        Some(status["connected"].clone()).filter(Value::is_object)
+        Some(status["connected"].clone())
+            .filter(|connected| connected.is_object() && status["trial"].is_null())
     })
     .await;
     assert_eq!(connected["context_tokens"], 16_384, "{connected:#}");
