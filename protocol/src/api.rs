@@ -15,6 +15,7 @@ use crate::record::UnreadableRecord;
 use crate::routing::{IndexProgress, ModelStatus, PlannerKind};
 use crate::server::StatusCounts;
 
+pub(crate) use conversation::stated;
 pub use conversation::{
     ApprovalDecision, AskRequest, ConversationPatch, NewConversation, SayAccepted, SayRequest,
 };

@@ -64,6 +64,10 @@ pub struct ConversationSummary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub virtual_server: Option<ServerName>,
+    /// Name of the language model that the conversation uses; absent for the default model.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub model: Option<String>,
 }
 
 /// A conversation that a search found.

@@ -241,7 +241,7 @@ codes! {
         "You are not allowed to make this call. The error message gives the reason, such as an access rule or the scope of the API key.",
         "Ask an administrator for access. `troupe access explain NAME SERVER__TOOL` shows administrators which rule denies the call.";
     LimitReached = 4013, 429, "limit reached",
-        "The caller has reached a rate limit, a budget or a limit on concurrent calls. Troupe did not make the call.",
+        "The caller has reached a rate limit, a token limit, a budget or a limit on concurrent calls. Troupe did not make the call or the request to the language model.",
         "Retry after the time that the error message gives, or ask an administrator for a higher limit.";
     UserNotFound = 4014, 404, "user not found",
         "No user has this name.",

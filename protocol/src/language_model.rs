@@ -1,20 +1,21 @@
-//! The language model that answers questions: connecting one for the whole cluster.
+//! The language models that answer questions: connecting them for the whole cluster, and their usage.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
+use crate::api::stated;
 use crate::error::Problem;
 
-/// The connected language model, and services that offer others.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+/// The connected language models, and services that offer others.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(export)]
 pub struct LanguageModelStatus {
-    /// Connected model; absent if built-in rules answer questions.
+    /// Default model; absent if built-in rules answer questions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub connected: Option<LanguageModel>,
-    /// Reason why the connected model cannot be used at the moment.
+    /// Reason why the default model cannot be used at the moment.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub problem: Option<String>,
@@ -22,6 +23,17 @@ pub struct LanguageModelStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub advice: Option<String>,
+    /// All connected models, the default first.
+    #[serde(default)]
+    pub models: Vec<LanguageModel>,
+    /// Name of the model that answers when another model fails.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub fallback: Option<String>,
+    /// The administrator's instructions for all conversations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub instructions: Option<String>,
     /// Model that is being tested, or the last model that could not be connected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -46,23 +58,95 @@ pub struct LanguageModelTrial {
     pub problem: Option<Problem>,
 }
 
-/// A language model behind an OpenAI-compatible endpoint.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+/// A connected language model.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(export)]
 pub struct LanguageModel {
+    /// Name by which people choose the model.
+    #[serde(default)]
+    pub name: String,
     /// Base URL of the endpoint, such as `http://127.0.0.1:11434/v1`.
     pub url: String,
-    /// Name of the model.
+    /// Name of the model at the endpoint.
     pub model: String,
     /// Whether an API key is stored for the endpoint.
     pub has_key: bool,
-    /// Whether `router.planner_url` in the node's configuration file sets the model. The file takes precedence over the
-    /// model of the cluster.
+    /// Whether `router.planner_url` in the node's configuration file sets the model. This model is the default on
+    /// that node.
     pub is_from_file: bool,
-    /// Context length in tokens, if the endpoint reports it. Longer conversations are shortened.
+    /// Context length in tokens, if it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub context_tokens: Option<u32>,
+    /// Context length that an administrator has set in place of the reported one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub context_override: Option<u32>,
+    /// API that an administrator has chosen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub api: Option<ModelApi>,
+    /// Members that are added to each request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "Record<string, unknown>")]
+    #[schema(value_type = Option<Object>)]
+    pub extra: Option<serde_json::Map<String, serde_json::Value>>,
+    /// Prices of the model's tokens.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub prices: Option<ModelPrices>,
+    /// Reason why the model cannot be used at the moment, or why its last request failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub problem: Option<String>,
+    /// Advice for better or faster answers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub advice: Option<String>,
+}
+
+/// Prices of a million tokens, in any currency.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ModelPrices {
+    /// Price of input tokens.
+    pub input: f64,
+    /// Price of input tokens that the provider reads from its prompt cache. Default: `input`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub cached_input: Option<f64>,
+    /// Price of output tokens, including reasoning.
+    pub output: f64,
+}
+
+/// A language model that a conversation can use.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ModelChoice {
+    /// Name of the model.
+    pub name: String,
+    /// Whether the model answers unless another model is chosen.
+    pub is_default: bool,
+}
+
+/// Changes to the settings of all language models. Absent fields keep their values.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[ts(export)]
+pub struct LanguageModelPatch {
+    /// Name of the model that answers unless another model is chosen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub default: Option<String>,
+    /// Name of the model that answers when another model fails; `null` for none.
+    #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "string | null")]
+    #[schema(value_type = Option<String>)]
+    pub fallback: Option<Option<String>>,
+    /// Instructions for all conversations, at most 32,768 bytes. An empty text removes the instructions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub instructions: Option<String>,
 }
 
 /// The API by which Troupe talks to a model.
@@ -146,7 +230,7 @@ pub struct LanguageModelProvider {
 }
 
 /// Request to connect a language model.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[ts(export)]
 pub struct ConnectLanguageModel {
@@ -156,6 +240,10 @@ pub struct ConnectLanguageModel {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub model: Option<String>,
+    /// Name by which people choose the model. Default: `model`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub name: Option<String>,
     /// API key. If it is left out, the key stored for the same URL is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -169,6 +257,14 @@ pub struct ConnectLanguageModel {
     #[ts(optional, type = "Record<string, unknown>")]
     #[schema(value_type = Option<Object>)]
     pub extra: Option<serde_json::Map<String, serde_json::Value>>,
+    /// Prices of the model's tokens. Default: the model is free.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub prices: Option<ModelPrices>,
+    /// Context length in tokens. Default: the length that the endpoint reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub context_override: Option<u32>,
 }
 
 /// Leaves out the API key, so that logs do not contain it.

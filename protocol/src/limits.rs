@@ -1,4 +1,4 @@
-//! Limits on tool calls: how many calls, how many at once, or how much money, for whom and at which tools.
+//! Limits on tool calls and language models: how many calls or tokens, how many calls at once, or how much money, and for whom.
 //!
 //! Here are the shapes only. How the nodes of a cluster share a limit: `actors::limits`.
 
@@ -10,9 +10,9 @@ use utoipa::ToSchema;
 
 use crate::time::Timestamp;
 
-/// The definition of a limit: the body of a `PUT`. Exactly one of `calls`, `calls_at_once` and `cost` says what is limited.
-/// Every condition (`user`, `group`, `key`, `server`, `tool`) must match for a call to count.
-/// Unknown fields are rejected.
+/// The definition of a limit: the body of a `PUT`. Exactly one of `calls`, `calls_at_once`, `cost`, `tokens` and
+/// `model_cost` says what is limited. Every condition (`user`, `group`, `key`, `server`, `tool`, `model`) must match for a
+/// call to count. Unknown fields are rejected.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(export, optional_fields)]
 pub struct LimitDefinition {
@@ -26,7 +26,14 @@ pub struct LimitDefinition {
     /// Budget: maximum sum of the `prices` of all calls within any period of the length `per`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cost: Option<f64>,
-    /// Length of the period of `calls` and `cost`.
+    /// Maximum number of input and output tokens of language models within any period of the length `per`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(type = "number")]
+    pub tokens: Option<u64>,
+    /// Budget for language models: maximum cost at the models' prices within any period of the length `per`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub model_cost: Option<f64>,
+    /// Length of the period; required except for `calls_at_once`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per: Option<LimitPeriod>,
     /// Prices of one call by tool, for `cost`. Write tools as `SERVER__TOOL`; `*` stands for any characters. An exact
@@ -49,6 +56,9 @@ pub struct LimitDefinition {
     /// Count only calls of this tool, by its name at the server or virtual server; `*` stands for any characters: `delete_*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tool: Option<String>,
+    /// For `tokens` and `model_cost`: count only requests to the language model of this name; `*` stands for any characters.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub model: Option<String>,
     /// Whether all matching calls count together, or the calls of each user or API key count separately.
     #[serde(default, skip_serializing_if = "LimitShare::is_together")]
     #[ts(as = "Option<LimitShare>")]
@@ -190,7 +200,7 @@ pub struct Limit {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(export)]
 pub struct LimitUsage {
-    /// Number or cost of the calls that count at the moment.
+    /// Calls, tokens or cost that count at the moment.
     pub amount: f64,
     /// User or API key with the highest use, if calls are counted separately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -224,10 +234,10 @@ pub struct CallerLimit {
     pub key: Option<String>,
     /// Whether other callers draw on the same amount. `used` is then the total of all.
     pub shared: bool,
-    /// Number or cost of the calls that count at the moment; absent if unknown, as for limits per second.
+    /// Calls, tokens or cost that count at the moment; absent if unknown, as for limits per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used: Option<f64>,
-    /// Number or cost of the calls that are possible at the moment; absent if unknown.
+    /// Calls, tokens or cost that are possible at the moment; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left: Option<f64>,
     /// Time at which `left` grows next, because earlier calls stop counting; absent if nothing is used, and for
@@ -237,6 +247,11 @@ pub struct CallerLimit {
 }
 
 impl LimitDefinition {
+    /// Whether the limit counts requests to language models, and no tool calls.
+    pub fn is_for_models(&self) -> bool {
+        self.tokens.is_some() || self.model_cost.is_some()
+    }
+
     /// Description of the limit, such as `1000 calls per minute`.
     pub fn in_words(&self) -> String {
         let per = self.per.map(|per| format!(" per {per}")).unwrap_or_default();
@@ -246,7 +261,12 @@ impl LimitDefinition {
             (_, Some(1), _) => "1 call at once".to_owned(),
             (_, Some(calls), _) => format!("{calls} calls at once"),
             (.., Some(cost)) => format!("a cost of {cost}{per}"),
-            _ => "nothing".to_owned(),
+            _ => match (self.tokens, self.model_cost) {
+                (Some(1), _) => format!("1 token{per}"),
+                (Some(tokens), _) => format!("{tokens} tokens{per}"),
+                (_, Some(cost)) => format!("a model cost of {cost}{per}"),
+                _ => "nothing".to_owned(),
+            },
         }
     }
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use serde_json::{Value, json};
@@ -33,6 +33,8 @@ struct Scene {
     calls: Mutex<HashMap<String, u32>>,
     keys: Mutex<HashSet<String>>,
     system_texts: Mutex<HashSet<String>>,
+    usage: Mutex<Value>,
+    refusal: Mutex<Option<StatusCode>>,
 }
 
 impl Scene {
@@ -97,6 +99,16 @@ impl Stage {
         self.scene.held.send_replace(HashSet::new());
     }
 
+    /// The model reports this `usage` with each further reply.
+    pub fn report(&self, usage: Value) {
+        *self.scene.usage.lock().expect("no panic") = usage;
+    }
+
+    /// The model refuses all further requests with this status, or none.
+    pub fn refuse(&self, status: Option<StatusCode>) {
+        *self.scene.refusal.lock().expect("no panic") = status;
+    }
+
     /// The API keys that the model was sent.
     pub fn keys(&self) -> HashSet<String> {
         self.scene.keys.lock().expect("no panic").clone()
@@ -138,6 +150,13 @@ async fn complete(
         .lock()
         .expect("no panic")
         .extend(key.map(str::to_owned));
+    if let Some(status) = *scene.refusal.lock().expect("no panic") {
+        return (
+            status,
+            Json(json!({ "error": { "message": "The credit is used up" } })),
+        )
+            .into_response();
+    }
     if request["tools"][0]["function"]["name"] == "get_weather" {
         scene.pass("load".to_owned()).await;
         let function = json!({ "name": "get_weather", "arguments": json!({ "city": "Paris" }).to_string() });
@@ -211,7 +230,10 @@ fn events(
                     says("is done.".to_owned())
                 }
                 (true, 2) => ends("stop"),
-                (false, 2) | (true, 3) => Ok(Bytes::from_static(b"data: [DONE]\n\n")),
+                (false, 2) | (true, 3) => {
+                    let last = json!({ "choices": [], "usage": *scene.usage.lock().expect("no panic") });
+                    Ok(Bytes::from(format!("data: {last}\n\ndata: [DONE]\n\n")))
+                }
                 _ => return None,
             };
             Some((piece, step + 1))
@@ -247,7 +269,7 @@ async fn answer(State(scene): State<Arc<Scene>>, Json(message): Json<Value>) -> 
             scene.pass(format!("call {order}")).await;
             json!({ "resultType": "complete", "content": [{ "type": "text", "text": format!("{tool} {order}: done") }] })
         }
-        _ if message["id"].is_null() => return axum::http::StatusCode::ACCEPTED.into_response(),
+        _ if message["id"].is_null() => return StatusCode::ACCEPTED.into_response(),
         _ => {
             let error = json!({ "code": -32601, "message": "method not found" });
             return Json(json!({ "jsonrpc": "2.0", "id": message["id"], "error": error })).into_response();

@@ -1,16 +1,19 @@
-//! Tries models in the background, and keeps this node on the connected model.
+//! Tries models in the background, and keeps this node on the connected models.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::future::join_all;
 use serde_json::json;
 use tokio::task::AbortHandle;
 use troupe_protocol::language_model::LanguageModelTrial;
 
 use super::context::{self, ReadContext};
 use super::record::{LanguageModelRecord, TREES};
-use super::{LanguageModelError, LanguageModelHandle, Wanted};
+use super::{LanguageModelError, LanguageModelHandle, UsedModel, Wanted, status};
 use crate::router::planner::chat::ChatClient;
+use crate::router::planner::models::LanguageModels;
 use crate::runtime::{Actor, ActorError, Context, Message, Reply, TimerHandle};
 use crate::store::replicated::nudge;
 
@@ -22,35 +25,24 @@ const CONTEXT_INTERVAL: Duration = Duration::from_secs(60);
 /// Messages of the actor.
 #[derive(strum::IntoStaticStr)]
 pub(super) enum LanguageModelMessage {
-    /// The replicated record may have changed.
+    /// The replicated records may have changed.
     Changed,
-    /// As `Changed`, answered once this node uses the model of the record.
-    Refresh(Reply<()>),
-    /// A model could not be used: try again.
-    RetryDue,
-    /// This node has stored another model, or that there is none: use it.
-    Use {
-        model: Option<ConnectedModel>,
+    /// As `Changed`, answered once this node uses the models of the records.
+    Refresh {
+        /// A model that this node has just stored.
+        tried: Option<Box<UsedModel>>,
         reply: Reply<()>,
     },
+    /// A model could not be used: try again.
+    RetryDue,
     /// Try a model, then connect it on all nodes.
     Connect {
-        wanted: Wanted,
+        wanted: Box<Wanted>,
         reply: Reply<Result<(), LanguageModelError>>,
     },
-    /// Ask the endpoint for the context length, which also shows whether it responds.
-    ReadContext,
-    ContextRead {
-        client: Arc<ChatClient>,
-        context: Option<ReadContext>,
-    },
-}
-
-/// The model of the replicated record, ready for use.
-pub(super) struct ConnectedModel {
-    pub record: LanguageModelRecord,
-    pub client: Arc<ChatClient>,
-    pub context: Option<ReadContext>,
+    /// Ask the endpoints for their context lengths, which also shows whether they respond.
+    ReadContexts,
+    ContextsRead(Vec<(Arc<ChatClient>, ReadContext)>),
 }
 
 impl Message for LanguageModelMessage {
@@ -61,11 +53,9 @@ impl Message for LanguageModelMessage {
 
 pub(super) struct LanguageModelActor {
     handle: LanguageModelHandle,
-    /// The record whose model this node uses.
-    used: Option<LanguageModelRecord>,
     trial: Option<AbortHandle>,
     is_retry_due: bool,
-    /// When the context length is read next.
+    /// When the context lengths are read next.
     context_timer: Option<TimerHandle>,
 }
 
@@ -73,7 +63,6 @@ impl LanguageModelActor {
     pub fn new(handle: LanguageModelHandle) -> Self {
         Self {
             handle,
-            used: None,
             trial: None,
             is_retry_due: false,
             context_timer: None,
@@ -86,8 +75,8 @@ impl LanguageModelActor {
             trial.abort();
         }
         self.handle.seen.lock().trial = Some(LanguageModelTrial {
-            url: wanted.url.to_string(),
-            model: wanted.model.clone(),
+            url: wanted.record.url.clone(),
+            model: Some(wanted.record.model.clone()).filter(|model| !model.is_empty()),
             problem: None,
         });
         let handle = self.handle.clone();
@@ -102,95 +91,121 @@ impl LanguageModelActor {
         self.trial = Some(ctx.spawn("try a language model", trial));
     }
 
-    /// Uses the model of the replicated record.
-    async fn use_connected(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        if self.handle.parts.from_file.is_some() {
-            return Ok(());
-        }
-        let record = self.handle.record()?;
-        if record == self.used {
-            self.handle.seen.lock().problem = None;
-            return Ok(());
-        }
-        let Some(record) = record else {
-            self.use_model(None, ctx);
-            return Ok(());
+    /// Uses the models of the replicated records. An unchanged model keeps its client, with what that has learned.
+    async fn use_connected(
+        &mut self,
+        tried: Option<UsedModel>,
+        ctx: &Context<Self>,
+    ) -> Result<(), ActorError> {
+        let list = self.handle.list()?;
+        let before = self.handle.seen.lock().used.clone();
+        let known = |record: Option<&LanguageModelRecord>| {
+            let mut known = tried.iter().chain(&before);
+            known.find(|used| used.record.as_ref() == record).cloned()
         };
-        let key = self.handle.key(&record).await;
-        match key.and_then(|key| self.handle.client_of(&record, key)) {
-            Ok(client) => {
-                let model = ConnectedModel {
-                    record,
-                    client,
-                    context: None,
-                };
-                self.use_model(Some(model), ctx);
+        let mut used: Vec<UsedModel> = known(None).into_iter().collect();
+        let mut problems = BTreeMap::new();
+        for (key, record) in self.handle.stored(&list) {
+            let model = match known(Some(record)) {
+                Some(model) => Ok(model),
+                None => prepared(&self.handle, key, record).await,
+            };
+            match model {
+                Ok(model) => used.push(model),
+                // The vault may be a moment behind, or lack the key after a restore.
+                Err(error) => {
+                    problems.insert(record.name().to_owned(), error.to_string());
+                    let former = before.iter().find(|used| used.client.name() == record.name());
+                    used.extend(former.cloned());
+                }
             }
-            // The vault may be a moment behind, or lack the key after a restore.
-            Err(error) => self.retry_later(error.to_string(), ctx),
         }
+        self.handle.parts.planner.connect(LanguageModels {
+            all: used.iter().map(|used| Arc::clone(&used.client)).collect(),
+            fallback: list.settings.fallback,
+            instructions: list.settings.instructions,
+        });
+        if !problems.is_empty() && !std::mem::replace(&mut self.is_retry_due, true) {
+            ctx.send_after(RETRY_INTERVAL, LanguageModelMessage::RetryDue);
+        }
+        if used.iter().any(|model| !model.is_among(&before)) {
+            self.read_contexts_after(Duration::ZERO, ctx);
+        }
+        let mut seen = self.handle.seen.lock();
+        for (model, problem) in &problems {
+            if seen.problems.get(model) != Some(problem) {
+                tracing::warn!(model, problem, "the language model cannot be used");
+            }
+        }
+        let retired = before.iter().filter(|model| !model.is_among(&used));
+        seen.retired = retired
+            .map(|model| model.client.totals())
+            .fold(seen.retired, status::sum);
+        (seen.used, seen.problems) = (used, problems);
         Ok(())
     }
 
-    fn use_model(&mut self, model: Option<ConnectedModel>, ctx: &Context<Self>) {
-        let (record, client, context) = match model {
-            Some(model) => (Some(model.record), Some(model.client), model.context),
-            None => (None, None, None),
-        };
-        self.handle.parts.connected.connect(client);
-        self.used = record;
-        let mut seen = self.handle.seen.lock();
-        seen.problem = None;
-        seen.context = context;
-        ctx.send_after(Duration::ZERO, LanguageModelMessage::ReadContext);
-    }
-
-    fn retry_later(&mut self, problem: String, ctx: &Context<Self>) {
-        if !std::mem::replace(&mut self.is_retry_due, true) {
-            ctx.send_after(RETRY_INTERVAL, LanguageModelMessage::RetryDue);
-        }
-        let mut seen = self.handle.seen.lock();
-        if seen.problem.as_ref() != Some(&problem) {
-            tracing::warn!(problem, "the language model cannot be used");
-        }
-        seen.problem = Some(problem);
-    }
-
-    fn read_context(&mut self, ctx: &Context<Self>) {
-        let Some(client) = self.handle.parts.planner.chat() else {
-            return;
-        };
-        let context = self.handle.seen.lock().context;
-        let is_lasting = context.is_some_and(|context| !context.server.may_change());
-        if is_lasting && client.outage().is_none() {
-            self.read_context_later(ctx);
-            return;
-        }
-        ctx.spawn_to_self("read the context length", async move {
-            let context = context::read(&client).await;
-            LanguageModelMessage::ContextRead { client, context }
+    fn read_contexts(&self, ctx: &Context<Self>) {
+        let mut due = self.handle.seen.lock().used.clone();
+        due.retain(|used| {
+            used.client.outage().is_some() || used.context.is_none_or(|context| context.server.may_change())
+        });
+        ctx.spawn_to_self("read the context lengths", async move {
+            let read = due.into_iter().map(|used| async move {
+                let context = context::read(&used.client).await?;
+                Some((used.client, context))
+            });
+            LanguageModelMessage::ContextsRead(join_all(read).await.into_iter().flatten().collect())
         });
     }
 
-    fn read_context_later(&mut self, ctx: &Context<Self>) {
-        let next = ctx.send_after(CONTEXT_INTERVAL, LanguageModelMessage::ReadContext);
+    fn read_contexts_after(&mut self, delay: Duration, ctx: &Context<Self>) {
+        let next = ctx.send_after(delay, LanguageModelMessage::ReadContexts);
         if let Some(earlier) = self.context_timer.replace(next) {
             earlier.cancel();
         }
     }
 
-    fn context_read(&mut self, client: &Arc<ChatClient>, read: Option<ReadContext>, ctx: &Context<Self>) {
-        let used = self.handle.parts.planner.chat();
-        if !used.is_some_and(|used| Arc::ptr_eq(&used, client)) {
-            return; // another model was connected meanwhile
+    /// A server that has unloaded a model does not report its context length: the last one holds.
+    fn contexts_read(&self, read: &[(Arc<ChatClient>, ReadContext)]) {
+        for used in &mut self.handle.seen.lock().used {
+            if let Some((client, context)) = read.iter().find(|(client, _)| Arc::ptr_eq(client, &used.client))
+            {
+                used.context = Some(*context);
+                if used
+                    .record
+                    .as_ref()
+                    .is_none_or(|record| record.context_override.is_none())
+                {
+                    client.set_context_tokens(context.tokens);
+                }
+            }
         }
-        // A server that has unloaded the model does not report its context length: the last one holds.
-        if let Some(context) = read {
-            client.set_context_tokens(context.tokens);
-            self.handle.seen.lock().context = Some(context);
-        }
-        self.read_context_later(ctx);
     }
+}
+
+impl UsedModel {
+    fn is_among(&self, models: &[Self]) -> bool {
+        models
+            .iter()
+            .any(|other| Arc::ptr_eq(&other.client, &self.client))
+    }
+}
+
+async fn prepared(
+    handle: &LanguageModelHandle,
+    key: &str,
+    record: &LanguageModelRecord,
+) -> Result<UsedModel, LanguageModelError> {
+    let api_key = match record.has_key {
+        true => Some(handle.api_key(key, record).await?),
+        false => None,
+    };
+    Ok(UsedModel {
+        client: handle.client_of(record, api_key)?,
+        record: Some(record.clone()),
+        context: None,
+    })
 }
 
 impl Actor for LanguageModelActor {
@@ -200,50 +215,44 @@ impl Actor for LanguageModelActor {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         let changes = self.handle.parts.store.follow(TREES);
         ctx.spawn(
-            "follow the language model",
+            "follow the language models",
             nudge(changes, ctx.mailbox().clone(), || LanguageModelMessage::Changed),
         );
         ctx.send_after(Duration::ZERO, LanguageModelMessage::Changed);
-        if self.handle.parts.from_file.is_some() {
-            ctx.send_after(Duration::ZERO, LanguageModelMessage::ReadContext);
-        }
+        self.read_contexts_after(Duration::ZERO, ctx);
         Ok(())
     }
 
     async fn handle(&mut self, message: LanguageModelMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            LanguageModelMessage::Changed => self.use_connected(ctx).await?,
-            LanguageModelMessage::Refresh(reply) => {
-                self.use_connected(ctx).await?;
+            LanguageModelMessage::Changed => self.use_connected(None, ctx).await?,
+            LanguageModelMessage::Refresh { tried, reply } => {
+                self.use_connected(tried.map(|tried| *tried), ctx).await?;
                 reply.send(());
             }
             LanguageModelMessage::RetryDue => {
                 self.is_retry_due = false;
-                self.use_connected(ctx).await?;
+                self.use_connected(None, ctx).await?;
             }
-            LanguageModelMessage::Use { model, reply } => {
-                let stored = self.handle.record()?;
-                match stored.as_ref() == model.as_ref().map(|model| &model.record) {
-                    true => self.use_model(model, ctx),
-                    // Another node has changed it since.
-                    false => self.use_connected(ctx).await?,
-                }
-                reply.send(());
+            LanguageModelMessage::Connect { wanted, reply } => self.connect(*wanted, reply, ctx),
+            LanguageModelMessage::ReadContexts => {
+                self.read_contexts(ctx);
+                self.read_contexts_after(CONTEXT_INTERVAL, ctx);
             }
-            LanguageModelMessage::Connect { wanted, reply } => self.connect(wanted, reply, ctx),
-            LanguageModelMessage::ReadContext => self.read_context(ctx),
-            LanguageModelMessage::ContextRead { client, context } => self.context_read(&client, context, ctx),
+            LanguageModelMessage::ContextsRead(read) => self.contexts_read(&read),
         }
         Ok(())
     }
 
     fn snapshot(&self) -> serde_json::Value {
         let seen = self.handle.seen.lock();
-        json!({
-            "url": self.used.as_ref().map(|record| &record.url),
-            "model": self.used.as_ref().map(|record| &record.model),
-            "context_tokens": seen.context.as_ref().map(|context| context.tokens),
-            "problem": seen.problem,
-        })
+        let models = seen.used.iter().map(|UsedModel { client, .. }| {
+            json!({
+                "name": client.name(),
+                "url": client.settings().base_url.as_str(),
+                "context_tokens": client.context_tokens(),
+            })
+        });
+        json!({ "models": models.collect::<Vec<_>>(), "problems": seen.problems })
     }
 }

@@ -5,6 +5,7 @@ use troupe_protocol::error::{Code, Coded};
 use url::Url;
 
 use crate::router::planner::chat::Outage;
+use crate::router::planner::models::NotConnected;
 use crate::runtime::AskError;
 use crate::store::{StoreError, WriteError};
 use crate::vault::VaultError;
@@ -70,8 +71,14 @@ pub enum LanguageModelError {
         "the configuration file of this node sets the language model; change router.planner_url in this file"
     )]
     SetInFile,
-    #[error("some nodes run a release that cannot use a connected language model; upgrade all nodes first")]
+    #[error(
+        "some nodes run a release that cannot use this setting of language models; upgrade all nodes first"
+    )]
     EarlierRelease,
+    #[error("{0}")]
+    Invalid(String),
+    #[error(transparent)]
+    NotConnected(#[from] NotConnected),
     #[error(transparent)]
     Secret(#[from] TemplateError),
     #[error(transparent)]
@@ -128,6 +135,7 @@ impl Coded for LanguageModelError {
             | Self::HttpClient(_)
             | Self::NoToolCall { .. }
             | Self::TooSlow { .. } => Code::PlannerUnavailable,
+            Self::Invalid(_) | Self::NotConnected(_) => Code::InvalidField,
             Self::Replaced => Code::CallCancelled,
             Self::SetInFile => Code::InvalidSetting,
             Self::EarlierRelease => Code::WireVersionUnsupported,

@@ -1,59 +1,61 @@
-//! The language model that an administrator connects, for all nodes.
+//! The language models that an administrator connects, for all nodes.
 //!
-//! The endpoint and the model's name are a replicated record; the API key is in the vault. Each node follows the record and
-//! uses the model for its questions. A model in the node's own configuration file takes precedence there.
+//! The models, the default, the fallback and the instructions are replicated records; API keys are in the vault. Each node follows
+//! the records. A model in a node's own configuration file is the default there.
 //!
 //! # Layout
-//! - here: the handle, which shows, connects and disconnects
-//! - `actor`: tries models, and keeps the node on the connected one; `record`: what is stored
+//! - here: the handle, which connects and disconnects; `status`: what it shows; `meter`: tokens and cost for the limits
+//! - `actor`: tries models, and keeps the node on the connected ones
+//! - `record`: what is stored; `list`: the changes to it, pure; `storage`: reading and writing
 //! - `servers`: where models are found; `trial`: one tool call before a model is stored; `context`: the context length
 //! - `error`: why a model was not connected, and what to do
 
 mod actor;
 mod context;
 mod error;
+mod list;
+mod meter;
 mod record;
 mod servers;
+mod status;
+mod storage;
 #[cfg(test)]
 mod tests;
 mod trial;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use secrecy::SecretString;
-use troupe_protocol::access::{SecretName, SecretTemplate};
-use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::language_model::{
-    ConnectLanguageModel, LanguageModel, LanguageModelStatus, LanguageModelTrial, LocalModelServer,
+    ConnectLanguageModel, LanguageModelPatch, LanguageModelTrial, LocalModelServer, ModelPrices,
 };
-use url::Url;
 
 use crate::cluster::ClusterHandle;
-use crate::router::planner::Planner;
+use crate::limits::LimitsHandle;
+use crate::pipeline::endpoint::usage::{EndpointTotals, Prices};
+use crate::policy::PolicyHandle;
 use crate::router::planner::chat::{ChatClient, EndpointSettings, Service};
 use crate::router::planner::connected::ConnectedPlanner;
+use crate::router::planner::models::LanguageModels;
 use crate::runtime::{ActorPath, AskError, ChildSpec, Deadline, Mailbox, System};
+use crate::store::Store;
 use crate::store::replicated::WRITE_WITHIN;
-use crate::store::{Store, StoreError};
 use crate::vault::VaultHandle;
 
 pub use error::LanguageModelError;
 pub(crate) use record::open_trees;
 
-use actor::{ConnectedModel, LanguageModelActor, LanguageModelMessage};
+use actor::{LanguageModelActor, LanguageModelMessage};
 use context::ReadContext;
-use record::{KEY, LanguageModelRecord, tree};
+use list::ModelList;
+use record::{LanguageModelRecord, tree};
 
-const KEY_SECRET: &str = "language-model/key";
-/// Shown as the user of the secret.
-const SECRET_USER: &str = "language-model";
 const MAILBOX_MESSAGES_MAX: u32 = 16;
-/// A simple answer that takes longer deserves a hint.
-const REPLY_SLOW: Duration = Duration::from_secs(20);
 /// Longest wait until a node uses a model that another node has connected.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -62,17 +64,18 @@ pub struct LanguageModelParts {
     pub store: Store,
     pub vault: VaultHandle,
     pub cluster: ClusterHandle,
-    /// Answers questions with the connected model.
-    pub connected: Arc<ConnectedPlanner>,
-    /// Answers this node's questions: with the connected model, or with that of the configuration file.
-    pub planner: Arc<dyn Planner>,
+    pub limits: LimitsHandle,
+    /// Who a caller is, for the limits.
+    pub policy: PolicyHandle,
+    /// Answers this node's questions with the models.
+    pub planner: Arc<ConnectedPlanner>,
     /// The model of this node's configuration file.
-    pub from_file: Option<LanguageModel>,
+    pub from_file: Option<Arc<ChatClient>>,
     /// How long an endpoint may be silent.
     pub timeout: Duration,
 }
 
-/// Connects and disconnects the language model of all nodes. Cheap to clone.
+/// Connects and disconnects the language models of all nodes. Cheap to clone.
 #[derive(Clone)]
 pub struct LanguageModelHandle {
     parts: Arc<LanguageModelParts>,
@@ -81,29 +84,33 @@ pub struct LanguageModelHandle {
 }
 
 /// The actor's findings, for the status.
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Seen {
-    /// Why the connected model cannot be used.
-    problem: Option<String>,
+    /// The models that this node uses, the default first.
+    used: Vec<UsedModel>,
+    /// Why stored models cannot be used, by name.
+    problems: BTreeMap<String, String>,
     /// The running trial, or the last one if it failed.
     trial: Option<LanguageModelTrial>,
+    /// The requests to models that were replaced or removed.
+    retired: EndpointTotals,
+}
+
+/// A model that is ready for use.
+#[derive(Clone)]
+struct UsedModel {
+    /// Nothing for the model of the configuration file.
+    record: Option<LanguageModelRecord>,
+    client: Arc<ChatClient>,
     context: Option<ReadContext>,
 }
 
 /// A model to try.
 struct Wanted {
-    url: Url,
-    model: Option<String>,
-    api_key: Option<SecretString>,
-    api: Option<troupe_protocol::language_model::ModelApi>,
-    extra: serde_json::Map<String, serde_json::Value>,
-}
-
-/// A model that has passed its trial.
-struct TriedModel {
+    /// `model` is empty if the endpoint's only model is meant.
     record: LanguageModelRecord,
     api_key: Option<SecretString>,
-    context: Option<ReadContext>,
+    replaces_default: bool,
 }
 
 /// The handle, and the actor at `path`.
@@ -118,14 +125,29 @@ pub fn actor(
         let mailbox = refreshed.clone();
         Box::pin(async move {
             let deadline = Deadline::within(REFRESH_TIMEOUT);
-            // A node that is late uses the model as soon as it has read the record.
-            let _ = mailbox.ask(LanguageModelMessage::Refresh, deadline).await;
+            let refresh = |reply| LanguageModelMessage::Refresh { tried: None, reply };
+            // A node that is late uses the models as soon as it has read the records.
+            let _ = mailbox.ask(refresh, deadline).await;
         })
     }));
+    // The first question may come before the actor has read the records.
+    parts.planner.connect(LanguageModels {
+        all: parts.from_file.iter().cloned().collect(),
+        ..LanguageModels::default()
+    });
+    let from_file = parts.from_file.iter().map(|client| UsedModel {
+        record: None,
+        client: Arc::clone(client),
+        context: None,
+    });
+    let seen = Seen {
+        used: from_file.collect(),
+        ..Seen::default()
+    };
     let handle = LanguageModelHandle {
         parts: Arc::new(parts),
         mailbox: mailbox.clone(),
-        seen: Arc::default(),
+        seen: Arc::new(Mutex::new(seen)),
     };
     let of_actor = handle.clone();
     let child = ChildSpec::actor(mailbox, move || LanguageModelActor::new(of_actor.clone()));
@@ -133,128 +155,129 @@ pub fn actor(
 }
 
 impl LanguageModelHandle {
-    /// The model in use, and where others are found.
-    ///
-    /// # Errors
-    /// When the store cannot be read.
-    pub fn status(&self) -> Result<LanguageModelStatus, LanguageModelError> {
-        let record = match self.parts.from_file {
-            Some(_) => None,
-            None => self.record()?,
-        };
-        let slow = record
-            .as_ref()
-            .filter(|record| record.reply_ms > REPLY_SLOW.as_millis() as u64);
-        let slow = slow.map(|record| {
-            let seconds = record.reply_ms / 1_000;
-            format!("A simple answer took {seconds} s. Choose a smaller model.")
-        });
-        let connected = match &self.parts.from_file {
-            Some(model) => Some(model.clone()),
-            None => record.map(|record| LanguageModel {
-                url: record.url,
-                model: record.model,
-                has_key: record.has_key,
-                is_from_file: false,
-                context_tokens: record.context_tokens,
-            }),
-        };
-        let in_use = self.parts.planner.chat();
-        let in_use = in_use.zip(connected.as_ref()).filter(|(client, model)| {
-            let settings = client.settings();
-            (settings.base_url.as_str(), &settings.model) == (model.url.as_str(), &model.model)
-        });
-        let context_tokens = match in_use {
-            Some((client, _)) => client.context_tokens(),
-            None => connected.as_ref().and_then(|model| model.context_tokens),
-        };
-        let seen = self.seen.lock();
-        let server = seen.context.as_ref().map(|context| context.server);
-        let short = context_tokens.and_then(|tokens| context::advice(tokens, server.unwrap_or_default()));
-        Ok(LanguageModelStatus {
-            advice: connected.as_ref().and(short.or(slow)),
-            connected: connected.map(|model| LanguageModel {
-                context_tokens,
-                ..model
-            }),
-            problem: seen.problem.clone(),
-            trial: seen.trial.clone(),
-            providers: servers::providers(),
-        })
-    }
-
-    /// As [`status`](Self::status), after a short request to the endpoint of the connected model.
-    ///
-    /// # Errors
-    /// When the store cannot be read.
-    pub async fn checked_status(&self) -> Result<LanguageModelStatus, LanguageModelError> {
-        let mut status = self.status()?;
-        let is_trying = status.trial.as_ref().is_some_and(|trial| trial.problem.is_none());
-        let has_problem = status.problem.is_some();
-        if status.connected.is_some()
-            && !is_trying
-            && !has_problem
-            && let Some(client) = self.parts.planner.chat()
-        {
-            let problem = servers::problem_of(&client).await;
-            status.problem = problem.map(|problem| problem.to_string());
-        }
-        Ok(status)
-    }
-
-    /// What an operator should know about the connected model. Sends no request: the last question or check shows whether
-    /// the endpoint responds.
-    pub fn warning(&self) -> Option<Warning> {
-        let status = self.status().ok()?;
-        let model = status.connected?.model;
-        let problem = status.problem.or_else(|| self.outage());
-        let (severity, text) = match (problem, status.advice) {
-            (Some(problem), _) => (Severity::Warning, format!("{model} is unavailable: {problem}")),
-            (None, Some(advice)) => (Severity::Info, format!("{model}: {advice}")),
-            (None, None) => return None,
-        };
-        Some(Warning {
-            code: "language_model".to_owned(),
-            severity,
-            text,
-            subject: String::new(),
-        })
-    }
-
-    /// Why the endpoint in use did not respond last.
-    fn outage(&self) -> Option<String> {
-        let client = self.parts.planner.chat()?;
-        let outage = client.outage()?;
-        Some(LanguageModelError::of_outage(outage, &client.settings().base_url).to_string())
-    }
-
     /// Programs on this machine that serve language models.
     pub async fn find_local(&self) -> Vec<LocalModelServer> {
         servers::find_local().await
     }
 
-    /// Tries a model with a tool call, then connects it on all nodes. This node uses it when the call returns. A trial that takes
-    /// longer than the deadline goes on; the status shows its result.
+    /// As [`add`](Self::add), in place of the default model.
     ///
     /// # Errors
-    /// When the model cannot be used, or the change cannot be written.
+    /// As there, and when this node's configuration file sets the default.
     pub async fn connect(
         &self,
         wanted: ConnectLanguageModel,
         deadline: Deadline,
     ) -> Result<(), LanguageModelError> {
-        self.check_changeable()?;
+        self.check_not_in_file()?;
+        self.begin_trial(wanted, true, deadline).await
+    }
+
+    /// Tries a model, then connects it on all nodes, in place of one with the same name. This node uses it when the call returns. A
+    /// trial that takes longer than the deadline goes on; the status shows its result.
+    ///
+    /// # Errors
+    /// When the model cannot be used, or the change cannot be written.
+    pub async fn add(
+        &self,
+        wanted: ConnectLanguageModel,
+        deadline: Deadline,
+    ) -> Result<(), LanguageModelError> {
+        self.begin_trial(wanted, false, deadline).await
+    }
+
+    /// Disconnects a model on all nodes and deletes its API key.
+    ///
+    /// # Errors
+    /// When there is no such model, or the change cannot be written.
+    pub async fn remove(&self, name: &str) -> Result<(), LanguageModelError> {
+        if self.is_in_file(name) {
+            return Err(LanguageModelError::SetInFile);
+        }
+        self.write(|list| list.remove(name).map(|()| None)).await?;
+        self.use_everywhere(None).await;
+        Ok(())
+    }
+
+    /// Disconnects all models on all nodes and deletes their API keys. Built-in rules answer questions again.
+    ///
+    /// # Errors
+    /// When the change cannot be written.
+    pub async fn disconnect(&self) -> Result<(), LanguageModelError> {
+        self.check_not_in_file()?;
+        let cleared = self.write(|list| {
+            list.clear();
+            Ok(None)
+        });
+        cleared.await?;
+        self.use_everywhere(None).await;
+        Ok(())
+    }
+
+    /// Changes the default, the fallback or the instructions on all nodes.
+    ///
+    /// # Errors
+    /// When a model does not exist, the instructions are too long, or the change cannot be written.
+    pub async fn change(&self, patch: &LanguageModelPatch) -> Result<(), LanguageModelError> {
+        if patch.default.is_some() {
+            self.check_not_in_file()?;
+        }
+        self.write(|list| list.change(patch).map(|()| None)).await?;
+        self.use_everywhere(None).await;
+        Ok(())
+    }
+
+    fn check_not_in_file(&self) -> Result<(), LanguageModelError> {
+        match self.parts.from_file {
+            Some(_) => Err(LanguageModelError::SetInFile),
+            None => Ok(()),
+        }
+    }
+
+    fn is_in_file(&self, name: &str) -> bool {
+        self.parts
+            .from_file
+            .as_ref()
+            .is_some_and(|client| client.name() == name)
+    }
+
+    /// The stored models that this node uses: the model of the configuration file hides one with the same name.
+    fn stored<'a>(&self, list: &'a ModelList) -> Vec<(&'a String, &'a LanguageModelRecord)> {
+        let mut records = list.in_order();
+        records.retain(|(_, record)| !self.is_in_file(record.name()));
+        records
+    }
+
+    async fn begin_trial(
+        &self,
+        mut wanted: ConnectLanguageModel,
+        replaces_default: bool,
+        deadline: Deadline,
+    ) -> Result<(), LanguageModelError> {
+        if self.parts.cluster.membership().format() < ClusterFormat::V2 {
+            return Err(LanguageModelError::EarlierRelease);
+        }
         let given = |text: Option<String>| {
             let text = text.map(|text| text.trim().to_owned());
             text.filter(|text| !text.is_empty())
         };
+        wanted.name = given(wanted.name);
+        list::check(&wanted)?;
         let wanted = Wanted {
-            url: servers::base_url(&wanted.url)?,
-            model: given(wanted.model),
+            record: LanguageModelRecord {
+                url: servers::base_url(&wanted.url)?.into(),
+                model: given(wanted.model).unwrap_or_default(),
+                api: wanted.api,
+                extra: wanted.extra.unwrap_or_default(),
+                name: wanted.name,
+                prices: wanted.prices,
+                context_override: wanted.context_override,
+                ..LanguageModelRecord::default()
+            },
             api_key: given(wanted.api_key).map(SecretString::from),
-            api: wanted.api,
-            extra: wanted.extra.unwrap_or_default(),
+            replaces_default,
         };
+        let wanted = Box::new(wanted);
         let asked = |reply| LanguageModelMessage::Connect { wanted, reply };
         match self.mailbox.ask(asked, deadline).await {
             Ok(tried) => {
@@ -267,79 +290,62 @@ impl LanguageModelHandle {
         }
     }
 
-    /// Disconnects the model on all nodes and deletes its API key. Built-in rules answer questions again.
-    ///
-    /// # Errors
-    /// When the change cannot be written.
-    pub async fn disconnect(&self) -> Result<(), LanguageModelError> {
-        self.check_changeable()?;
-        match self.record()? {
-            Some(_) => self.write(None).await,
-            None => Ok(()),
-        }
-    }
-
-    fn check_changeable(&self) -> Result<(), LanguageModelError> {
-        if self.parts.from_file.is_some() {
-            return Err(LanguageModelError::SetInFile);
-        }
-        if self.parts.cluster.membership().format() < ClusterFormat::V2 {
-            return Err(LanguageModelError::EarlierRelease);
-        }
-        Ok(())
-    }
-
     /// Tries a model and stores it.
     async fn try_and_store(&self, wanted: Wanted) -> Result<(), LanguageModelError> {
-        let Wanted {
-            url,
-            model,
-            api_key,
-            api,
-            extra,
-        } = wanted;
-        let former = self.record()?;
-        let key = match api_key {
-            Some(key) => Some(key),
-            // A stored key is sent to no other endpoint.
-            None => match former.as_ref().filter(|former| former.url == url.as_str()) {
-                Some(former) => self.key(former).await?,
-                None => None,
-            },
+        let mut record = wanted.record;
+        let api_key = match wanted.api_key {
+            Some(api_key) => Some(api_key),
+            None => self.stored_key_for(&record).await?,
         };
-        let model = match model {
-            Some(model) => model,
-            None => servers::only_model(Service::new(&url, api, key.as_ref())).await?,
-        };
-        if let Some(trial) = &mut self.seen.lock().trial {
-            trial.model = Some(model.clone());
+        record.has_key = api_key.is_some();
+        if record.model.is_empty() {
+            let url = servers::base_url(&record.url)?;
+            record.model = servers::only_model(Service::new(&url, record.api, api_key.as_ref())).await?;
         }
-        let client = client(EndpointSettings {
-            api_key: key.clone(),
-            api,
-            extra: extra.clone(),
-            ..EndpointSettings::new(url.clone(), &model, trial::WITHIN)
-        })?;
+        record.name.take_if(|name| *name == record.model);
+        if self.is_in_file(record.name()) {
+            return Err(LanguageModelError::SetInFile);
+        }
+        if let Some(trial) = &mut self.seen.lock().trial {
+            trial.model = Some(record.model.clone());
+        }
+        let client = client_within(&record, api_key.clone(), trial::WITHIN)?;
         let tried = trial::run(&client).await?;
         // Some servers report it only while the model is loaded.
         let context = context::read(&client).await;
-        let record = LanguageModelRecord {
-            url: url.into(),
-            model,
-            has_key: key.is_some(),
-            revision: former.map_or(0, |former| former.revision) + 1,
-            load_ms: tried.load.as_millis() as u64,
-            reply_ms: tried.reply.as_millis() as u64,
-            context_tokens: context.map(|context| context.tokens),
-            api,
-            extra,
-        };
-        let tried = TriedModel {
-            record,
-            api_key: key,
+        record.load_ms = tried.load.as_millis() as u64;
+        record.reply_ms = tried.reply.as_millis() as u64;
+        record.context_tokens = context.map(|context| context.tokens);
+        let client = self.client_of(&record, api_key.clone())?;
+        let stored = Mutex::new(None);
+        let written = self.write(|list| {
+            let key = list.put(record.clone(), wanted.replaces_default)?;
+            *stored.lock() = list.records.get(&key).cloned();
+            Ok(api_key.clone().map(|api_key| (key, api_key)))
+        });
+        written.await?;
+        let tried = UsedModel {
+            record: stored.into_inner(),
+            client,
             context,
         };
-        self.write(Some(tried)).await
+        self.use_everywhere(Some(Box::new(tried))).await;
+        Ok(())
+    }
+
+    /// The API key of a stored model at the same URL, preferably of the same name. A key is sent to no other endpoint.
+    async fn stored_key_for(
+        &self,
+        wanted: &LanguageModelRecord,
+    ) -> Result<Option<SecretString>, LanguageModelError> {
+        let list = self.list()?;
+        let mut records = list.in_order();
+        records.retain(|(_, record)| record.has_key && record.url == wanted.url);
+        records.sort_by_key(|(_, record)| record.name() != wanted.name());
+        match records.first() {
+            Some((key, record)) => self.api_key(key, record).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     /// Keeps the error of a trial for the status.
@@ -349,69 +355,16 @@ impl LanguageModelHandle {
         }
     }
 
-    fn record(&self) -> Result<Option<LanguageModelRecord>, StoreError> {
-        tree(&self.parts.store).get(KEY)
-    }
-
-    /// Stores the model of all nodes, or that there is none. This node uses it when the call returns, and the others do unless
-    /// they are late.
-    async fn write(&self, model: Option<TriedModel>) -> Result<(), LanguageModelError> {
-        let name = SecretName::new(KEY_SECRET)?;
-        let tree = tree(&self.parts.store);
-        let (batch, model) = match model {
-            Some(TriedModel {
-                record,
-                api_key,
-                context,
-            }) => {
-                let client = self.client_of(&record, api_key.clone())?;
-                let mut batch = match api_key {
-                    Some(key) => self.parts.vault.seal(name, key).await?,
-                    None => self.parts.vault.forget(&name),
-                };
-                tree.put_into(&mut batch, KEY, &record)?;
-                let model = ConnectedModel {
-                    record,
-                    client,
-                    context,
-                };
-                (batch, Some(model))
-            }
-            None => {
-                let mut batch = self.parts.vault.forget(&name);
-                tree.remove_into(&mut batch, KEY);
-                (batch, None)
-            }
-        };
-        let written = self
-            .parts
-            .store
-            .write_records(batch, Deadline::within(WRITE_WITHIN));
-        written.await?;
-        let used = |reply| LanguageModelMessage::Use { model, reply };
-        let used = self.mailbox.ask(used, Deadline::within(WRITE_WITHIN));
-        if let Err(error) = used.await {
-            tracing::warn!(%error, "the language model was changed, but this node does not use the change yet");
+    /// This node uses the stored list when the call returns, and the others do unless they are late.
+    async fn use_everywhere(&self, tried: Option<Box<UsedModel>>) {
+        let refresh = |reply| LanguageModelMessage::Refresh { tried, reply };
+        if let Err(error) = self.mailbox.ask(refresh, Deadline::within(WRITE_WITHIN)).await {
+            tracing::warn!(%error, "the language models were changed, but this node does not use the change yet");
         }
-        tree.show_everywhere().await;
-        Ok(())
+        tree(&self.parts.store).show_everywhere().await;
     }
 
-    async fn key(&self, record: &LanguageModelRecord) -> Result<Option<SecretString>, LanguageModelError> {
-        if !record.has_key {
-            return Ok(None);
-        }
-        let template = SecretTemplate::new(format!("${{secret:{KEY_SECRET}}}"))?;
-        let deadline = Deadline::within(WRITE_WITHIN);
-        Ok(Some(
-            self.parts
-                .vault
-                .resolve_for(&template, SECRET_USER, deadline)
-                .await?,
-        ))
-    }
-
-    /// A client for the connected model, with time to load it: some servers unload an idle model, and stop loading it when the
+    /// A client for a connected model, with time to load it: some servers unload an idle model, and stop loading it when the
     /// request ends.
     fn client_of(
         &self,
@@ -419,20 +372,36 @@ impl LanguageModelHandle {
         api_key: Option<SecretString>,
     ) -> Result<Arc<ChatClient>, LanguageModelError> {
         let load = Duration::from_millis(record.load_ms).min(trial::WITHIN);
-        let timeout = self.parts.timeout.max(load * 2);
-        let client = client(EndpointSettings {
-            api_key,
-            api: record.api,
-            extra: record.extra.clone(),
-            ..EndpointSettings::new(servers::base_url(&record.url)?, &record.model, timeout)
-        })?;
-        if let Some(tokens) = record.context_tokens {
-            client.set_context_tokens(tokens);
-        }
-        Ok(client)
+        client_within(record, api_key, self.parts.timeout.max(load * 2))
     }
 }
 
-fn client(settings: EndpointSettings) -> Result<Arc<ChatClient>, LanguageModelError> {
-    ChatClient::new(settings).map_err(|error| LanguageModelError::HttpClient(error.to_string()))
+fn client_within(
+    record: &LanguageModelRecord,
+    api_key: Option<SecretString>,
+    timeout: Duration,
+) -> Result<Arc<ChatClient>, LanguageModelError> {
+    let ModelPrices {
+        input,
+        cached_input,
+        output,
+    } = record.prices.unwrap_or_default();
+    let settings = EndpointSettings {
+        api_key,
+        name: record.name().to_owned(),
+        api: record.api,
+        extra: record.extra.clone(),
+        prices: Prices {
+            input,
+            cached_input,
+            output,
+        },
+        ..EndpointSettings::new(servers::base_url(&record.url)?, &record.model, timeout)
+    };
+    let client =
+        ChatClient::new(settings).map_err(|error| LanguageModelError::HttpClient(error.to_string()))?;
+    if let Some(tokens) = record.context_override.or(record.context_tokens) {
+        client.set_context_tokens(tokens);
+    }
+    Ok(client)
 }

@@ -1,26 +1,55 @@
-//! The replicated record about the language model. Its API key is in the vault.
+//! The replicated records about language models. Their API keys are in the vault.
 
 use serde::{Deserialize, Serialize};
+use troupe_protocol::language_model::{ModelApi, ModelPrices};
 
 use crate::store::{ReplicatedTree, Store};
 
-pub(super) const TREES: &[&str] = &[TREE];
+pub(super) const TREES: &[&str] = &[TREE, SETTINGS_TREE];
 const TREE: &str = "language_model";
+const SETTINGS_TREE: &str = "language_model_settings";
 const SCHEMA: u16 = 1;
-/// The only record.
-pub(super) const KEY: &str = "model";
+/// The key of the first model, which is the only one that release 0.2 reads.
+pub(super) const FIRST_KEY: &str = "model";
+/// The only record of its tree.
+pub(super) const SETTINGS_KEY: &str = "settings";
 
-/// Opens the tree of this family, for [`crate::trees`].
+/// Opens the trees of this family, for [`crate::trees`].
 pub(crate) fn open_trees(store: &Store) {
     tree(store);
+    settings_tree(store);
 }
 
 pub(super) fn tree(store: &Store) -> ReplicatedTree<LanguageModelRecord> {
     store.replicated(TREE, SCHEMA)
 }
 
-/// The model that all nodes use.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) fn settings_tree(store: &Store) -> ReplicatedTree<ModelSettings> {
+    store.replicated(SETTINGS_TREE, SCHEMA)
+}
+
+/// The secret with the API key of the model under this key.
+pub(super) fn secret_of(key: &str) -> String {
+    match key {
+        FIRST_KEY => "language-model/key".to_owned(),
+        key => format!("language-model/{key}/key"),
+    }
+}
+
+/// What holds for all models.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModelSettings {
+    /// The name of the default model. Nothing: the first model.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fallback: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instructions: Option<String>,
+}
+
+/// A model that all nodes can use.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct LanguageModelRecord {
     /// Base URL of the endpoint.
     pub url: String,
@@ -40,10 +69,33 @@ pub struct LanguageModelRecord {
     pub context_tokens: Option<u32>,
     /// Nothing: the API that the provider at `url` recommends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub api: Option<troupe_protocol::language_model::ModelApi>,
+    pub api: Option<ModelApi>,
     /// Members that are added to each request.
     #[serde(default, skip_serializing_if = "serde_json::Map::is_empty")]
     pub extra: serde_json::Map<String, serde_json::Value>,
+    /// The name by which people choose the model, if it differs from `model`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prices: Option<ModelPrices>,
+    /// The context length in tokens that holds whatever the endpoint reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub context_override: Option<u32>,
+}
+
+impl LanguageModelRecord {
+    pub fn name(&self) -> &str {
+        self.name.as_deref().unwrap_or(&self.model)
+    }
+
+    /// Whether release 0.2 would ignore a part of the record.
+    pub fn needs_format_3(&self) -> bool {
+        self.api.is_some()
+            || !self.extra.is_empty()
+            || self.name.is_some()
+            || self.prices.is_some()
+            || self.context_override.is_some()
+    }
 }
 
 fn is_unknown(ms: &u64) -> bool {

@@ -54,7 +54,7 @@ pub use network::{Network, socket_address};
 pub use oauth::{OauthConfig, ProviderChoice};
 pub use secrets::{SecretSourceConfig, VaultLoginMethod};
 pub use telemetry::{Ratio, TelemetryConfig};
-pub use text::{HttpUrl, LogFilter, NameChoice, SpokenLanguage};
+pub use text::{ApiChoice, HttpUrl, JsonObject, LogFilter, NameChoice, SpokenLanguage};
 pub use tls::{AcmeConfig, TlsConfig};
 
 const KIB: u64 = 1024;
@@ -383,6 +383,10 @@ pub struct RouterConfig {
     pub planner_model: String,
     /// File with the endpoint's API key; empty: none.
     pub planner_key_file: String,
+    /// API of the endpoint; empty: that of the provider.
+    pub planner_api: ApiChoice,
+    /// Members that are added to each request.
+    pub planner_extra: JsonObject,
     /// Timeout of a request to the endpoint.
     pub planner_timeout_ms: Bounded<100, { 10 * MINUTE_MS }>,
     /// Price of a million input tokens.
@@ -398,6 +402,8 @@ impl Default for RouterConfig {
             planner_url: HttpUrl::default(),
             planner_model: String::new(),
             planner_key_file: String::new(),
+            planner_api: ApiChoice::default(),
+            planner_extra: JsonObject::default(),
             planner_timeout_ms: const { Bounded::new(90 * SECOND_MS) },
             planner_input_price: Price::default(),
             planner_output_price: Price::default(),

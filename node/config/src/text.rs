@@ -3,6 +3,7 @@
 use serde::{Deserialize, Deserializer, Serialize, de};
 use troupe_actors::pipeline::speech::language::Language;
 use troupe_protocol::cluster::NodeName;
+use troupe_protocol::language_model::ModelApi;
 
 /// Which log lines are written, as `tracing_subscriber::EnvFilter` reads it.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -121,6 +122,54 @@ impl<'de> Deserialize<'de> for SpokenLanguage {
         Err(de::Error::custom(
             "must be a language code of two or three letters, such as \"en\"",
         ))
+    }
+}
+
+/// The API of a language model, or nothing.
+#[derive(Debug, Clone, PartialEq, Default, Serialize)]
+#[serde(transparent)]
+pub struct ApiChoice(String);
+
+impl ApiChoice {
+    /// The API, unless the setting is empty.
+    pub fn get(&self) -> Option<ModelApi> {
+        self.0.parse().ok()
+    }
+}
+
+impl<'de> Deserialize<'de> for ApiChoice {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let choice = Self(String::deserialize(deserializer)?);
+        match choice.0.is_empty() || choice.get().is_some() {
+            true => Ok(choice),
+            false => Err(de::Error::custom(
+                "must be chat_completions, responses, anthropic or gemini",
+            )),
+        }
+    }
+}
+
+/// A JSON object as text, or nothing. TOML has no `null`.
+#[derive(Debug, Clone, PartialEq, Default, Serialize)]
+#[serde(transparent)]
+pub struct JsonObject(String);
+
+impl JsonObject {
+    /// The members, unless the setting is empty.
+    pub fn get(&self) -> Option<serde_json::Map<String, serde_json::Value>> {
+        serde_json::from_str(&self.0).ok()
+    }
+}
+
+impl<'de> Deserialize<'de> for JsonObject {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let object = Self(String::deserialize(deserializer)?);
+        match object.0.is_empty() || object.get().is_some() {
+            true => Ok(object),
+            false => Err(de::Error::custom(
+                r#"must be a JSON object, such as '{"reasoning_effort": "low"}'"#,
+            )),
+        }
     }
 }
 

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 use troupe_protocol::{
     conversation::{AskAnswer, ToolCall, ToolOffer, TurnStatus},
     id::ConversationId,
+    language_model::ModelUsage,
     routing::Route,
 };
 
@@ -36,6 +37,9 @@ pub struct AskArgs {
     /// Attach a document or an image; can be repeated. The file stays in your documents until you remove it.
     #[arg(long, visible_alias = "image", value_name = "FILE")]
     document: Vec<PathBuf>,
+    /// Language model that answers, also in the rest of the conversation; see `troupe llm list` [default: the default model].
+    #[arg(long, short, value_name = "NAME")]
+    model: Option<String>,
     /// Approve all tool calls that may change data, except an unrequested replacement of a file's text [default: ask for each call].
     #[arg(long, short)]
     yes: bool,
@@ -59,6 +63,9 @@ pub async fn run(
     }
     if let Some(conversation) = args.conversation {
         body["conversation_id"] = json!(conversation);
+    }
+    if let Some(model) = &args.model {
+        body["model"] = json!(model);
     }
     if !args.document.is_empty() {
         let mut attached = Vec::new();
@@ -201,10 +208,27 @@ fn in_words(answer: &AskAnswer) -> String {
         text.push_str(&choice(route, turn.status, was_refused));
         text.push('\n');
     }
+    if let Some(usage) = &turn.usage {
+        let _ = writeln!(text, "{}", usage_in_words(usage));
+    }
     if let Some(ms) = turn.duration_ms {
         let _ = write!(text, "{} {ms} ms; ", outcome(turn.status));
     }
     let _ = writeln!(text, "trace {}", turn.correlation_id);
+    text
+}
+
+/// The language model with its tokens and their cost.
+fn usage_in_words(usage: &ModelUsage) -> String {
+    let about = if usage.estimated { "about " } else { "" };
+    let mut text = format!("{}: {about}{} input tokens", usage.model, usage.input_tokens);
+    if usage.cached_input_tokens > 0 {
+        let _ = write!(text, " ({} cached)", usage.cached_input_tokens);
+    }
+    let _ = write!(text, ", {} output tokens", usage.output_tokens);
+    if usage.cost > 0.0 {
+        let _ = write!(text, ", cost {}", usage.cost);
+    }
     text
 }
 

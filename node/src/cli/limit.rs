@@ -55,6 +55,13 @@ pub struct SetArgs {
     /// 20/month. Requires --price.
     #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what")]
     cost: Option<Per<f64>>,
+    /// Maximum number of input and output tokens of language models per second, minute, hour, day or month, such as
+    /// 1000000/day.
+    #[arg(long, value_name = "TOKENS/PERIOD", value_parser = per::<u64>, group = "what")]
+    tokens: Option<Per<u64>>,
+    /// Budget for language models, at the prices of `troupe llm add`, such as 20/month.
+    #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what")]
+    model_cost: Option<Per<f64>>,
     /// Price of one call for the budget in --cost, such as shop__order=0.5 or 'shop__*=0.01'; can be repeated. Tools
     /// without a price are free; 0 makes a tool free again.
     #[arg(long, value_name = "TOOL=PRICE", value_parser = price)]
@@ -79,6 +86,10 @@ pub struct SetArgs {
     /// Count only calls to this tool; * stands for any characters; '' removes the restriction.
     #[arg(long)]
     tool: Option<String>,
+    /// Count only requests to this language model, for --tokens and --model-cost; * stands for any characters; '' removes the
+    /// restriction.
+    #[arg(long)]
+    model: Option<String>,
     /// Allow calls if the node cannot reach a majority of the nodes and therefore cannot check the limit.
     #[arg(long)]
     allow_when_unavailable: bool,
@@ -161,20 +172,24 @@ pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Resu
 /// The definition with the changes that the options name.
 fn definition(args: SetArgs, known: Option<LimitDefinition>) -> Result<LimitDefinition, CliError> {
     let name = &args.name;
-    let has_number = args.calls.is_some() || args.at_once.is_some() || args.cost.is_some();
+    let period = args.calls.or(args.tokens).map(|count| count.period);
+    let period = period.or(args.cost.or(args.model_cost).map(|cost| cost.period));
+    let has_number = period.is_some() || args.at_once.is_some();
     if !has_number && known.is_none() {
         return Err(CliError::Usage(format!(
-            "limit {name} does not exist yet; to create the limit, add --calls CALLS/PERIOD, --at-once CALLS or --cost COST/PERIOD"
+            "limit {name} does not exist yet; to create the limit, add --calls CALLS/PERIOD, --at-once CALLS, --cost COST/PERIOD, \
+             --tokens TOKENS/PERIOD or --model-cost COST/PERIOD"
         )));
     }
     let before = known.unwrap_or_default();
     let mut definition = before.clone();
     if has_number {
-        let period = args.calls.map(|calls| calls.period);
         definition.calls = args.calls.map(|calls| calls.number);
         definition.calls_at_once = args.at_once;
         definition.cost = args.cost.map(|cost| cost.number);
-        definition.per = period.or(args.cost.map(|cost| cost.period));
+        definition.tokens = args.tokens.map(|tokens| tokens.number);
+        definition.model_cost = args.model_cost.map(|cost| cost.number);
+        definition.per = period;
         if args.cost.is_none() {
             definition.prices.clear();
         }
@@ -182,7 +197,7 @@ fn definition(args: SetArgs, known: Option<LimitDefinition>) -> Result<LimitDefi
     definition.prices.extend(args.price);
     if definition.cost.is_some() && definition.prices.is_empty() {
         return Err(CliError::Usage(
-            "--cost requires --price TOOL=PRICE, such as shop__order=0.5".to_owned(),
+            "--cost requires --price TOOL=PRICE, such as shop__order=0.5; for language models, use --model-cost".to_owned(),
         ));
     }
     for (condition, given) in [
@@ -191,6 +206,7 @@ fn definition(args: SetArgs, known: Option<LimitDefinition>) -> Result<LimitDefi
         (&mut definition.key, args.key_name),
         (&mut definition.server, args.server),
         (&mut definition.tool, args.tool),
+        (&mut definition.model, args.model),
     ] {
         if let Some(given) = given {
             *condition = Some(given).filter(|name| !name.is_empty());
@@ -222,14 +238,7 @@ fn names(definition: &LimitDefinition) -> Vec<Names> {
 }
 
 fn list_in_words(limits: Vec<ListedLimit>) -> String {
-    let mut table = Table::new(&[
-        "name",
-        "limit",
-        "in use",
-        "counted per",
-        "callers",
-        "servers and tools",
-    ]);
+    let mut table = Table::new(&["name", "limit", "in use", "counted per", "callers", "applies to"]);
     for ListedLimit { usage, limit } in limits {
         let Limit { name, definition, .. } = limit;
         let each = match definition.each {
@@ -246,7 +255,11 @@ fn list_in_words(limits: Vec<ListedLimit>) -> String {
                 ("group", &definition.group),
                 ("key", &definition.key),
             ]),
-            conditions(&[("server", &definition.server), ("tool", &definition.tool)]),
+            conditions(&[
+                ("server", &definition.server),
+                ("tool", &definition.tool),
+                ("model", &definition.model),
+            ]),
         ]);
     }
     table.or("no limits")
@@ -271,6 +284,7 @@ fn usage_in_words(limits: Vec<CallerLimit>) -> String {
                 ("key", &limit.key),
                 ("server", &definition.server),
                 ("tool", &definition.tool),
+                ("model", &definition.model),
             ]),
         ]);
     }

@@ -185,12 +185,12 @@ enum Command {
     /// Show the history of tool calls: caller, tool, time and outcome. To call a tool, use `troupe tool call`.
     #[command(subcommand)]
     Call(call::CallCommand),
-    /// Manage limits on tool calls: rate limits, limits on concurrent calls, and budgets.
+    /// Manage limits on tool calls and language models: rate limits, limits on concurrent calls, token limits and budgets.
     #[command(subcommand)]
     Limit(limit::LimitCommand),
     /// Show the audit log: who changed what, and when.
     Audit(audit::AuditArgs),
-    /// Connect a language model (LLM), for example from Ollama or OpenAI, that selects tools and writes answers.
+    /// Connect language models (LLMs), for example from Ollama or OpenAI, that select tools and write answers.
     #[command(subcommand)]
     Llm(language_model::LanguageModelCommand),
     /// List and download the small models that run inside the node, for search, speech and images.

@@ -15,7 +15,6 @@ use troupe_actors::{
             Planner,
             chat::{ChatClient, EndpointSettings},
             connected::ConnectedPlanner,
-            endpoint::EndpointPlanner,
             rules::RulesPlanner,
         },
         tool_prior::ToolPrior,
@@ -25,9 +24,7 @@ use troupe_actors::{
     upstream::UpstreamsHandle,
 };
 
-use troupe_protocol::{
-    access::ToolAnnotations, cluster::MemberState, id::NodeId, language_model::LanguageModel,
-};
+use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
 
 use super::{StartError, embedded_model::embedded_planner, media};
 use troupe_config::{Config, RouterConfig, read_key_file};
@@ -97,33 +94,20 @@ fn share_of(cluster: ClusterHandle) -> Arc<dyn Fn() -> WorkShare + Send + Sync> 
     })
 }
 
-/// What fills arguments: the endpoint of the configuration file or, without one, the language model that an administrator
-/// connects. While there is neither, and when the endpoint fails: the model in the node, if there is one; else the rules.
-pub struct Planners {
-    pub planner: Arc<dyn Planner>,
-    pub connected: Arc<ConnectedPlanner>,
-    pub from_file: Option<LanguageModel>,
+/// What fills arguments while no connected language model answers: the model in the node, if there is one; else the rules.
+pub fn planner(folders: &[PathBuf]) -> Arc<ConnectedPlanner> {
+    ConnectedPlanner::new(embedded_planner(folders).unwrap_or_else(|| Arc::new(RulesPlanner)))
 }
 
-pub fn planners(config: &RouterConfig, folders: &[PathBuf]) -> Result<Planners, StartError> {
-    let own = embedded_planner(folders).unwrap_or_else(|| Arc::new(RulesPlanner));
-    let connected = ConnectedPlanner::new(Arc::clone(&own));
+/// The language model of the configuration file.
+pub fn model_from_file(config: &RouterConfig) -> Result<Option<Arc<ChatClient>>, StartError> {
     let Some(base_url) = config.planner_url.get() else {
-        return Ok(Planners {
-            planner: Arc::clone(&connected) as Arc<dyn Planner>,
-            connected,
-            from_file: None,
-        });
-    };
-    let from_file = LanguageModel {
-        url: base_url.to_string(),
-        model: config.planner_model.clone(),
-        has_key: !config.planner_key_file.is_empty(),
-        is_from_file: true,
-        context_tokens: None,
+        return Ok(None);
     };
     let settings = EndpointSettings {
         api_key: read_key_file("router.planner_key_file", &config.planner_key_file)?,
+        api: config.planner_api.get(),
+        extra: config.planner_extra.get().unwrap_or_default(),
         prices: Prices {
             input: config.planner_input_price.get(),
             cached_input: None,
@@ -136,9 +120,5 @@ pub fn planners(config: &RouterConfig, folders: &[PathBuf]) -> Result<Planners, 
         )
     };
     let client = ChatClient::new(settings).map_err(|error| StartError::Tree(error.to_string()))?;
-    Ok(Planners {
-        planner: EndpointPlanner::new(client, own),
-        connected,
-        from_file: Some(from_file),
-    })
+    Ok(Some(client))
 }

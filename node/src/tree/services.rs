@@ -193,20 +193,21 @@ pub async fn build(
         upstreams.gate().record_to(Arc::new(records.clone()));
     }
     let outcomes = Outcomes::new(store, cluster.node_id());
-    let planners = routing::planners(&config.router, &media::model_folders(&config, store.folder()))?;
+    let planner = routing::planner(&media::model_folders(&config, store.folder()));
     let parts = LanguageModelParts {
         store: store.clone(),
         vault: vault.clone(),
         cluster: cluster.clone(),
-        connected: planners.connected,
-        planner: Arc::clone(&planners.planner),
-        from_file: planners.from_file,
+        limits: limits.clone(),
+        policy: access.policy().clone(),
+        planner: Arc::clone(&planner),
+        from_file: routing::model_from_file(&config.router)?,
         timeout: config.router.planner_timeout_ms.millis(),
     };
     let (language_model, language_model_child) =
         language_model::actor(system, top.child("language_model"), parts);
     let sources = routing::Sources {
-        planner: planners.planner,
+        planner,
         registry: &registry,
         upstreams: &upstreams,
         health: &health,
@@ -275,7 +276,7 @@ pub async fn build(
         for_model: troupe_actors::conversation::model_services::ModelServices {
             attachments: Some(Arc::new(documents.clone())),
 
-            meter: None,
+            meter: Some(Arc::new(language_model.clone())),
 
             introduction: Some(introductions::lookup(registry.clone(), &upstreams)),
         },

@@ -24,6 +24,11 @@ pub struct AskRequest {
     #[serde(default)]
     #[ts(optional, as = "Option<Vec<DocumentId>>")]
     pub attachments: Vec<DocumentId>,
+    /// Name of the language model that the conversation uses from this question on. Default: the model that the
+    /// conversation already uses.
+    #[serde(default)]
+    #[ts(optional)]
+    pub model: Option<String>,
 }
 
 /// Request for a new conversation.
@@ -38,6 +43,10 @@ pub struct NewConversation {
     #[serde(default)]
     #[ts(optional)]
     pub virtual_server: Option<ServerName>,
+    /// Name of the language model that the conversation uses. Default: the default model.
+    #[serde(default)]
+    #[ts(optional)]
+    pub model: Option<String>,
 }
 
 /// A message to a conversation.
@@ -94,10 +103,15 @@ pub struct ConversationPatch {
     #[ts(optional, type = "string | null")]
     #[schema(value_type = Option<ServerName>)]
     pub virtual_server: Option<Option<ServerName>>,
+    /// Name of the language model that the conversation uses; `null` for the default model.
+    #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "string | null")]
+    #[schema(value_type = Option<String>)]
+    pub model: Option<Option<String>>,
 }
 
 /// Distinguishes `null` from an absent field.
-fn stated<'de, T, D>(value: D) -> Result<Option<Option<T>>, D::Error>
+pub(crate) fn stated<'de, T, D>(value: D) -> Result<Option<Option<T>>, D::Error>
 where
     T: Deserialize<'de>,
     D: serde::Deserializer<'de>,

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::question::{ChatQuestion, SentMessage, Unsupported, question_of};
 use crate::id::{CorrelationId, TurnId};
+use crate::language_model::ModelUsage;
 
 /// Number of bytes that count as one token. Token counts are estimates.
 const TOKEN_BYTES: u64 = 4;
@@ -132,25 +133,39 @@ impl ChatRequest {
     }
 }
 
-/// Token usage of a request. Estimated: four bytes of text are one token.
+/// Token usage of an answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Usage {
-    /// Tokens of the messages.
+    /// Tokens that were sent.
     pub prompt_tokens: u64,
-    /// Tokens of the answer.
+    /// Tokens that were written.
     pub completion_tokens: u64,
     /// Sum of both.
     pub total_tokens: u64,
+    /// Absent if no language model answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prompt_tokens_details: Option<CachedTokens>,
+}
+
+/// Details of the tokens that were sent.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CachedTokens {
+    /// Tokens that the provider read from its prompt cache.
+    pub cached_tokens: u64,
 }
 
 impl Usage {
-    /// The usage for texts of these sizes in bytes.
-    pub fn of_bytes(prompt: u64, completion: u64) -> Self {
-        let (prompt_tokens, completion_tokens) = (tokens_of(prompt), tokens_of(completion));
+    /// The tokens of all requests to the language model; without a model, an estimate for texts of these sizes.
+    pub fn new(model: Option<&ModelUsage>, prompt_bytes: u64, answer_bytes: u64) -> Self {
+        let prompt_tokens = model.map_or(tokens_of(prompt_bytes), |model| model.input_tokens);
+        let completion_tokens = model.map_or(tokens_of(answer_bytes), |model| model.output_tokens);
         Self {
             prompt_tokens,
             completion_tokens,
-            total_tokens: prompt_tokens + completion_tokens,
+            total_tokens: prompt_tokens.saturating_add(completion_tokens),
+            prompt_tokens_details: model.map(|model| CachedTokens {
+                cached_tokens: model.cached_input_tokens,
+            }),
         }
     }
 }

@@ -9,6 +9,7 @@ mod general_tools;
 mod index;
 mod language_model;
 mod model_loop;
+mod models;
 mod openai_api;
 mod openai_clients;
 mod providers;

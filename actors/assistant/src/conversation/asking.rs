@@ -34,12 +34,12 @@ impl ConversationsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<AskAnswer, ConversationError> {
-        self.ask_about(text, Vec::new(), conversation_id, principal, deadline)
+        self.ask_about(text, Vec::new(), None, conversation_id, principal, deadline)
             .await
     }
 
     /// Asks a question about these documents and waits for the answer. Without a conversation, it opens one that expires a day
-    /// after its last turn.
+    /// after its last turn. The conversation keeps a chosen `model`.
     ///
     /// # Errors
     /// As [`open`](Self::open) and [`say`](Self::say), and when the answer does not come in time; the turn continues in that case.
@@ -47,10 +47,12 @@ impl ConversationsHandle {
         &self,
         text: &str,
         attachments: Vec<Attachment>,
+        model: Option<String>,
         conversation_id: Option<ConversationId>,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<AskAnswer, ConversationError> {
+        self.check_model(model.as_deref())?;
         let id = match conversation_id {
             Some(id) => id,
             None => {
@@ -60,6 +62,9 @@ impl ConversationsHandle {
             }
         };
         self.check_owner(id, principal).await?;
+        if model.is_some() && model != self.model_of(id) {
+            self.use_model(id, model, principal).await?;
+        }
         let mut events = self.subscribe(id, principal)?;
         let input = UserInput {
             text: text.to_owned(),

@@ -1,4 +1,4 @@
-//! The virtual server whose tools a conversation uses. Part of the conversation's record, which any node may change.
+//! The virtual server and the language model that a conversation uses. Part of the conversation's record, which any node may change.
 
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use troupe_protocol::server::ServerName;
 
 use super::error::ConversationError;
 use super::handle::ConversationsHandle;
+use crate::router::planner::models::NotConnected;
 
 impl ConversationsHandle {
     /// Has a conversation use the tools of this virtual server from its next question on; without one, all tools.
@@ -23,9 +24,44 @@ impl ConversationsHandle {
     ) -> Result<ConversationSummary, ConversationError> {
         self.check_owner(id, principal).await?;
         self.check_virtual_server(virtual_server.as_ref())?;
-        let changed = self.shared.trees.change(id, |record| {
-            record.summary.virtual_server.clone_from(&virtual_server);
-        });
+        self.choose(id, |summary| summary.virtual_server.clone_from(&virtual_server))
+            .await
+    }
+
+    /// Has a conversation use the language model of this name from its next question on; without one, the default model.
+    ///
+    /// # Errors
+    /// When there is no such conversation or model, or the choice cannot be stored.
+    pub async fn use_model(
+        &self,
+        id: ConversationId,
+        model: Option<String>,
+        principal: &Principal,
+    ) -> Result<ConversationSummary, ConversationError> {
+        self.check_owner(id, principal).await?;
+        self.check_model(model.as_deref())?;
+        self.choose(id, |summary| summary.model.clone_from(&model)).await
+    }
+
+    /// The name of the language model that a conversation has chosen.
+    pub(super) fn model_of(&self, id: ConversationId) -> Option<String> {
+        self.shared.record(id)?.summary.model
+    }
+
+    pub(super) fn check_model(&self, name: Option<&str>) -> Result<(), ConversationError> {
+        let models = self.shared.services.router.planner().models();
+        match name {
+            Some(name) if models.named(name).is_none() => Err(NotConnected::new(name, models.names()).into()),
+            _ => Ok(()),
+        }
+    }
+
+    async fn choose(
+        &self,
+        id: ConversationId,
+        choose: impl Fn(&mut ConversationSummary) + Send + Sync,
+    ) -> Result<ConversationSummary, ConversationError> {
+        let changed = self.shared.trees.change(id, |record| choose(&mut record.summary));
         let record = changed.await?.ok_or(ConversationError::NotFound(id))?;
         let summary = record.summary.clone();
         self.shared.take_over_record(record);

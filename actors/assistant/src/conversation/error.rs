@@ -5,6 +5,7 @@ use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::server::ServerName;
 
 use super::awake::AWAKE_MAX;
+use crate::router::planner::models::NotConnected;
 use troupe_runtime::store::{StoreError, WriteError};
 use troupe_runtime::{AskError, StartChildError};
 
@@ -28,6 +29,8 @@ pub enum ConversationError {
     /// The virtual server that a conversation is to use does not exist.
     #[error("virtual server {0} does not exist; see `troupe virtual list`")]
     VirtualServerNotFound(ServerName),
+    #[error(transparent)]
+    Model(#[from] NotConnected),
     /// The text is empty or too long, or the title is.
     #[error("`{field}` must be 1 to {bytes_max} bytes long, not {bytes}")]
     InvalidText {
@@ -79,7 +82,7 @@ impl Coded for ConversationError {
             Self::NotFound(_) | Self::Deleted(_) => Code::ConversationNotFound,
             Self::TurnInProgress(_) => Code::TurnInProgress,
             Self::ApprovalNotPending(_) => Code::ApprovalNotPending,
-            Self::InvalidText { .. } | Self::TurnNotFound(_) => Code::InvalidField,
+            Self::InvalidText { .. } | Self::TurnNotFound(_) | Self::Model(_) => Code::InvalidField,
             Self::VirtualServerNotFound(_) => Code::VirtualServerNotFound,
             Self::TooManySaved { .. } => Code::TooManyConversations,
             Self::TooManyAtWork => Code::TooManyRequests,

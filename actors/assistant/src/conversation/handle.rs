@@ -135,6 +135,7 @@ impl ConversationsHandle {
         let details = MessageDetails {
             attachments,
             scope: self.scope_of(id),
+            model: self.model_of(id),
             ..MessageDetails::default()
         };
         self.say_detailed(id, input, details, principal).await
@@ -155,6 +156,7 @@ impl ConversationsHandle {
         let details = MessageDetails {
             attachments,
             scope: self.scope_of(id),
+            model: self.model_of(id),
             replaces: Some(replaces),
             ..MessageDetails::default()
         };

@@ -258,6 +258,7 @@ impl ConversationsHandle {
             } => {
                 let details = MessageDetails {
                     scope: self.scope_of(id),
+                    model: self.model_of(id),
                     ..MessageDetails::default()
                 };
                 let decided = self.ask_actor(id, |reply| ConversationMessage::UserInput {

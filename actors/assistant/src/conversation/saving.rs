@@ -46,24 +46,27 @@ impl ConversationsHandle {
         title: Option<&str>,
         principal: &Principal,
     ) -> Result<ConversationSummary, ConversationError> {
-        self.open_with(title, None, principal).await
+        self.open_with(title, None, None, principal).await
     }
 
-    /// As [`open_titled`](Self::open_titled), with the tools of a virtual server only.
+    /// As [`open_titled`](Self::open_titled), with the tools of a virtual server only, and with a chosen language model.
     ///
     /// # Errors
-    /// As there, and when the virtual server does not exist.
+    /// As there, and when the virtual server or the model does not exist.
     pub async fn open_with(
         &self,
         title: Option<&str>,
         virtual_server: Option<ServerName>,
+        model: Option<String>,
         principal: &Principal,
     ) -> Result<ConversationSummary, ConversationError> {
         self.check_virtual_server(virtual_server.as_ref())?;
+        self.check_model(model.as_deref())?;
         self.shared.load_reranker(principal);
         let mut record = new_record(principal, None);
         record.summary.title = title.map(valid_title).transpose()?.unwrap_or_default();
         record.summary.virtual_server = virtual_server;
+        record.summary.model = model;
         self.save(&record.owner, || Ok(Some((record.clone(), None))))
             .await?;
         Ok(record.summary)
@@ -193,6 +196,7 @@ fn new_record(principal: &Principal, passing: Option<EphemeralConversation>) -> 
         updated_at: now,
         turns: 0,
         virtual_server: None,
+        model: None,
     };
     ConversationRecord {
         owner: Owner::of(principal),

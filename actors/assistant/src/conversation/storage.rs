@@ -364,6 +364,7 @@ mod tests {
             updated_at: at,
             turns: 0,
             virtual_server: None,
+            model: None,
         };
         let owner = Owner::of(&Principal::anonymous());
         let record = ConversationRecord {

@@ -22,6 +22,12 @@ question:
     more: u64
   2 Usage: nothing
   3 Renewal: nothing
+  4 Spend:
+    borrower:
+      node: text
+      start: u64
+    number: u64
+    units: u64
 answer:
   0 Lent:
     units: u64

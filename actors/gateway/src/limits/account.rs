@@ -3,6 +3,7 @@
 use parking_lot::Mutex;
 
 use super::clock::now_ms;
+use super::debt::Debt;
 use super::definition::Quantity;
 use super::identity::Identity;
 use super::places::HeldPlaces;
@@ -23,11 +24,14 @@ pub(super) struct Account {
 enum Held {
     Units(Purse),
     Places(HeldPlaces),
+    /// Nothing is borrowed: units are reported after they were spent.
+    Debt(Debt),
 }
 
 impl Account {
     pub fn new(key: String, quantity: Quantity, identity: Identity) -> Self {
         let held = match quantity {
+            Quantity::Within(terms) if terms.is_paid_afterwards() => Held::Debt(Debt::new(identity)),
             Quantity::Within(terms) => Held::Units(Purse::new(identity, terms.period_ms)),
             Quantity::AtOnce { .. } => Held::Places(HeldPlaces::new(identity)),
         };
@@ -42,6 +46,7 @@ impl Account {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.take(now, units),
             Held::Places(places) => places.take(now, units),
+            Held::Debt(_) => Take::Empty,
         }
     }
 
@@ -50,6 +55,14 @@ impl Account {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.look(now, units),
             Held::Places(places) => places.look(now, units),
+            Held::Debt(_) => Take::Empty,
+        }
+    }
+
+    /// Units were spent without a loan.
+    pub fn owe(&self, units: u64) {
+        if let Held::Debt(debt) = &mut *self.held.lock() {
+            debt.add(units);
         }
     }
 
@@ -65,6 +78,7 @@ impl Account {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.put_back(taken_at, units),
             Held::Places(places) => places.release(units),
+            Held::Debt(_) => {}
         }
     }
 
@@ -73,6 +87,7 @@ impl Account {
         match &mut *self.held.lock() {
             Held::Units(purse) => Question::Borrow(purse.request(now, units)),
             Held::Places(places) => Question::Hold(places.request(now, units)),
+            Held::Debt(debt) => debt.question(),
         }
     }
 
@@ -81,6 +96,7 @@ impl Account {
         match (&mut *self.held.lock(), question) {
             (Held::Units(purse), Question::Borrow(request)) => purse.answered(now, asked_at, request, answer),
             (Held::Places(places), Question::Hold(hold)) => places.answered(now, asked_at, hold, answer),
+            (Held::Debt(debt), Question::Spend(spend)) => debt.answered(spend, answer),
             _ => {}
         }
     }
@@ -90,6 +106,7 @@ impl Account {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.unanswered(now, again_after_ms),
             Held::Places(places) => places.unanswered(now, again_after_ms),
+            Held::Debt(_) => {}
         }
     }
 
@@ -107,6 +124,7 @@ impl Account {
                 }
             }
             Held::Places(places) => Told::Places(places.give_back()),
+            Held::Debt(_) => Told::Nothing,
         }
     }
 
@@ -115,14 +133,16 @@ impl Account {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.suspend(now_ms()),
             Held::Places(places) => places.suspend(),
+            Held::Debt(_) => {}
         }
     }
 
-    /// Whether the owner has yet to learn what was spent of a loan.
+    /// Whether the owner has yet to learn what was spent.
     pub fn has_reports(&self) -> bool {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.has_reports(now_ms()),
             Held::Places(_) => false,
+            Held::Debt(debt) => !debt.is_paid(),
         }
     }
 
@@ -136,6 +156,7 @@ impl Account {
         match &mut *self.held.lock() {
             Held::Units(purse) => purse.is_idle(now_ms()),
             Held::Places(places) => places.is_idle(now_ms()),
+            Held::Debt(debt) => debt.is_paid(),
         }
     }
 }

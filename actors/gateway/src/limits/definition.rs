@@ -1,6 +1,6 @@
 //! Checks of limit definitions. Pure.
 
-use troupe_protocol::limits::LimitDefinition;
+use troupe_protocol::limits::{LimitDefinition, LimitPeriod};
 use troupe_protocol::server::ServerName;
 
 use super::LimitError;
@@ -8,14 +8,18 @@ use super::ledger::{Terms, Unit};
 
 /// Costs are counted in millionths.
 pub(super) const MICROS: f64 = 1_000_000.0;
+/// Costs of language models are counted in billionths, because a token costs less than a millionth.
+pub(super) const NANOS: f64 = 1_000_000_000.0;
 /// The highest budget.
 const COST_MAX: f64 = 1_000_000_000.0;
-/// Most calls of a limit.
+/// Most calls or tokens of a limit.
 const CALLS_MAX: u64 = 1_000_000_000_000;
 /// Most prices of a budget.
 const PRICES_MAX: usize = 1_000;
 /// Longest name of a user, key, group or tool in a definition.
 const TEXT_BYTES_MAX: usize = 300;
+
+const FOR_CALLS_ONLY: &str = "cannot be combined with `tokens` or `model_cost`";
 
 /// The counted quantity and its maximum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -52,45 +56,56 @@ pub(super) fn quantity(definition: &LimitDefinition) -> Result<Quantity, LimitEr
         calls,
         calls_at_once,
         cost,
+        tokens,
+        model_cost,
         per,
         ..
-    } = definition;
-    let period_ms = || {
-        let per = per.ok_or_else(|| {
-            LimitError::invalid("per", "is missing; allowed: second, minute, hour, day, month")
-        });
-        per.map(troupe_protocol::limits::LimitPeriod::ms)
-    };
-    match (calls, calls_at_once, cost) {
-        (Some(calls), None, None) if (1..=CALLS_MAX).contains(calls) => Ok(Quantity::Within(Terms {
-            units_max: *calls,
-            period_ms: period_ms()?,
-            unit: Unit::Calls,
-        })),
-        (Some(_), None, None) => Err(LimitError::invalid(
-            "calls",
+    } = *definition;
+    let number = |field: &str, number: u64| match (1..=CALLS_MAX).contains(&number) {
+        true => Ok(number),
+        false => Err(LimitError::invalid(
+            field,
             format!("must be from 1 to {CALLS_MAX}"),
         )),
-        (None, Some(0), None) => Err(LimitError::invalid("calls_at_once", "must be at least 1")),
-        (None, Some(_), None) if per.is_some() => Err(LimitError::invalid(
+    };
+    let budget = |field: &str, cost: f64| match cost > 0.0 && cost <= COST_MAX {
+        true => Ok(cost),
+        false => Err(LimitError::invalid(
+            field,
+            format!("must be above 0 and at most {COST_MAX}"),
+        )),
+    };
+    let (unit, units_max) = match (calls, calls_at_once, cost, tokens, model_cost) {
+        (Some(calls), None, None, None, None) => (Unit::Calls, number("calls", calls)?),
+        (None, Some(calls), None, None, None) => return at_once(calls, per),
+        (None, None, Some(cost), None, None) => (Unit::Cost, micros(budget("cost", cost)?)),
+        (None, None, None, Some(tokens), None) => (Unit::Tokens, number("tokens", tokens)?),
+        (None, None, None, None, Some(cost)) => (Unit::ModelCost, nanos(budget("model_cost", cost)?)),
+        _ => {
+            return Err(LimitError::Invalid {
+                field: "exactly one of `calls`, `calls_at_once`, `cost`, `tokens` and `model_cost`"
+                    .to_owned(),
+                reason: "must be set".to_owned(),
+            });
+        }
+    };
+    let missing = || LimitError::invalid("per", "is missing; allowed: second, minute, hour, day, month");
+    Ok(Quantity::Within(Terms {
+        units_max: units_max.max(1),
+        period_ms: per.ok_or_else(missing)?.ms(),
+        unit,
+    }))
+}
+
+fn at_once(calls: u32, per: Option<LimitPeriod>) -> Result<Quantity, LimitError> {
+    match (calls, per) {
+        (0, _) => Err(LimitError::invalid("calls_at_once", "must be at least 1")),
+        (_, Some(_)) => Err(LimitError::invalid(
             "per",
             "cannot be combined with `calls_at_once`",
         )),
-        (None, Some(calls), None) => Ok(Quantity::AtOnce {
-            max: u64::from(*calls),
-        }),
-        (None, None, Some(cost)) if *cost > 0.0 && *cost <= COST_MAX => Ok(Quantity::Within(Terms {
-            units_max: micros(*cost).max(1),
-            period_ms: period_ms()?,
-            unit: Unit::Cost,
-        })),
-        (None, None, Some(_)) => Err(LimitError::invalid(
-            "cost",
-            format!("must be above 0 and at most {COST_MAX}"),
-        )),
-        _ => Err(LimitError::Invalid {
-            field: "exactly one of `calls`, `calls_at_once` and `cost`".to_owned(),
-            reason: "must be set".to_owned(),
+        (_, None) => Ok(Quantity::AtOnce {
+            max: u64::from(calls),
         }),
     }
 }
@@ -128,7 +143,20 @@ pub(super) fn check(name: &str, definition: &LimitDefinition) -> Result<(), Limi
             ));
         }
     }
+    let (field, is_set, reason) = match definition.is_for_models() {
+        true if definition.server.is_some() => ("server", true, FOR_CALLS_ONLY),
+        true => ("tool", definition.tool.is_some(), FOR_CALLS_ONLY),
+        false => (
+            "model",
+            definition.model.is_some(),
+            "requires `tokens` or `model_cost`",
+        ),
+    };
+    if is_set {
+        return Err(LimitError::invalid(field, reason));
+    }
     let texts = [
+        ("model", &definition.model),
         ("user", &definition.user),
         ("group", &definition.group),
         ("key", &definition.key),
@@ -154,10 +182,13 @@ pub(super) fn micros(cost: f64) -> u64 {
     (cost * MICROS).ceil() as u64
 }
 
+/// A cost of language models in its units.
+pub(super) fn nanos(cost: f64) -> u64 {
+    (cost * NANOS).round() as u64
+}
+
 #[cfg(test)]
 mod tests {
-    use troupe_protocol::limits::LimitPeriod;
-
     use super::*;
 
     fn calls(calls: u64) -> LimitDefinition {
@@ -183,7 +214,19 @@ mod tests {
             cost: Some(1.0),
             ..calls(5)
         };
+        let tokens_at_server = LimitDefinition {
+            calls: None,
+            tokens: Some(5),
+            server: Some("shop".into()),
+            ..calls(5)
+        };
+        let calls_of_model = LimitDefinition {
+            model: Some("large".into()),
+            ..calls(5)
+        };
         for (definition, field) in [
+            (tokens_at_server, "`server` cannot be combined"),
+            (calls_of_model, "`model` requires"),
             (LimitDefinition::default(), "exactly one of `calls`"),
             (both, "exactly one of `calls`"),
             (calls(0), "`calls` must be"),

@@ -26,8 +26,8 @@ pub enum LimitError {
         "the maximum of {LIMITS_MAX} limits is reached; first remove a limit with `troupe limit remove NAME`"
     )]
     Full,
-    /// A node of an earlier release would not know of limits.
-    #[error("some nodes run a release that does not support limits; upgrade these nodes first")]
+    /// A node of an earlier release would not know of the limit.
+    #[error("some nodes run a release that does not support this limit; upgrade these nodes first")]
     OutdatedNodes,
     #[error(transparent)]
     Store(#[from] StoreError),

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 
-use super::wire::{Answer, Borrow, Borrower, ClosedLoan};
+use super::wire::{Answer, Borrow, Borrower, ClosedLoan, Spend};
 
 /// Into how many parts a period is divided: units spent within one part expire together.
 pub(super) const TICKS: u64 = 100;
@@ -33,6 +33,11 @@ const DRIFT: u64 = 128;
 /// Up to this limit, unused units are recalled for every call that needs one.
 const RECALLED_ALWAYS_MAX: u64 = 100;
 
+/// Loans for shorter periods are not written down.
+const RECORDED_FROM_MS: u64 = 60_000;
+/// Above every limit, and low enough that sums do not overflow.
+const COUNTED_UNITS_MAX: u64 = u64::MAX / 4;
+
 /// How much may be spent within which period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Terms {
@@ -48,9 +53,23 @@ pub enum Unit {
     Calls,
     /// Millionths of a budget's currency.
     Cost,
+    /// Tokens of language models.
+    Tokens,
+    /// Billionths of the currency of the models' prices.
+    ModelCost,
 }
 
 impl Terms {
+    /// Whether units are known only after they were spent, so that none are lent.
+    pub fn is_paid_afterwards(self) -> bool {
+        matches!(self.unit, Unit::Tokens | Unit::ModelCost)
+    }
+
+    /// Whether the count is written to the replicated store.
+    pub fn is_recorded(self) -> bool {
+        self.period_ms >= RECORDED_FROM_MS || self.is_paid_afterwards()
+    }
+
     /// Whether a count goes on when these terms become those: only the number differs.
     pub fn continues(self, next: Self) -> bool {
         self.period_ms == next.period_ms && self.unit == next.unit
@@ -166,6 +185,28 @@ impl Ledger {
         }
     }
 
+    /// Counts units that were spent without a loan, also beyond the limit. An empty loan keeps the number of the borrower's
+    /// last report, so that a repeated report counts once.
+    pub fn spend(&mut self, now: u64, spend: &Spend) {
+        self.forget(now);
+        let Spend { borrower, number, .. } = *spend;
+        let mut later = self.loans.range((borrower, number)..=(borrower, u64::MAX));
+        if later.next().is_some() {
+            return;
+        }
+        let tick_ms = (self.terms.period_ms / TICKS).max(1);
+        let until = (now + self.terms.period_ms + 1).next_multiple_of(tick_ms);
+        let units = spend.units.min(COUNTED_UNITS_MAX.saturating_sub(self.counted()));
+        *self.spent.entry(until).or_default() += units;
+        self.loans.retain(|(other, _), _| *other != borrower);
+        let receipt = Loan {
+            units: 0,
+            lasts_ms: 0,
+            forgotten_at: until,
+        };
+        self.loans.insert((borrower, number), receipt);
+    }
+
     /// Counts these loans as spent at their end, whatever is reported under their numbers. For borrowers of release 0.2, which
     /// number their loans from 0 again after an idle minute.
     pub fn write_off(&mut self, is_doubtful: impl Fn(Borrower, u64) -> bool) {
@@ -184,15 +225,13 @@ impl Ledger {
         self.loans.retain(|_, loan| loan.forgotten_at > now);
     }
 
-    /// Units that are spent or lent.
-    pub fn in_use(&mut self, now: u64) -> u64 {
+    /// The units that are spent or lent, and when more is free than now.
+    pub fn renewal(&mut self, now: u64) -> Answer {
         self.forget(now);
-        self.counted()
-    }
-
-    /// When more is free than now.
-    pub fn renewed_in_ms(&self, now: u64) -> u64 {
-        self.free_in_ms(now, self.free() + 1)
+        Answer::Renewal {
+            units: self.counted(),
+            renewed_in_ms: self.free_in_ms(now, self.free() + 1),
+        }
     }
 
     fn counted(&self) -> u64 {
@@ -419,6 +458,29 @@ mod tests {
             lent(ledger.borrow(2_000 + retry_after_ms, &borrow(2, 2, 4, Vec::new()))),
             4
         );
+    }
+
+    #[test]
+    fn a_report_counts_wholly_and_once_also_at_the_next_owner() {
+        let spend = |number, units| Spend {
+            borrower: borrow(1, 0, 0, Vec::new()).borrower,
+            number,
+            units,
+        };
+        let mut ledger = Ledger::new(TERMS);
+        ledger.spend(0, &spend(1, 300));
+        ledger.spend(30_000, &spend(2, 1_500));
+        let record = ledger.record(30_000, 7, Timestamp::default());
+        let mut next = Ledger::restore(TERMS, &record, 0, 30_000);
+        next.spend(30_000, &spend(2, 1_500));
+        next.spend(30_000, &spend(1, 300));
+        // The end of the first report frees nothing, because the second alone exceeds the limit.
+        let renewal = Answer::Renewal {
+            units: 1_800,
+            renewed_in_ms: 60_600,
+        };
+        assert_eq!(next.renewal(30_000), renewal);
+        assert!(next.is_over(90_600));
     }
 
     #[test]

@@ -66,7 +66,11 @@ impl LimitsHandle {
         by: &Principal,
     ) -> Result<Limit, LimitError> {
         definition::check(name, &definition)?;
-        if self.context.cluster.membership().format() < ClusterFormat::V2 {
+        let format_min = match definition.is_for_models() {
+            true => ClusterFormat::V3,
+            false => ClusterFormat::V2,
+        };
+        if self.context.cluster.membership().format() < format_min {
             return Err(LimitError::OutdatedNodes);
         }
         let rules = self.context.rules.load_full();

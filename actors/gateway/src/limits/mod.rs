@@ -1,4 +1,4 @@
-//! Limits on tool calls: for persons, groups, keys, servers and tools, exact over all nodes.
+//! Limits on tool calls and language models: for persons, groups, keys, servers and tools, exact over all nodes.
 //!
 //! Each count of a limit has an owner, the node that its address `limit/NAME/WHO` belongs to. The owner lends portions to the
 //! nodes, which spend them in memory. So a call needs no other node unless a count is near its limit, the limit is never
@@ -11,6 +11,7 @@
 //! - `permit`: admitting a call; `rules`: which limits it counts for; `definition`, `prices`: what a limit says; pure
 //! - `accounts`, `account`: the counts of a limit, and what the node has of one; `identity`: its requests' numbers
 //! - `ledger`, `purse`: lending and spending units, pure, with the reason why they are exact; `places`: calls at once, pure
+//! - `tokens`: requests to language models, which are counted afterwards; `debt`: what a node has yet to report, pure
 //! - `host`, `owner`: the owner's side; `wire`: what the nodes say to each other
 //! - `usage`: how much of each limit is in use, for administrators and for each caller
 //! - `storage`: the records; `shared`: what all of these have in common; `clock`
@@ -21,6 +22,7 @@
 mod account;
 mod accounts;
 mod clock;
+mod debt;
 mod definition;
 mod error;
 mod gate;
@@ -38,6 +40,7 @@ mod shared;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod usage;
 mod wire;
 
@@ -52,6 +55,7 @@ pub use error::LimitError;
 pub use messages::{LimitsHandle, LimitsMessage};
 pub use permit::{Admission, CallAllowance, LimitReached};
 pub use rules::LimitedCall;
+pub use tokens::ModelCounts;
 pub use usage::CallerCount;
 
 use host::LimitsHost;

@@ -16,10 +16,8 @@ use super::definition::Quantity;
 use super::ledger::{Ledger, Terms};
 use super::places::{HELD_MS, Places};
 use super::shared::LimitsContext;
-use super::wire::{Answer, Borrow, Hold, Inquiry, Question, Told};
+use super::wire::{Answer, Borrow, Hold, Inquiry, Question, Spend, Told};
 
-/// Loans for shorter periods are not written down.
-const RECORDED_FROM_MS: u64 = 60_000;
 /// When to ask again if another node has become the owner.
 const MOVED_MS: u64 = 50;
 /// How often a write is tried again when another owner has written.
@@ -77,8 +75,11 @@ impl Owner<'_> {
         question: &Question,
     ) -> Result<Answer, WriteError> {
         match (question, quantity) {
-            (Question::Borrow(request), Quantity::Within(terms)) if terms.period_ms >= RECORDED_FROM_MS => {
+            (Question::Borrow(request), Quantity::Within(terms)) if terms.is_recorded() => {
                 self.lend_recorded(count, terms, request).await
+            }
+            (Question::Spend(spend), Quantity::Within(terms)) if terms.is_paid_afterwards() => {
+                self.count_spent(count, terms, spend).await
             }
             (Question::Borrow(request), Quantity::Within(terms)) => {
                 Ok(self.if_owner(self.lend(count, terms, request).await))
@@ -149,6 +150,23 @@ impl Owner<'_> {
         }
     }
 
+    /// After a failed write, the node that has spent the units reports them again.
+    async fn count_spent(
+        &self,
+        count: &mut Count,
+        terms: Terms,
+        spend: &Spend,
+    ) -> Result<Answer, WriteError> {
+        // The count is unknown until the write has ended, because the request may be cancelled at any moment.
+        let (mut ledger, version) = self.recorded(&std::mem::take(&mut count.kept), terms).await?;
+        ledger.terms = terms;
+        ledger.spend(now_ms(), spend);
+        let version = Some(self.write(&ledger, version).await?);
+        let answer = ledger.renewal(now_ms());
+        count.kept = Kept::Recorded { ledger, version };
+        Ok(answer)
+    }
+
     async fn lend(&self, count: &mut Count, terms: Terms, request: &Borrow) -> Answer {
         if !matches!(&count.kept, Kept::InMemory(ledger) if ledger.terms.continues(terms)) {
             count.kept = Kept::InMemory(self.unknown(terms));
@@ -186,16 +204,14 @@ impl Owner<'_> {
     /// How much counts at the moment. All nodes first give back what they do not use.
     async fn in_use(&self, count: &mut Count, quantity: Quantity) -> Result<Answer, WriteError> {
         Ok(match quantity {
-            Quantity::Within(terms) if terms.period_ms >= RECORDED_FROM_MS => {
+            Quantity::Within(terms) if terms.is_recorded() => {
                 let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
-                let borrowers = ledger.borrowers();
-                self.recall_units(&mut ledger, borrowers).await;
+                if !terms.is_paid_afterwards() {
+                    let borrowers = ledger.borrowers();
+                    self.recall_units(&mut ledger, borrowers).await;
+                }
                 ledger.terms = terms;
-                let now = now_ms();
-                let answer = Answer::Renewal {
-                    units: ledger.in_use(now),
-                    renewed_in_ms: ledger.renewed_in_ms(now),
-                };
+                let answer = ledger.renewal(now_ms());
                 count.kept = Kept::Recorded { ledger, version };
                 answer
             }

@@ -16,7 +16,7 @@ use super::purse::Take;
 use super::rules::{Charge, LimitedCall, Rule};
 
 /// How long a call waits for the owners of its limits.
-const ADMITTED_WITHIN: Duration = Duration::from_secs(3);
+pub(super) const ADMITTED_WITHIN: Duration = Duration::from_secs(3);
 /// When a call may succeed that was refused because this node has too many counts.
 const TOO_MANY_COUNTS_MS: u64 = 60_000;
 
@@ -88,7 +88,7 @@ impl fmt::Display for Rule {
 }
 
 impl LimitReached {
-    fn of(rule: &Rule, retry_after_ms: u64) -> Self {
+    pub(super) fn of(rule: &Rule, retry_after_ms: u64) -> Self {
         Self {
             reason: format!("{rule} is reached"),
             retry_after_ms,
@@ -102,7 +102,7 @@ impl LimitReached {
         }
     }
 
-    fn unavailable(rule: &Rule, retry_after_ms: u64) -> Self {
+    pub(super) fn unavailable(rule: &Rule, retry_after_ms: u64) -> Self {
         Self {
             reason: format!(
                 "{rule} cannot be checked, because the node that counts the calls does not respond"

@@ -92,6 +92,13 @@ impl Rule {
             && definition.group.as_deref().is_none_or(is_member)
     }
 
+    /// The count of this caller; nothing if this node has too many counts of the limit.
+    pub fn account(&self, user: &str, key: Option<&str>, identity: &Identity) -> Option<Arc<Account>> {
+        let subject = self.subject(user, key);
+        let make = || Account::new(key_of(&self.limit.name, subject), self.quantity, identity.clone());
+        self.accounts.get_or_make(subject, make)
+    }
+
     /// Whose count a call belongs to.
     pub fn subject<'a>(&self, user: &'a str, key: Option<&'a str>) -> &'a str {
         match self.limit.definition.each {
@@ -119,6 +126,8 @@ pub(super) struct Rules {
     of_key: HashMap<String, Vec<Arc<Rule>>>,
     of_server: HashMap<String, Vec<Arc<Rule>>>,
     general: Vec<Arc<Rule>>,
+    /// Limits on requests to language models, for which no call counts.
+    pub of_models: Vec<Arc<Rule>>,
     /// Removed limits with loans or running calls, which count again if the limit is set again.
     removed: BTreeMap<String, Arc<Rule>>,
 }
@@ -159,6 +168,7 @@ impl Rules {
         let definition = &rule.limit.definition;
         let server = definition.server.as_ref().filter(|server| !server.contains('*'));
         let about = match (&definition.user, &definition.key, server) {
+            _ if definition.is_for_models() => &mut self.of_models,
             (Some(user), ..) => self.of_user.entry(user.clone()).or_default(),
             (_, Some(key), _) => self.of_key.entry(key.clone()).or_default(),
             (.., Some(server)) => self.of_server.entry(server.clone()).or_default(),
@@ -201,15 +211,10 @@ impl Rules {
             .flatten();
         self.general.iter().chain(named).filter_map(move |rule| {
             let units = rule.units(call);
-            (units > 0).then(|| {
-                let subject = rule.subject(call.user, call.key);
-                let make =
-                    || Account::new(key_of(&rule.limit.name, subject), rule.quantity, identity.clone());
-                Charge {
-                    account: rule.accounts.get_or_make(subject, make),
-                    rule: Arc::clone(rule),
-                    units,
-                }
+            (units > 0).then(|| Charge {
+                account: rule.account(call.user, call.key, identity),
+                rule: Arc::clone(rule),
+                units,
             })
         })
     }

@@ -85,16 +85,20 @@ impl LimitsContext {
     }
 
     /// Borrows at least this many units or places; with zero, only reports their use. The answer goes into the account.
-    pub async fn ask_owner(&self, account: &Account, units: u64) {
+    pub async fn ask_owner(&self, account: &Account, units: u64) -> Option<Answer> {
         let asked_at = now_ms();
         let question = account.question(asked_at, units);
         let address = Address::new(EntityKind::Limit, account.key.as_str());
         let deadline = Deadline::within(ANSWERED_WITHIN);
         match self.cluster.ask::<_, Answer>(&address, &question, deadline).await {
-            Ok(answer) => account.answered(asked_at, &question, answer),
+            Ok(answer) => {
+                account.answered(asked_at, &question, answer);
+                Some(answer)
+            }
             Err(error) => {
                 tracing::debug!(count = account.key, %error, "the node that counts the calls of a limit did not respond");
                 account.unanswered(ASK_AGAIN_AFTER_MS);
+                None
             }
         }
     }

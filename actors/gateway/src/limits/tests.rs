@@ -16,6 +16,7 @@ use troupe_runtime::{Root, SystemConfig, testkit};
 use super::*;
 
 mod model;
+mod tokens;
 
 /// Ends a test that hangs.
 const HANGS_AFTER: Duration = Duration::from_secs(60);

@@ -11,7 +11,7 @@ use troupe_protocol::limits::{
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 
-use super::definition::MICROS;
+use super::definition::{MICROS, NANOS};
 use super::gate::user_of;
 use super::messages::LimitsHandle;
 use super::rules::{Rule, key_of};
@@ -158,7 +158,11 @@ impl LimitsHandle {
     }
 }
 
-/// Units as a number of calls, or as a cost.
+/// Units as a number of calls or tokens, or as a cost.
 fn amount(definition: &LimitDefinition, units: u64) -> f64 {
-    units as f64 / definition.cost.map_or(1.0, |_| MICROS)
+    match (definition.cost, definition.model_cost) {
+        (Some(_), _) => units as f64 / MICROS,
+        (_, Some(_)) => units as f64 / NANOS,
+        _ => units as f64,
+    }
 }

@@ -20,6 +20,17 @@ pub enum Question {
     Usage,
     /// As `Usage`, and when the next unit is free. Needs cluster format 3.
     Renewal,
+    /// Answered as `Renewal`. Needs cluster format 3.
+    Spend(Spend),
+}
+
+/// Reports units that were spent without a loan. Reporting them again does no harm.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Spend {
+    pub borrower: Borrower,
+    /// Rises with each report. A node sends the next report only when this one is answered.
+    pub number: u64,
+    pub units: u64,
 }
 
 /// Asks for a loan, and reports on earlier ones.

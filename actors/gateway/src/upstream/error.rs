@@ -11,7 +11,8 @@ use super::retry;
 
 mod words;
 
-use words::{after_loss, after_timeout, http_error, in_parentheses, refusal_in_words, retry_in};
+pub(crate) use words::retry_in;
+use words::{after_loss, after_timeout, http_error, in_parentheses, refusal_in_words};
 
 /// Placeholder for a PATH that only administrators may see.
 const HIDDEN_SEARCH_PATH: &str = "…";

@@ -85,6 +85,7 @@ pub(crate) use calls::CallerId;
 pub use connection_key::{OnBehalfOf, Owner};
 pub use endpoint::UpstreamSettings;
 pub use error::UpstreamError;
+pub(crate) use error::retry_in;
 pub use handle::{OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
 pub use http::ParamHeaders;
 pub use http::client as http_client;

@@ -56,6 +56,7 @@ async fn ask(
         .ask_about(
             &request.text,
             attachments,
+            request.model,
             request.conversation_id,
             &caller.principal,
             deadline,
@@ -135,9 +136,12 @@ async fn open_conversation(
     if new.virtual_server.is_some() {
         check_release(&state)?;
     }
-    let opened = state
-        .conversations
-        .open_with(new.title.as_deref(), new.virtual_server, &caller.principal);
+    let opened = state.conversations.open_with(
+        new.title.as_deref(),
+        new.virtual_server,
+        new.model,
+        &caller.principal,
+    );
     let summary = opened.await?;
     Ok((StatusCode::CREATED, Json(summary)))
 }
@@ -160,7 +164,7 @@ async fn show_conversation(
     ))
 }
 
-/// Changes the title, the pin or the virtual server of a conversation.
+/// Changes the title, the pin, the virtual server or the language model of a conversation.
 #[utoipa::path(
     patch, path = "/api/v1/conversations/{id}", tag = "conversations", params(("id" = ConversationId, Path)),
     request_body = ConversationPatch, responses((status = 200, body = ConversationSummary))
@@ -191,17 +195,24 @@ async fn change(
         title,
         pinned,
         virtual_server,
+        model,
     } = patch;
     let (conversations, principal) = (&state.conversations, &caller.principal);
-    if let Some(virtual_server) = virtual_server {
-        let changed = conversations
-            .use_virtual_server(id, virtual_server, principal)
-            .await?;
-        if title.is_none() && pinned.is_none() {
-            return Ok(changed);
-        }
+    let mut chosen = None;
+    if let Some(model) = model {
+        chosen = Some(conversations.use_model(id, model, principal).await?);
     }
-    conversations.change(id, title, pinned, principal).await
+    if let Some(virtual_server) = virtual_server {
+        chosen = Some(
+            conversations
+                .use_virtual_server(id, virtual_server, principal)
+                .await?,
+        );
+    }
+    match chosen {
+        Some(summary) if title.is_none() && pinned.is_none() => Ok(summary),
+        _ => conversations.change(id, title, pinned, principal).await,
+    }
 }
 
 /// Deletes a conversation and cancels its running call.

@@ -1,4 +1,4 @@
-//! Limits on tool calls.
+//! Limits on tool calls and language models.
 
 use axum::{Json, extract::State};
 use http::StatusCode;
@@ -25,7 +25,7 @@ pub fn routes() -> OpenApiRouter<EdgeState> {
         .routes(routes!(set_limit, remove_limit))
 }
 
-/// Lists the limits on tool calls by name, with their usage.
+/// Lists the limits by name, with their usage.
 #[utoipa::path(
     get, path = "/api/v1/limits", tag = "limits", params(PageQuery), responses((status = 200, body = Page<ListedLimit>))
 )]

@@ -64,7 +64,7 @@ pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
     warnings.extend(of_offline_servers(&registry.offline(&health)));
     warnings.extend(backup_warning(&state.backups.last()));
     warnings.extend(state.lasting_keys_warning());
-    warnings.extend(state.language_model.warning());
+    warnings.extend(state.language_model.warnings());
     warnings.extend(held_tools_warning(&state.guards.held()));
     match &state.certificates {
         Some(certificates) => warnings.extend(certificates.warnings(jiff::Timestamp::now())),

@@ -3,12 +3,13 @@
 //!
 //! # Layout
 //! - here: the node, its servers and endpoints
-//! - `calls`, `cluster`, `actors`, `process`: the metrics of these parts
+//! - `calls`, `cluster`, `actors`, `language_models`, `process`: the metrics of these parts
 //! - `text`: the formats
 
 mod actors;
 mod calls;
 mod cluster;
+mod language_models;
 mod process;
 mod text;
 
@@ -67,6 +68,7 @@ pub async fn gather(state: &EdgeState) -> Vec<MetricFamily> {
     servers(&mut figures, state);
     calls::add(&mut figures, &state.upstreams.gate().meter().figures());
     endpoints(&mut figures, state);
+    language_models::add(&mut figures, &state.router.planner().models());
     certificate(&mut figures, state);
     cluster::add(&mut figures, &cluster);
     let directory = state.system.directory();
@@ -167,9 +169,8 @@ fn servers(figures: &mut Figures, state: &EdgeState) {
 
 /// Requests to the configured endpoints, by purpose.
 fn endpoints(figures: &mut Figures, state: &EdgeState) {
-    let planner = state.router.planner().chat().map(|client| client.totals());
     let asked: Vec<(&str, EndpointTotals)> = [
-        ("planner", planner),
+        ("planner", state.language_model.totals()),
         ("embedding", state.router.embedder().endpoint_totals()),
         ("speech", state.speech.endpoint_totals()),
         ("vision", state.vision.endpoint_totals()),

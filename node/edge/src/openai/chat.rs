@@ -33,16 +33,16 @@ pub async fn complete(
     ApiJson(request): ApiJson<ChatRequest>,
 ) -> Answer<Response> {
     if let Some(asked) = Housekeeping::of(&prompt_of(&request), request.response_format.as_ref()) {
-        let scope = models::scope(&state, &request.model)?;
-        let answer = housekeeping::answer(&state, &asked, &scope, &caller.principal).await;
+        let selected = models::select(&state, &request.model)?;
+        let (answer, usage) = housekeeping::answer(&state, &asked, &selected, &caller.principal).await;
         let prompt_bytes = asked.prompt.instructions.len() + asked.prompt.text.len();
         let head = head(&request, prompt_bytes as u64, 0);
         return Ok(match request.streams() {
             true => {
-                let chunks = Teller::new(head, request.wants_usage()).text(answer);
+                let chunks = Teller::new(head, request.wants_usage()).text(answer, usage.as_ref());
                 pieces::whole(frames(&chunks) + DONE)
             }
-            false => Json(text_completion(head, answer)).into_response(),
+            false => Json(text_completion(head, answer, usage.as_ref())).into_response(),
         });
     }
     let said = request.said().map_err(Refusal::unsupported)?;

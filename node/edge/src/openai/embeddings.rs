@@ -31,7 +31,7 @@ pub async fn embed(
 ) -> Answer<Json<EmbeddingsAnswer>> {
     let embedder = state.router.embedder();
     if !models::is_embedding(&state, &request.model) {
-        return Err(match models::scope(&state, &request.model) {
+        return Err(match models::select(&state, &request.model) {
             Ok(_) => {
                 let reason = format!(
                     "must be `{}` for embeddings, not `{}`",

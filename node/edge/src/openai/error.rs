@@ -42,9 +42,12 @@ impl Refusal {
         ApiError::new(code, detail).into()
     }
 
-    /// The model does not exist.
-    pub fn no_model(model: &str) -> Self {
-        let detail = format!("model {model:?} does not exist; list the models with GET /v1/models");
+    /// The model does not exist; chats can use the `known` ones.
+    pub fn no_model(model: &str, known: &[&str]) -> Self {
+        let detail = format!(
+            "model {model:?} does not exist; list the models with GET /v1/models. Chat models: {}",
+            known.join(", ")
+        );
         Self {
             param: Some("model".to_owned()),
             code: Some("model_not_found"),

@@ -1,4 +1,4 @@
-//! The models: the router with all tools, the router with each virtual server, and the models for speech and embeddings.
+//! The models: the router with all tools, the router with each virtual server or language model, and the models for speech and embeddings.
 
 use axum::{
     Json,
@@ -52,7 +52,7 @@ pub async fn show(
     Path(id): Path<String>,
 ) -> Answer<Json<Model>> {
     let model = all(&state, &caller).into_iter().find(|model| model.id == id);
-    model.map(Json).ok_or_else(|| Refusal::no_model(&id))
+    model.map(Json).ok_or_else(|| no_model(&state, &id))
 }
 
 fn all(state: &EdgeState, caller: &Caller) -> Vec<Model> {
@@ -68,6 +68,13 @@ fn all(state: &EdgeState, caller: &Caller) -> Vec<Model> {
         Model::new(server.name.as_str(), created)
     });
     models.extend(chats);
+    for name in state.router.planner().models().names() {
+        let id = match is_taken(state, name) {
+            true => format!("{ROUTER}/{name}"),
+            false => name.to_owned(),
+        };
+        models.push(Model::new(&id, BUILT_IN_SINCE));
+    }
     if state.router.embedder().is_ready() {
         models.push(Model::new(state.router.embedder().model(), BUILT_IN_SINCE));
     }
@@ -85,27 +92,67 @@ fn all(state: &EdgeState, caller: &Caller) -> Vec<Model> {
     models
 }
 
-/// The tools that a chat with this model can use.
-pub fn scope(state: &EdgeState, model: &str) -> Answer<Scope> {
-    if model == ROUTER {
-        return Ok(Scope::All);
+/// What the `model` of a chat selects.
+pub struct Selection {
+    /// The tools that the chat can use.
+    pub scope: Scope,
+    /// The name of the language model; nothing for the default.
+    pub language_model: Option<String>,
+}
+
+/// Reads `TOOLS`, `LANGUAGE_MODEL` or `TOOLS/LANGUAGE_MODEL`, where `TOOLS` is `troupe` or a virtual server.
+pub fn select(state: &EdgeState, model: &str) -> Answer<Selection> {
+    let selection = |scope, name: Option<&str>| {
+        let language_model = name.map(str::to_owned);
+        Ok(Selection {
+            scope,
+            language_model,
+        })
+    };
+    if let Some(scope) = scope(state, model) {
+        return selection(scope, None);
     }
-    let name: Option<ServerName> = model.parse().ok();
-    match name.filter(|name| state.virtual_servers.get(name.as_str()).is_some()) {
-        Some(name) => Ok(Scope::Virtual { name }),
-        None if is_speech(state, model) => {
-            let reason =
-                format!("must be `{ROUTER}` for questions; `{model}` is a speech model (POST /v1/audio/…)");
-            Err(Refusal::at("model", reason))
-        }
-        None if is_embedding(state, model) => {
-            let reason = format!(
-                "must be `{ROUTER}` for questions; `{model}` is an embedding model (POST /v1/embeddings)"
-            );
-            Err(Refusal::at("model", reason))
-        }
-        None => Err(Refusal::no_model(model)),
+    if is_speech(state, model) {
+        let reason =
+            format!("must be `{ROUTER}` for questions; `{model}` is a speech model (POST /v1/audio/…)");
+        return Err(Refusal::at("model", reason));
     }
+    if is_embedding(state, model) {
+        let reason = format!(
+            "must be `{ROUTER}` for questions; `{model}` is an embedding model (POST /v1/embeddings)"
+        );
+        return Err(Refusal::at("model", reason));
+    }
+    let connected = state.router.planner().models();
+    if connected.named(model).is_some() {
+        return selection(Scope::All, Some(model));
+    }
+    let parts = model
+        .split_once('/')
+        .filter(|(_, name)| connected.named(name).is_some());
+    match parts.and_then(|(tools, name)| Some((scope(state, tools)?, name))) {
+        Some((scope, name)) => selection(scope, Some(name)),
+        None => Err(no_model(state, model)),
+    }
+}
+
+fn scope(state: &EdgeState, tools: &str) -> Option<Scope> {
+    if tools == ROUTER {
+        return Some(Scope::All);
+    }
+    let name: ServerName = tools.parse().ok()?;
+    state.virtual_servers.get(tools).map(|_| Scope::Virtual { name })
+}
+
+/// Whether the name of a language model means something else here.
+fn is_taken(state: &EdgeState, name: &str) -> bool {
+    scope(state, name).is_some() || is_speech(state, name) || is_embedding(state, name)
+}
+
+fn no_model(state: &EdgeState, model: &str) -> Refusal {
+    let connected = state.router.planner().models();
+    let known: Vec<&str> = [ROUTER].into_iter().chain(connected.names()).collect();
+    Refusal::no_model(model, &known)
 }
 
 fn is_speech(state: &EdgeState, model: &str) -> bool {

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use troupe_protocol::{
     conversation::{ConversationEvent, ToolCall, Turn},
+    language_model::ModelUsage,
     openai::chat::{
         Activity, AssistantMessage, CallMade, Chunk, ChunkChoice, Completion, CompletionChoice, Delta, Usage,
     },
@@ -101,7 +102,7 @@ impl Teller {
                 if !rest.is_empty() {
                     chunks.push(self.answer(rest));
                 }
-                chunks.extend(self.closing(&turn.answer, Some(ended(turn))));
+                chunks.extend(self.closing(&turn.answer, turn.usage.as_deref(), Some(ended(turn))));
                 chunks
             }
             ConversationEvent::SummaryChanged { .. } | ConversationEvent::Deleted => Vec::new(),
@@ -109,19 +110,23 @@ impl Teller {
     }
 
     /// All chunks of an answer that needed no turn.
-    pub fn text(mut self, answer: String) -> Vec<Chunk> {
+    pub fn text(mut self, answer: String, usage: Option<&ModelUsage>) -> Vec<Chunk> {
         let mut chunks = self.opening();
         chunks.push(self.answer(answer.clone()));
-        chunks.extend(self.closing(&answer, None));
+        chunks.extend(self.closing(&answer, usage, None));
         chunks
     }
 
-    fn closing(&self, answer: &str, ended: Option<Activity>) -> Vec<Chunk> {
+    fn closing(&self, answer: &str, model: Option<&ModelUsage>, ended: Option<Activity>) -> Vec<Chunk> {
         let mut chunks = vec![self.chunk(Delta::default(), Some(STOP), ended)];
         if self.includes_usage {
             let mut usage = self.chunk(Delta::default(), None, None);
             usage.choices.clear();
-            usage.usage = Some(Some(usage_of(&self.head, answer)));
+            usage.usage = Some(Some(Usage::new(
+                model,
+                self.head.prompt_bytes,
+                answer.len() as u64,
+            )));
             chunks.push(usage);
         }
         chunks
@@ -172,16 +177,28 @@ pub fn completion(head: Head, turn: &Turn) -> Completion {
         .chain(news.into_iter().map(|note| note.line))
         .collect();
     let reasoning = (!lines.is_empty()).then(|| lines.concat());
-    whole(head, turn.answer.clone(), reasoning, Some(ended(turn)))
+    whole(
+        head,
+        turn.answer.clone(),
+        turn.usage.as_deref(),
+        reasoning,
+        Some(ended(turn)),
+    )
 }
 
 /// A response that needed no turn.
-pub fn text_completion(head: Head, answer: String) -> Completion {
-    whole(head, answer, None, None)
+pub fn text_completion(head: Head, answer: String, usage: Option<&ModelUsage>) -> Completion {
+    whole(head, answer, usage, None, None)
 }
 
-fn whole(head: Head, answer: String, reasoning: Option<String>, ended: Option<Activity>) -> Completion {
-    let usage = usage_of(&head, &answer);
+fn whole(
+    head: Head,
+    answer: String,
+    model: Option<&ModelUsage>,
+    reasoning: Option<String>,
+    ended: Option<Activity>,
+) -> Completion {
+    let usage = Usage::new(model, head.prompt_bytes, answer.len() as u64);
     let message = AssistantMessage {
         role: "assistant",
         content: answer,
@@ -287,10 +304,6 @@ fn ignored(head: &Head) -> Option<String> {
             head.functions
         )
     })
-}
-
-fn usage_of(head: &Head, answer: &str) -> Usage {
-    Usage::of_bytes(head.prompt_bytes, answer.len() as u64)
 }
 
 fn thinking(line: String) -> Delta {

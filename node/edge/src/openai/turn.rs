@@ -62,16 +62,16 @@ impl InHand {
         mut said: ChatQuestion,
         continuation: Continuation,
     ) -> Answer<Self> {
-        let scope = models::scope(state, model)?;
+        let selected = models::select(state, model)?;
         let text = asked(&mut said);
         let instructions = std::mem::take(&mut said.instructions);
         let new = NewTurn {
             text,
             instructions: Some(instructions).filter(|text| !text.is_empty()),
             attachments: attached(state, &mut said, principal).await?,
-            model: None,
-            scope,
             history: said.before.clone(),
+            model: selected.language_model,
+            scope: selected.scope,
             thread: thread::before(model, &said),
         };
         let until = Instant::now() + state.config.conversation.turn_timeout_ms.millis();

@@ -295,7 +295,7 @@ pub struct Response {
     pub output_modalities: [Modality; 1],
     /// Data of the client, returned unchanged.
     pub metadata: Option<Value>,
-    /// Token usage. Estimated: four bytes of text are one token.
+    /// Token usage.
     pub usage: Option<ResponseUsage>,
 }
 
@@ -322,6 +322,9 @@ pub struct ResponseUsage {
     pub output_tokens: u64,
     /// Sum of both.
     pub total_tokens: u64,
+    /// Absent if no language model answered.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub input_token_details: Option<crate::openai::chat::CachedTokens>,
 }
 
 /// The length of transcribed audio.

@@ -184,12 +184,12 @@ pub struct CallError {
     pub content: String,
 }
 
-/// Token usage of a response. Estimated: four bytes of text are one token.
+/// Token usage of a response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct ResponseUsage {
     /// Tokens of the question and the earlier messages.
     pub input_tokens: u64,
-    /// Number of cached input tokens: always 0.
+    /// Number of cached input tokens.
     pub input_tokens_details: InputDetails,
     /// Tokens of the answer.
     pub output_tokens: u64,
@@ -202,7 +202,7 @@ pub struct ResponseUsage {
 /// Cached tokens.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct InputDetails {
-    /// 0
+    /// Tokens that the provider read from its prompt cache.
     pub cached_tokens: u64,
     /// 0
     pub cache_write_tokens: u64,
@@ -215,13 +215,14 @@ pub struct OutputDetails {
     pub reasoning_tokens: u64,
 }
 
-impl ResponseUsage {
-    /// The usage for texts of these sizes in bytes.
-    pub fn of_bytes(input: u64, output: u64) -> Self {
-        let usage = chat::Usage::of_bytes(input, output);
+impl From<chat::Usage> for ResponseUsage {
+    fn from(usage: chat::Usage) -> Self {
         Self {
             input_tokens: usage.prompt_tokens,
-            input_tokens_details: InputDetails::default(),
+            input_tokens_details: InputDetails {
+                cached_tokens: usage.prompt_tokens_details.unwrap_or_default().cached_tokens,
+                cache_write_tokens: 0,
+            },
             output_tokens: usage.completion_tokens,
             output_tokens_details: OutputDetails::default(),
             total_tokens: usage.total_tokens,

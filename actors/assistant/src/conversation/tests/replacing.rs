@@ -84,7 +84,9 @@ async fn a_conversation_uses_the_tools_of_its_virtual_server() {
     let node = node(&store, &script).await;
     let conversations = &node.conversations;
     let name: ServerName = "office".parse().unwrap();
-    let missing = conversations.open_with(None, Some(name.clone()), &ada()).await;
+    let missing = conversations
+        .open_with(None, Some(name.clone()), None, &ada())
+        .await;
     assert_eq!(missing.unwrap_err().code(), Code::VirtualServerNotFound);
     let definition =
         serde_json::from_value(json!({"items": [{"server": "s", "name": "send_mail"}]})).unwrap();
@@ -95,7 +97,7 @@ async fn a_conversation_uses_the_tools_of_its_virtual_server() {
         .unwrap();
 
     let opened = conversations
-        .open_with(None, Some(name.clone()), &ada())
+        .open_with(None, Some(name.clone()), None, &ada())
         .await
         .unwrap();
     assert_eq!(opened.virtual_server, Some(name));

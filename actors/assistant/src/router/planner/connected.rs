@@ -1,5 +1,4 @@
-//! The planner of nodes without a language model in their configuration file: it uses the model that an administrator has
-//! connected, and the node's own planner while there is none.
+//! The planner of a node: it has the connected language models, and fills arguments while none of them answers.
 
 use std::sync::Arc;
 
@@ -8,45 +7,47 @@ use futures::future::BoxFuture;
 use troupe_protocol::routing::PlannerKind;
 
 use super::chat::ChatClient;
-use super::endpoint::EndpointPlanner;
+use super::models::LanguageModels;
 use super::{Plan, PlanRequest, Planner};
 
 pub struct ConnectedPlanner {
     own: Arc<dyn Planner>,
-    current: ArcSwap<Arc<dyn Planner>>,
+    models: ArcSwap<LanguageModels>,
 }
 
 impl ConnectedPlanner {
-    /// Without a language model: `own` fills arguments.
+    /// `own` fills arguments: the rules, or the small model in the node.
     pub fn new(own: Arc<dyn Planner>) -> Arc<Self> {
         Arc::new(Self {
-            current: ArcSwap::from_pointee(Arc::clone(&own)),
             own,
+            models: ArcSwap::default(),
         })
     }
 
-    /// Uses this language model from the next question on, or none.
-    pub fn connect(&self, client: Option<Arc<ChatClient>>) {
-        let own = Arc::clone(&self.own);
-        let planner: Arc<dyn Planner> = match client {
-            Some(client) => EndpointPlanner::new(client, own),
-            None => own,
-        };
-        self.current.store(Arc::new(planner));
+    /// Uses these language models from the next question on.
+    pub fn connect(&self, models: LanguageModels) {
+        self.models.store(Arc::new(models));
     }
 }
 
 impl Planner for ConnectedPlanner {
     fn kind(&self) -> PlannerKind {
-        self.current.load().kind()
+        match self.chat() {
+            Some(_) => PlannerKind::Endpoint,
+            None => self.own.kind(),
+        }
     }
 
+    /// A model leads turns and writes their arguments itself. Here it would answer without the caller's choice and limits.
     fn fill<'a>(&'a self, request: PlanRequest<'a>) -> BoxFuture<'a, Plan> {
-        let planner = self.current.load_full();
-        Box::pin(async move { planner.fill(request).await })
+        self.own.fill(request)
     }
 
     fn chat(&self) -> Option<Arc<ChatClient>> {
-        self.current.load().chat()
+        self.models.load().all.first().cloned()
+    }
+
+    fn models(&self) -> LanguageModels {
+        LanguageModels::clone(&self.models.load())
     }
 }

@@ -5,8 +5,8 @@
 //! # Layout
 //! - [`schema`]: a tool's JSON Schema as a list of parameters; validation of arguments
 //! - [`rules`]: the built-in planner, which follows the schema and never guesses
-//! - [`endpoint`]: an OpenAI-compatible chat endpoint, where one is configured; falls back to the rules
-//! - [`connected`]: the same with the endpoint that an administrator connected while the node runs
+//! - [`endpoint`]: an OpenAI-compatible chat endpoint, for `troupe bench arguments`; falls back to the rules
+//! - [`connected`]: a node's planner, with the models that an administrator connects while the node runs
 //! - [`models`]: the connected models, with the default and the fallback
 //! - [`embedded`]: a small language model in the node, where there is one; falls back to the rules
 //! - [`source`]: where each argument came from

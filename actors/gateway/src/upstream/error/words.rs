@@ -4,7 +4,7 @@ use troupe_protocol::mcp::method;
 use troupe_protocol::server::audience::SET_CREDENTIALS;
 
 /// The part of the message that says when to retry; empty if waiting does not help.
-pub(super) fn retry_in(ms: u64) -> String {
+pub(crate) fn retry_in(ms: u64) -> String {
     match ms {
         u64::MAX => String::new(),
         ms => format!("; retry in {}", waiting_time(ms.div_ceil(1_000).max(1))),

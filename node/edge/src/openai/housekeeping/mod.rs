@@ -14,43 +14,55 @@ mod transcript;
 use std::time::Duration;
 
 use troupe_actors::{
+    conversation::model_services::TokenMeter,
     router::planner::chat::{ChatMessage, ChatRequest, ToolChoice},
     runtime::Deadline,
 };
-use troupe_protocol::{access::Principal, conversation::Scope};
+use troupe_protocol::{access::Principal, language_model::ModelUsage};
 
 pub use request::{Housekeeping, Prompt};
 
+use super::models::Selection;
 use crate::EdgeState;
 
 /// Timeout of the language model. Rules answer immediately, and chat programs do not wait for long.
 const MODEL_TIME_MAX: Duration = Duration::from_secs(20);
 
-/// Answers such a request of this caller, who may use the tools of this scope.
+/// Answers such a request of this caller. The usage is that of the language model, if one replied.
 pub async fn answer(
     state: &EdgeState,
     request: &Housekeeping,
-    scope: &Scope,
+    selected: &Selection,
     principal: &Principal,
-) -> String {
-    if let Some(answer) = by_model(state, request).await {
-        return answer;
+) -> (String, Option<ModelUsage>) {
+    let (text, usage) = by_model(state, request, selected, principal).await.unzip();
+    if let Some(answer) = text.and_then(|text| request.checked(&text)) {
+        return (answer, usage);
     }
     let follow_ups = match request.wants_follow_ups() {
         true => {
             let conversations = &state.conversations;
             conversations
-                .follow_ups(request.questions(), scope, principal)
+                .follow_ups(request.questions(), &selected.scope, principal)
                 .await
         }
         false => Vec::new(),
     };
-    request.by_rules(&follow_ups)
+    (request.by_rules(&follow_ups), usage)
 }
 
-/// The answer of the connected language model, if there is one and its answer can be used.
-async fn by_model(state: &EdgeState, request: &Housekeeping) -> Option<String> {
-    let model = state.router.planner().chat()?;
+/// The reply of the selected language model, if there is one and the caller's limits allow the request.
+async fn by_model(
+    state: &EdgeState,
+    request: &Housekeeping,
+    selected: &Selection,
+    principal: &Principal,
+) -> Option<(String, ModelUsage)> {
+    let models = state.router.planner().models();
+    let model = models
+        .in_order(selected.language_model.as_deref())
+        .into_iter()
+        .next()?;
     let asked = ChatRequest {
         messages: vec![
             ChatMessage::System(request.prompt.instructions.clone()),
@@ -60,9 +72,15 @@ async fn by_model(state: &EdgeState, request: &Housekeeping) -> Option<String> {
         tool_choice: ToolChoice::None,
     };
     let deadline = Deadline::within(MODEL_TIME_MAX);
+    let meter = &state.language_model;
+    meter.admit(principal, model.name(), deadline).await.ok()?;
     let replied = model.complete(&asked, &mut |_: &str| {}, deadline).await;
     match replied {
-        Ok(reply) => request.checked(&reply.text),
+        Ok(reply) => {
+            let usage = model.priced(reply.usage);
+            meter.spent(principal, &usage).await;
+            Some((reply.text, usage))
+        }
         Err(error) => {
             tracing::debug!(%error, "the language model did not answer a background request; built-in rules answered");
             None

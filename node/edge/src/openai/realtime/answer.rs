@@ -16,6 +16,7 @@ use troupe_actors::pipeline::speech::{
 };
 use troupe_protocol::{
     conversation::{ConversationEvent, ToolCall, Turn},
+    language_model::ModelUsage,
     openai::{
         chat::Usage,
         error::ErrorObject,
@@ -51,6 +52,8 @@ pub enum Stop {
 pub struct Spoken {
     response: Response,
     prompt_bytes: u64,
+    /// What the language model has used for the turn.
+    model_usage: Option<Box<ModelUsage>>,
     /// The item before the response.
     before_id: Option<String>,
     /// The IDs of the calls that were sent, and whether their end was sent.
@@ -94,6 +97,7 @@ impl Spoken {
         Self {
             response,
             prompt_bytes,
+            model_usage: None,
             before_id,
             calls: Vec::new(),
             message: None,
@@ -133,6 +137,7 @@ impl Spoken {
     pub fn on(&mut self, event: &ConversationEvent) -> Vec<EventBody> {
         match event {
             ConversationEvent::TurnStarted { turn } | ConversationEvent::TurnChanged { turn } => {
+                self.model_usage.clone_from(&turn.usage);
                 self.calls_of(turn)
             }
             ConversationEvent::AnswerChunk { offset, text, .. } if *offset as usize == self.units => {
@@ -141,6 +146,7 @@ impl Spoken {
             // Already sent, or after a gap, which the end of the turn closes.
             ConversationEvent::AnswerChunk { .. } => Vec::new(),
             ConversationEvent::TurnEnded { turn } => {
+                self.model_usage.clone_from(&turn.usage);
                 let mut events = self.calls_of(turn);
                 events.extend(self.write(&rest_of(&turn.answer, &self.written)));
                 self.is_written = true;
@@ -333,11 +339,16 @@ impl Spoken {
             let item = self.message_item(&at, how);
             events.extend(self.done(at.output_index, item));
         }
-        let usage = Usage::of_bytes(self.prompt_bytes, self.text.len() as u64);
+        let usage = Usage::new(
+            self.model_usage.as_deref(),
+            self.prompt_bytes,
+            self.text.len() as u64,
+        );
         self.response.usage = Some(ResponseUsage {
             input_tokens: usage.prompt_tokens,
             output_tokens: usage.completion_tokens,
             total_tokens: usage.total_tokens,
+            input_token_details: usage.prompt_tokens_details,
         });
         self.response.status = status;
         self.response.status_details = details;

@@ -49,7 +49,7 @@ pub async fn open(
         return Err(Refusal::at("intent", "is not supported; use `model` instead"));
     }
     let model = wish.model.unwrap_or_else(|| models::ROUTER.to_owned());
-    models::scope(&state, &model)?;
+    models::select(&state, &model)?;
     let upgrade = upgrade.map_err(|refused| {
         let detail = format!("this path requires a WebSocket upgrade: {}", refused.body_text());
         Refusal::new(Code::InvalidField, detail)

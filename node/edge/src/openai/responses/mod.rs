@@ -19,6 +19,7 @@ use troupe_protocol::{
     conversation::{ConversationEvent, Turn, TurnStatus},
     error::Code,
     id::{ConversationId, TurnId},
+    language_model::ModelUsage,
     openai::{
         content::text_of,
         responses::{
@@ -47,9 +48,9 @@ pub async fn create(
 ) -> Answer<Response> {
     let format = request.text.as_ref().and_then(|text| text.format.as_ref());
     if let Some(asked) = Housekeeping::of(&prompt_of(&request), format) {
-        let scope = models::scope(&state, &request.model)?;
-        let answer = housekeeping::answer(&state, &asked, &scope, &caller.principal).await;
-        return Ok(without_turn(&request, &answer));
+        let selected = models::select(&state, &request.model)?;
+        let (answer, usage) = housekeeping::answer(&state, &asked, &selected, &caller.principal).await;
+        return Ok(without_turn(&request, &answer, usage.as_ref()));
     }
     let said = request.said().map_err(Refusal::unsupported)?;
     let prompt_bytes = said.bytes;
@@ -200,7 +201,7 @@ async fn stored(
         .conversations
         .stored_turn(position(place), &caller.principal);
     let (turn, previous) = found.await.map_err(|error| refused(&error, id))?;
-    Ok((place, model.to_owned(), turn, previous))
+    Ok((place, model, turn, previous))
 }
 
 fn position(place: ResponsePlace) -> TurnPosition {
@@ -256,7 +257,7 @@ fn prompt_of(request: &ResponseRequest) -> Prompt {
 }
 
 /// An answer to a housekeeping request. It belongs to no conversation.
-fn without_turn(request: &ResponseRequest, answer: &str) -> Response {
+fn without_turn(request: &ResponseRequest, answer: &str, usage: Option<&ModelUsage>) -> Response {
     let place = ResponsePlace {
         conversation_id: ConversationId::from_ulid(Ulid::generate()),
         turn_id: TurnId::from_ulid(Ulid::generate()),
@@ -265,7 +266,7 @@ fn without_turn(request: &ResponseRequest, answer: &str) -> Response {
     head.options.store = false;
     let mut teller = teller::Teller::new(place, head);
     let mut events = teller.opening();
-    events.extend(teller.answer(answer));
+    events.extend(teller.answer(answer, usage));
     match request.streams() {
         true => pieces::whole(frames(&events)),
         false => Json(teller.into_response()).into_response(),

@@ -1,7 +1,9 @@
 //! Ids of responses and their items. An id names a turn of a conversation, so every node finds it, and a client can continue
 //! from any item that it sends back. Pure.
 
+use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_protocol::server::ServerName;
 
 use crate::openai::models::ROUTER;
 
@@ -17,11 +19,15 @@ pub struct ResponsePlace {
 
 impl ResponsePlace {
     /// The place in the id of a response or of an item, with the model.
-    pub fn of(id: &str) -> Option<(Self, &str)> {
+    pub fn of(id: &str) -> Option<(Self, String)> {
         let (_, id) = id.split_once('_')?;
         let conversation_id = id.get(..ID_CHARS)?.parse().ok()?;
         let turn_id = id.get(ID_CHARS..2 * ID_CHARS)?.parse().ok()?;
-        let model = id[2 * ID_CHARS..].strip_prefix('_').unwrap_or(ROUTER);
+        let model = match id[2 * ID_CHARS..].split_at_checked(1) {
+            Some(("_", model)) => model.to_owned(),
+            Some(("-", encoded)) => String::from_utf8(URL_SAFE_NO_PAD.decode(encoded).ok()?).ok()?,
+            _ => ROUTER.to_owned(),
+        };
         let place = Self {
             conversation_id,
             turn_id,
@@ -34,7 +40,9 @@ impl ResponsePlace {
         let id = self.id("resp");
         match model {
             ROUTER => id,
-            model => format!("{id}_{model}"),
+            model if model.parse::<ServerName>().is_ok() => format!("{id}_{model}"),
+            // Clients put the id into a path unchanged, and names of language models may contain `/`.
+            model => format!("{id}-{}", URL_SAFE_NO_PAD.encode(model)),
         }
     }
 
@@ -73,9 +81,10 @@ mod tests {
         for (id, model) in [
             (place.response_id(ROUTER), ROUTER),
             (place.response_id("my_office"), "my_office"),
+            (place.response_id("office/qwen3:8b"), "office/qwen3:8b"),
             (place.message_id(), ROUTER),
         ] {
-            assert_eq!(ResponsePlace::of(&id), Some((place, model)), "{id}");
+            assert_eq!(ResponsePlace::of(&id), Some((place, model.to_owned())), "{id}");
         }
         assert_eq!(
             ResponsePlace::of(&place.call_id(1)).map(|(found, _)| found),

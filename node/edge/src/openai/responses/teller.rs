@@ -3,9 +3,11 @@
 
 use troupe_protocol::{
     conversation::{ConversationEvent, ToolCall, Turn},
+    language_model::ModelUsage,
+    openai::chat::Usage,
     openai::responses::{
         event::{EventBody, PartPosition, StreamEvent},
-        response::{CallError, Item, Part, Response, ResponseError, ResponseOptions, ResponseUsage, Status},
+        response::{CallError, Item, Part, Response, ResponseError, ResponseOptions, Status},
     },
 };
 
@@ -97,7 +99,7 @@ impl Teller {
                 let mut events = self.calls_of(turn);
                 events.extend(self.write(&rest_of(&turn.answer, &self.text)));
                 let ended_ms = turn.at.unix_ms() + turn.duration_ms.unwrap_or_default() as i64;
-                events.extend(self.end(ended_ms.div_euclid(1_000)));
+                events.extend(self.end(ended_ms.div_euclid(1_000), turn.usage.as_deref()));
                 events
             }
             ConversationEvent::SummaryChanged { .. } | ConversationEvent::Deleted => Vec::new(),
@@ -106,9 +108,9 @@ impl Teller {
     }
 
     /// The events of an answer that needed no turn.
-    pub fn answer(&mut self, text: &str) -> Vec<StreamEvent> {
+    pub fn answer(&mut self, text: &str, usage: Option<&ModelUsage>) -> Vec<StreamEvent> {
         let mut events = self.write(text);
-        events.extend(self.end(self.response.created_at));
+        events.extend(self.end(self.response.created_at, usage));
         self.numbered(events)
     }
 
@@ -226,7 +228,7 @@ impl Teller {
         events
     }
 
-    fn end(&mut self, completed_at: i64) -> Vec<EventBody> {
+    fn end(&mut self, completed_at: i64, usage: Option<&ModelUsage>) -> Vec<EventBody> {
         let mut events = Vec::new();
         if let Some(output_index) = self.message {
             let item = self.message_item(Status::Completed);
@@ -242,8 +244,8 @@ impl Teller {
         }
         self.response.status = Status::Completed;
         self.response.completed_at = Some(completed_at);
-        let usage = ResponseUsage::of_bytes(self.prompt_bytes, self.text.len() as u64);
-        self.response.usage = Some(usage);
+        let usage = Usage::new(usage, self.prompt_bytes, self.text.len() as u64);
+        self.response.usage = Some(usage.into());
         events.push(EventBody::Completed {
             response: Box::new(self.response.clone()),
         });
