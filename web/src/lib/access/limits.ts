@@ -1,8 +1,8 @@
-// Limits on calls as text and as the rows of a form. Pure.
+// Limits as text and as the rows of a form. Pure.
 import { count, plural } from "../format";
 import type { LimitDefinition, LimitPeriod, LimitShare, ListedLimit } from "../types";
 
-export type LimitKind = "calls" | "calls_at_once" | "cost";
+export type LimitKind = "calls" | "calls_at_once" | "cost" | "tokens" | "model_cost";
 export type Price = { id: number; tool: string; price: number | null };
 export type LimitDraft = {
   name: string;
@@ -15,11 +15,13 @@ export type LimitDraft = {
   key: string;
   server: string;
   tool: string;
+  model: string;
   prices: Price[];
   allowWhenUnavailable: boolean;
 };
 
-const CONDITIONS = ["user", "group", "key", "server", "tool"] as const;
+const CONDITIONS = ["user", "group", "key", "server", "tool", "model"] as const;
+const KINDS: LimitKind[] = ["calls", "calls_at_once", "cost", "tokens", "model_cost"];
 const SHARES: Record<LimitShare, string> = { together: "", user: " for each user", key: " for each API key" };
 const cost = new Intl.NumberFormat("en", { maximumFractionDigits: 6 });
 
@@ -42,13 +44,15 @@ export function draftOf(limit?: ListedLimit): LimitDraft {
     key: definition.key ?? "",
     server: definition.server ?? "",
     tool: definition.tool ?? "",
+    model: definition.model ?? "",
     prices: Object.entries(definition.prices ?? {}).map(([tool, price]) => ({ id: nextId++, tool, price })),
     allowWhenUnavailable: definition.when_unavailable === "allow",
   };
 }
 
 export function definitionOf(draft: LimitDraft): LimitDefinition {
-  const conditions = CONDITIONS.map((name) => [name, draft[name].trim()]).filter(([, value]) => value !== "");
+  const unused = isForModels(draft.kind) ? ["server", "tool"] : ["model"];
+  const conditions = CONDITIONS.filter((name) => !unused.includes(name)).map((name) => [name, draft[name].trim()]).filter(([, value]) => value !== "");
   const prices = draft.prices.filter(({ tool }) => tool.trim() !== "").map(({ tool, price }) => [tool.trim(), price ?? 0]);
   return {
     [draft.kind]: draft.amount ?? 0,
@@ -60,9 +64,13 @@ export function definitionOf(draft: LimitDraft): LimitDefinition {
   };
 }
 
-function kindOf({ calls_at_once, cost }: LimitDefinition): LimitKind {
-  if (cost !== undefined) return "cost";
-  return calls_at_once === undefined ? "calls" : "calls_at_once";
+function kindOf(definition: LimitDefinition): LimitKind {
+  return KINDS.find((kind) => definition[kind] !== undefined) ?? "calls";
+}
+
+/** Whether limits of this kind count requests to language models, and no tool calls. */
+export function isForModels(kind: LimitKind): boolean {
+  return kind === "tokens" || kind === "model_cost";
 }
 
 /** The number that a limit permits. */
@@ -78,6 +86,8 @@ export function limitText(definition: LimitDefinition): string {
     calls: () => plural(calls ?? 0, "call") + period,
     calls_at_once: () => `${count(calls_at_once)} concurrent ${calls_at_once === 1 ? "call" : "calls"}`,
     cost: () => `cost of ${cost.format(definition.cost ?? 0)}${period}`,
+    tokens: () => plural(definition.tokens ?? 0, "token") + period,
+    model_cost: () => `model cost of ${cost.format(definition.model_cost ?? 0)}${period}`,
   };
   return permitted[kindOf(definition)]() + SHARES[each];
 }
@@ -85,10 +95,10 @@ export function limitText(definition: LimitDefinition): string {
 /** The calls that count, such as "group sales, server shop". */
 export function conditionsText(definition: LimitDefinition): string {
   const given = CONDITIONS.filter((name) => definition[name] !== undefined);
-  return given.map((name) => `${name} ${definition[name]}`).join(", ") || "all calls";
+  return given.map((name) => `${name} ${definition[name]}`).join(", ") || (isForModels(kindOf(definition)) ? "all models" : "all calls");
 }
 
-/** A number of calls or a cost, if it is known. */
+/** A number of calls or tokens, or a cost, if it is known. */
 export function amountText(amount: number | undefined): string {
   return amount === undefined ? "–" : cost.format(amount);
 }

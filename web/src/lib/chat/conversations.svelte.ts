@@ -21,9 +21,7 @@ class ConversationList extends Resource<ConversationSummary[]> {
     void this.load(async (signal) => (await get<Page<ConversationSummary>>("/conversations", { limit: 500 }, { signal })).items);
   };
 
-  /** With the tools of a virtual server, or with all. */
-  async create(virtualServer: string | null): Promise<ConversationSummary> {
-    const chosen: NewConversation = virtualServer === null ? {} : { virtual_server: virtualServer };
+  async create(chosen: NewConversation): Promise<ConversationSummary> {
     const created = await post<ConversationSummary>("/conversations", chosen);
     this.put(created);
     return created;

@@ -16,4 +16,9 @@ conversation_id?: string,
 /**
  * IDs of documents to attach to the question; at most 16.
  */
-attachments?: Array<string>, };
+attachments?: Array<string>, 
+/**
+ * Name of the language model that the conversation uses from this question on. Default: the model that the
+ * conversation already uses.
+ */
+model?: string, };

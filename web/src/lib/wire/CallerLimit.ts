@@ -22,11 +22,11 @@ key?: string,
  */
 shared: boolean, 
 /**
- * Number or cost of the calls that count at the moment; absent if unknown, as for limits per second.
+ * Calls, tokens or cost that count at the moment; absent if unknown, as for limits per second.
  */
 used?: number, 
 /**
- * Number or cost of the calls that are possible at the moment; absent if unknown.
+ * Calls, tokens or cost that are possible at the moment; absent if unknown.
  */
 left?: number, 
 /**

@@ -15,4 +15,8 @@ pinned?: boolean,
 /**
  * Virtual server whose tools the conversation uses; `null` for all tools.
  */
-virtual_server?: string | null, };
+virtual_server?: string | null, 
+/**
+ * Name of the language model that the conversation uses; `null` for the default model.
+ */
+model?: string | null, };

@@ -31,4 +31,8 @@ turns: number,
 /**
  * Virtual server whose tools the conversation uses; absent for all tools.
  */
-virtual_server?: string, };
+virtual_server?: string, 
+/**
+ * Name of the language model that the conversation uses; absent for the default model.
+ */
+model?: string, };

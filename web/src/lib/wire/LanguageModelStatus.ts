@@ -4,21 +4,33 @@ import type { LanguageModelProvider } from "./LanguageModelProvider";
 import type { LanguageModelTrial } from "./LanguageModelTrial";
 
 /**
- * The connected language model, and services that offer others.
+ * The connected language models, and services that offer others.
  */
 export type LanguageModelStatus = { 
 /**
- * Connected model; absent if built-in rules answer questions.
+ * Default model; absent if built-in rules answer questions.
  */
 connected?: LanguageModel, 
 /**
- * Reason why the connected model cannot be used at the moment.
+ * Reason why the default model cannot be used at the moment.
  */
 problem?: string, 
 /**
  * Advice for better or faster answers.
  */
 advice?: string, 
+/**
+ * All connected models, the default first.
+ */
+models: Array<LanguageModel>, 
+/**
+ * Name of the model that answers when another model fails.
+ */
+fallback?: string, 
+/**
+ * The administrator's instructions for all conversations.
+ */
+instructions?: string, 
 /**
  * Model that is being tested, or the last model that could not be connected.
  */

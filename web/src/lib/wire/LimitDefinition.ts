@@ -4,9 +4,9 @@ import type { LimitShare } from "./LimitShare";
 import type { WhenUnavailable } from "./WhenUnavailable";
 
 /**
- * The definition of a limit: the body of a `PUT`. Exactly one of `calls`, `calls_at_once` and `cost` says what is limited.
- * Every condition (`user`, `group`, `key`, `server`, `tool`) must match for a call to count.
- * Unknown fields are rejected.
+ * The definition of a limit: the body of a `PUT`. Exactly one of `calls`, `calls_at_once`, `cost`, `tokens` and
+ * `model_cost` says what is limited. Every condition (`user`, `group`, `key`, `server`, `tool`, `model`) must match for a
+ * call to count. Unknown fields are rejected.
  */
 export type LimitDefinition = { 
 /**
@@ -22,7 +22,15 @@ calls_at_once?: number,
  */
 cost?: number, 
 /**
- * Length of the period of `calls` and `cost`.
+ * Maximum number of input and output tokens of language models within any period of the length `per`.
+ */
+tokens?: number, 
+/**
+ * Budget for language models: maximum cost at the models' prices within any period of the length `per`.
+ */
+model_cost?: number, 
+/**
+ * Length of the period; required except for `calls_at_once`.
  */
 per?: LimitPeriod, 
 /**
@@ -50,6 +58,10 @@ server?: string,
  * Count only calls of this tool, by its name at the server or virtual server; `*` stands for any characters: `delete_*`.
  */
 tool?: string, 
+/**
+ * For `tokens` and `model_cost`: count only requests to the language model of this name; `*` stands for any characters.
+ */
+model?: string, 
 /**
  * Whether all matching calls count together, or the calls of each user or API key count separately.
  */

@@ -5,7 +5,7 @@
  */
 export type LimitUsage = { 
 /**
- * Number or cost of the calls that count at the moment.
+ * Calls, tokens or cost that count at the moment.
  */
 amount: number, 
 /**

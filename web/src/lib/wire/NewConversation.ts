@@ -11,4 +11,8 @@ title?: string,
 /**
  * Virtual server whose tools the conversation uses. Default: all tools.
  */
-virtual_server?: string, };
+virtual_server?: string, 
+/**
+ * Name of the language model that the conversation uses. Default: the default model.
+ */
+model?: string, };

@@ -1,9 +1,10 @@
 <script lang="ts">
-  // Adds a limit on tool calls, or changes one.
+  // Adds a limit, or changes one.
   import { untrack } from "svelte";
   import { limits } from "$lib/access/api";
   import type { Known } from "$lib/access/known";
-  import { definitionOf, draftOf, type LimitKind, newPrice } from "$lib/access/limits";
+  import { definitionOf, draftOf, isForModels, type LimitKind, newPrice } from "$lib/access/limits";
+  import { modelChoices, readModelChoices } from "$lib/chat/models";
   import type { LimitPeriod, LimitShare, ListedLimit } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -15,6 +16,8 @@
     calls: { text: "Number of calls", amount: "Maximum calls" },
     calls_at_once: { text: "Concurrent calls", amount: "Maximum calls" },
     cost: { text: "Budget", amount: "Maximum cost" },
+    tokens: { text: "Model tokens", amount: "Maximum tokens" },
+    model_cost: { text: "Model budget", amount: "Maximum cost" },
   };
   const PERIODS: LimitPeriod[] = ["second", "minute", "hour", "day", "month"];
   const SHARES: Record<LimitShare, string> = {
@@ -32,8 +35,10 @@
     { name: "user", text: "User", names: known.users },
     { name: "group", text: "Group", names: known.groups },
     { name: "key", text: "API key", names: known.keys },
-    { name: "server", text: "Server", names: known.servers },
+    isForModels(draft.kind) ? ({ name: "model", text: "Language model", names: (modelChoices.data ?? []).map(({ name }) => name) } as const) : ({ name: "server", text: "Server", names: known.servers } as const),
   ] as const);
+
+  readModelChoices();
 
   function kindChosen() {
     if (draft.kind === "cost" && draft.prices.length === 0) draft.prices = [newPrice()];
@@ -72,7 +77,7 @@
       </div>
       <div>
         <label class="label" for="{id}-amount">{KINDS[draft.kind].amount}</label>
-        {#if draft.kind === "cost"}
+        {#if draft.kind === "cost" || draft.kind === "model_cost"}
           <input id="{id}-amount" class="field tabular-nums" type="number" min="0" step="any" required bind:value={draft.amount} />
         {:else}
           <input id="{id}-amount" class="field tabular-nums" type="number" min="1" step="1" required bind:value={draft.amount} />
@@ -101,10 +106,12 @@
             <datalist id="{id}-{name}-names">{#each names as choice (choice)}<option value={choice}></option>{/each}</datalist>
           </div>
         {/each}
-        <div>
-          <label class="label" for="{id}-tool">Tool</label>
-          <input id="{id}-tool" class="field" autocomplete="off" spellcheck="false" placeholder="delete_*" bind:value={draft.tool} />
-        </div>
+        {#if !isForModels(draft.kind)}
+          <div>
+            <label class="label" for="{id}-tool">Tool</label>
+            <input id="{id}-tool" class="field" autocomplete="off" spellcheck="false" placeholder="delete_*" bind:value={draft.tool} />
+          </div>
+        {/if}
       </div>
     </fieldset>
     <label class="flex items-start gap-2 text-sm">

@@ -52,7 +52,7 @@
   {:else if !list.data}
     <Loading label="Loading limits" />
   {:else if list.data.length === 0}
-    <Empty title="No limits yet" icon={Gauge}>A limit restricts the number, concurrency or cost of tool calls. A limit can apply to all calls, or only to those of a user, group, key, server or tool.</Empty>
+    <Empty title="No limits yet" icon={Gauge}>A limit restricts the number, concurrency or cost of tool calls, or the tokens or cost of language models. A limit can apply to all calls, or only to those of a user, group, key, server or tool.</Empty>
   {:else}
     <div class="scroll-x" {@attach scrollable("Limits")}>
       <table class="table">

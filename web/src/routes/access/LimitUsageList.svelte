@@ -34,7 +34,7 @@
 {:else if !list.data}
   <Loading label="Loading limits" />
 {:else if list.data.length === 0}
-  <Empty title="No limits apply" icon={Gauge}>A limit restricts the number, concurrency or cost of tool calls.</Empty>
+  <Empty title="No limits apply" icon={Gauge}>A limit restricts the number, concurrency or cost of tool calls, or the tokens or cost of language models.</Empty>
 {:else}
   <div class="scroll-x" {@attach scrollable(title)}>
     <table class="table">

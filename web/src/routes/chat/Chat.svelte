@@ -4,16 +4,18 @@
   import { untrack } from "svelte";
   import { link, push, replace } from "svelte-spa-router";
   import { conversations, OpenConversation } from "$lib/chat/conversations.svelte";
+  import { modelChoices } from "$lib/chat/models";
   import { isFinal } from "$lib/chat/turns";
   import { Attachments } from "$lib/documents/attachments.svelte";
   import { dropZone } from "$lib/documents/drop";
   import { toasts } from "$lib/toasts.svelte";
-  import type { SayRequest } from "$lib/types";
+  import type { ConversationPatch, SayRequest } from "$lib/types";
   import { Listening } from "$lib/voice/listening.svelte";
   import { player } from "$lib/voice/player.svelte";
   import { voiceSettings } from "$lib/voice/settings.svelte";
   import Composer from "./Composer.svelte";
   import ConversationList from "./ConversationList.svelte";
+  import ModelPicker from "./ModelPicker.svelte";
   import Thread from "./Thread.svelte";
   import ToolChoice from "./ToolChoice.svelte";
   import Welcome from "./Welcome.svelte";
@@ -28,10 +30,11 @@
   const conversation = $derived(params?.id == null ? null : fresh?.id === params.id ? fresh : new OpenConversation(params.id));
   const summary = $derived(conversations.items.find((item) => item.id === conversation?.id));
   const title = $derived(summary?.title || "New conversation");
-  /** The virtual server that the next new conversation uses. */
-  let toolsForNew = $state<string | null>(null);
-  /** Settles when the node has stored the last choice of tools. A question must not overtake that choice. */
-  let toolsStored: Promise<unknown> = Promise.resolve();
+  /** The virtual server and the language model that the next new conversation uses. */
+  let forNew = $state<ConversationPatch>({});
+  const chosen = $derived(conversation ? summary : forNew);
+  /** Settles when the node has stored the last choice. A question must not overtake that choice. */
+  let choiceStored: Promise<unknown> = Promise.resolve();
   const attachments = new Attachments();
   const listening = new Listening(heard, () => player.stop());
   /** The spoken question whose answer is read out. */
@@ -77,11 +80,12 @@
     try {
       let target = conversation;
       if (!target) {
-        target = new OpenConversation((await conversations.create(toolsForNew)).id);
+        const model = modelChoices.data?.find(({ name }) => name === forNew.model)?.name;
+        target = new OpenConversation((await conversations.create({ virtual_server: forNew.virtual_server ?? undefined, model })).id);
         fresh = target;
         await push(`/chat/${target.id}`);
       }
-      await toolsStored;
+      await choiceStored;
       await target.say(message);
       return true;
     } catch (error) {
@@ -107,12 +111,12 @@
     return isSent;
   }
 
-  function chooseTools(virtualServer: string | null) {
-    toolsForNew = virtualServer;
+  function choose(choice: ConversationPatch) {
+    forNew = { ...forNew, ...choice };
     const id = conversation?.id;
     if (id === undefined) return;
-    toolsStored = toolsStored
-      .then(() => conversations.change(id, { virtual_server: virtualServer }))
+    choiceStored = choiceStored
+      .then(() => conversations.change(id, choice))
       .catch((error: unknown) => toasts.failed("Conversation not changed", error));
   }
 
@@ -173,7 +177,10 @@
     {/if}
     {#key conversation?.id ?? NEW}
       <Composer bind:this={composer} draftKey={conversation?.id ?? NEW} busy={conversation?.open !== undefined || conversation?.sending != null} {listening} {attachments} onready={filesRead} onsay={sayWithFiles} onstop={stop}>
-        {#snippet tools()}<ToolChoice chosen={conversation ? summary && (summary.virtual_server ?? null) : toolsForNew} onchoose={chooseTools} />{/snippet}
+        {#snippet choices()}
+          <ToolChoice chosen={chosen && (chosen.virtual_server ?? null)} onchoose={(virtual_server) => choose({ virtual_server })} />
+          <ModelPicker chosen={chosen && (chosen.model ?? null)} onchoose={(model) => choose({ model })} />
+        {/snippet}
       </Composer>
     {/key}
     <p class="sr-only" aria-live="polite">{conversation?.announcement ?? ""}</p>

@@ -24,7 +24,7 @@
     onready,
     onsay,
     onstop,
-    tools,
+    choices,
   }: {
     draftKey: string;
     busy: boolean;
@@ -34,8 +34,8 @@
     /** Sends a text, which may replace a turn. */
     onsay: (text: string, replaces?: string) => Promise<boolean>;
     onstop: () => Promise<void>;
-    /** The choice of tools, below the text. */
-    tools: Snippet;
+    /** The choice of tools and model, below the text. */
+    choices: Snippet;
   } = $props();
 
   /** Limit of the node for a message, in bytes of UTF-8. */
@@ -146,6 +146,6 @@
     <p id="composer-hint" class={["min-w-0 py-1 text-xs", tooLong ? "text-bad" : waiting ? "text-muted" : "text-faint hidden md:block"]}>
       {#if tooLong}Too long: {count(bytes)} bytes. The limit is {count(TEXT_BYTES_MAX)}.{:else if waiting}Processing the files, then sending the question …{:else}Press Enter to send, Shift+Enter for a new line{/if}
     </p>
-    {@render tools()}
+    <div class="ml-auto flex min-w-0 items-center gap-3">{@render choices()}</div>
   </div>
 </form>

@@ -17,7 +17,7 @@
 </script>
 
 {#if chosen !== undefined && (names.length > 0 || chosen !== null)}
-  <span class="text-muted ml-auto flex min-w-0 items-center gap-1.5 text-xs">
+  <span class="text-muted flex min-w-0 items-center gap-1.5 text-xs">
     <label for={id}>Tools</label>
     <select {id} class="border-line bg-surface text-ink h-7 max-w-44 min-w-0 rounded-md border pr-6 pl-2 text-xs" value={chosen ?? ""} onchange={(event) => onchoose(event.currentTarget.value || null)}>
       <option value="">All tools</option>

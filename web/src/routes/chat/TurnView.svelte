@@ -6,6 +6,7 @@
   import { ACCOUNT_NEEDED, serversWithoutAccount } from "$lib/accounts/needed";
   import { here } from "$lib/address";
   import { piecesOf } from "$lib/chat/answer";
+  import { usageText } from "$lib/chat/models";
   import { isFinal } from "$lib/chat/turns";
   import { now } from "$lib/clock.svelte";
   import { duration } from "$lib/format";
@@ -102,6 +103,7 @@
             {/if}
           </span>
           {#if turn.duration_ms !== null}<span class="tabular-nums">{duration(turn.duration_ms)}</span>{/if}
+          {#if turn.usage}<span class="min-w-0 break-words tabular-nums">{usageText(turn.usage)}</span>{/if}
           {#if session.may("operator")}<a class="link" href="/console/traces/{turn.correlation_id}" use:link>View trace</a>{/if}
         </footer>
       {/if}

@@ -1,169 +1,117 @@
 <script lang="ts">
-  import { del, get, put } from "$lib/api";
+  import { del, get, path } from "$lib/api";
+  import { count } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { ConnectLanguageModel, LanguageModelStatus, LocalModelServer } from "$lib/types";
+  import type { LanguageModel, LanguageModelStatus } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
+  import ModelForm from "./ModelForm.svelte";
+  import ModelSettings from "./ModelSettings.svelte";
 
   const POLL_MS = 2_000;
-  const id = $props.id();
   const status = new Resource<LanguageModelStatus>();
-  const local = new Resource<LocalModelServer[]>();
-  let url = $state("");
-  let model = $state("");
-  let key = $state("");
-  let connecting = $state(false);
-  let disconnecting = $state(false);
-  let error = $state<Error | null>(null);
+  /** The open form, with the model that it changes. */
+  let form = $state.raw<{ edited?: LanguageModel } | null>(null);
+  let disconnecting = $state<string | null>(null);
 
-  const connected = $derived(status.data?.connected);
+  const models = $derived(status.data?.models ?? []);
   /** A model that takes longer to load than a request may take. */
   const loading = $derived(status.data?.trial !== undefined && status.data.trial.problem === undefined);
-  const busy = $derived(connecting || loading);
-  /** Models of the local server whose URL is entered. */
-  const models = $derived(local.data?.find((server) => server.url === url)?.models ?? []);
 
   read();
 
   $effect(() => {
     if (!loading) return;
-    const poll = setInterval(refresh, POLL_MS);
+    form ??= {};
+    // A failed request is repeated at the next interval.
+    const poll = setInterval(() => get<LanguageModelStatus>("/language-model").then(tried, () => {}), POLL_MS);
     return () => clearInterval(poll);
   });
 
-  async function refresh() {
-    try {
-      status.data = await get<LanguageModelStatus>("/language-model");
-      if (!status.data.trial) connectedNow();
-    } catch {
-      // the next time
-    }
-  }
-  function connectedNow() {
-    toasts.ok(`${status.data?.connected?.model} connected`);
-    key = "";
-  }
   function read() {
     void status.load((signal) => get<LanguageModelStatus>("/language-model", {}, { signal }));
   }
-  function find() {
-    void local.load((signal) => get<LocalModelServer[]>("/language-model/local", {}, { signal }));
+  function tried(next: LanguageModelStatus) {
+    status.data = next;
+    if (next.trial) return;
+    toasts.ok("Model connected");
+    form = null;
   }
-  function choose(server: LocalModelServer, name: string) {
-    url = server.url;
-    model = name;
-    key = "";
-  }
-  async function connect(event: SubmitEvent) {
-    event.preventDefault();
-    connecting = true;
-    error = null;
-    const wanted: ConnectLanguageModel = { url, ...(model && { model }), ...(key && { api_key: key }) };
-    try {
-      status.data = await put<LanguageModelStatus>("/language-model", wanted);
-      if (!status.data.trial) connectedNow();
-    } catch (reason) {
-      error = reason as Error;
-    } finally {
-      connecting = false;
-    }
+  function details({ context_tokens, prices }: LanguageModel): string {
+    const context = context_tokens && `Context: ${count(context_tokens)} tokens`;
+    const cost = prices && `A million tokens: ${prices.input} input, ${prices.cached_input ?? prices.input} cached, ${prices.output} output`;
+    return [context, cost].filter(Boolean).join(" · ");
   }
 </script>
 
-<section class="panel" aria-label="Language model">
+<section class="panel" aria-label="Language models">
   <div class="panel-head">
-    <h2>Language model</h2>
-    <p class="text-muted text-xs">With a language model, Troupe answers complex questions in many languages and combines several tools. All nodes use the same model.</p>
+    <h2>Language models</h2>
+    <p class="text-muted text-xs">With a language model, Troupe answers complex questions in many languages and combines several tools. All nodes use the same models.</p>
   </div>
   {#if status.error}
     <div class="p-4"><Problem error={status.error} again={read} /></div>
   {:else if !status.data}
     <Loading />
   {:else}
+    {#if models.length > 0}
+      <ul class="divide-line border-line divide-y border-b">
+        {#each models as model, place (model.name)}
+          <li class="flex flex-wrap items-start gap-3 p-4">
+            <div class="min-w-0 flex-1 basis-64 space-y-1 break-words">
+              <p>
+                <strong>{model.name}</strong>
+                {#each [place === 0 && models.length > 1 && "default", model.name === status.data.fallback && "fallback"].filter(Boolean) as role (role)}
+                  <span class="bg-accent-soft text-accent ml-1 rounded-full px-2 py-0.5 text-xs font-medium">{role}</span>
+                {/each}
+              </p>
+              <p class="text-muted font-mono text-xs">{model.model} at {model.url}</p>
+              <p class="text-muted text-xs">{details(model)}</p>
+              {#if model.problem}<p class="text-bad text-sm">Unavailable: {model.problem}</p>{/if}
+              {#if model.advice}<p class="text-sm">{model.advice}</p>{/if}
+              {#if model.is_from_file}
+                <p class="text-muted text-sm"><code class="font-mono">router.planner_url</code> in this node's configuration file sets this model. To choose the default on this page, remove that setting and restart the node.</p>
+              {/if}
+            </div>
+            {#if !model.is_from_file}
+              <div class="flex gap-2">
+                <button type="button" class="btn btn-small" aria-label="Edit {model.name}" onclick={() => (form = { edited: model })}>Edit</button>
+                <button type="button" class="btn btn-small btn-danger" aria-label="Disconnect {model.name}" onclick={() => (disconnecting = model.name)}>Disconnect</button>
+              </div>
+            {/if}
+          </li>
+        {/each}
+      </ul>
+    {/if}
     <div class="space-y-6 p-4">
-      {#if connected}
-        <div class="flex flex-wrap items-center gap-3">
-          <p class="min-w-0 flex-1 break-words"><strong>{connected.model}</strong> at <span class="font-mono text-xs">{connected.url}</span></p>
-          {#if !connected.is_from_file}
-            <button type="button" class="btn btn-small btn-danger" onclick={() => (disconnecting = true)}>Disconnect model</button>
-          {/if}
-        </div>
-        {#if connected.context_tokens}<p class="text-muted text-sm">Context: {connected.context_tokens.toLocaleString("en")} tokens</p>{/if}
-        {#if status.data.problem}<p class="text-sm">Unavailable: {status.data.problem}</p>{/if}
-        {#if status.data.advice}<p class="text-sm">{status.data.advice}</p>{/if}
+      {#if models.length === 0}<p>No language model is connected. Built-in rules answer simple questions.</p>{/if}
+      {#if form || models.length === 0}
+        {#key form?.edited}
+          <ModelForm status={status.data} edited={form?.edited} onstatus={tried} oncancel={models.length > 0 ? () => (form = null) : undefined} />
+        {/key}
       {:else}
-        <p>No language model is connected. Built-in rules answer simple questions.</p>
-      {/if}
-      {#if connected?.is_from_file}
-        <p class="text-muted text-sm"><code class="font-mono">router.planner_url</code> in this node's configuration file sets the model. To choose the model on this page, remove that setting and restart the node.</p>
-      {:else}
-        <div class="space-y-2">
-          <button type="button" class="btn" disabled={local.loading} onclick={find}>{local.loading ? "Searching …" : "Find models on the node's machine"}</button>
-          {#if local.error}
-            <Problem error={local.error} again={find} />
-          {:else if local.data?.length === 0}
-            <p class="text-muted text-sm">No model server responds at the default ports of Ollama, LM Studio, llama.cpp and vLLM.</p>
-          {:else if local.data}
-            <ul class="space-y-2">
-              {#each local.data as server (server.url)}
-                <li class="flex flex-wrap items-center gap-2">
-                  <span class="text-sm font-medium">{server.program}</span>
-                  {#each server.models as name (name)}
-                    <button type="button" class="btn btn-small font-mono" aria-pressed={url === server.url && model === name} onclick={() => choose(server, name)}>{name}</button>
-                  {:else}
-                    <span class="text-muted text-sm">no model installed</span>
-                  {/each}
-                </li>
-              {/each}
-            </ul>
-          {/if}
-        </div>
-        <form class="space-y-4" onsubmit={connect}>
-          <div>
-            <label class="label" for="{id}-url">Provider or URL</label>
-            <input id="{id}-url" class="field font-mono" required list="{id}-providers" placeholder="http://127.0.0.1:11434/v1" autocomplete="off" spellcheck="false" bind:value={url} />
-            <datalist id="{id}-providers">
-              {#each status.data.providers as provider (provider.name)}<option value={provider.url}>{provider.title}</option>{/each}
-            </datalist>
-            <p class="hint">Choose a provider, or enter the base URL of an OpenAI-compatible endpoint.</p>
-          </div>
-          <div>
-            <label class="label" for="{id}-model">Model</label>
-            <input id="{id}-model" class="field font-mono" list="{id}-models" autocomplete="off" spellcheck="false" bind:value={model} />
-            <datalist id="{id}-models">{#each models as name (name)}<option value={name}></option>{/each}</datalist>
-            <p class="hint">Optional if the endpoint offers only one model.</p>
-          </div>
-          <div>
-            <label class="label" for="{id}-key">API key</label>
-            <input id="{id}-key" class="field font-mono" type="password" autocomplete="new-password" bind:value={key} />
-            <p class="hint">Troupe stores the key encrypted. Leave the field empty for a local model, or to keep the stored key.</p>
-          </div>
-          {#if error}
-            <Problem {error} />
-          {:else if loading}
-            <p role="status" class="text-muted text-sm">{status.data.trial?.model ?? "The model"} is loading. This may take minutes.</p>
-          {:else if status.data.trial?.problem}
-            <Problem error={new Error(status.data.trial.problem.detail)} />
-          {/if}
-          <button type="submit" class="btn btn-primary" disabled={busy || url === ""}>{busy ? "Testing a tool call …" : "Connect model"}</button>
-        </form>
+        <button type="button" class="btn" onclick={() => (form = {})}>Add model</button>
       {/if}
     </div>
   {/if}
 </section>
 
-{#if disconnecting}
+{#if status.data && models.length > 0}<ModelSettings status={status.data} onstatus={(next) => (status.data = next)} />{/if}
+
+{#if disconnecting !== null}
+  {@const name = disconnecting}
   <Confirm
-    title="Disconnect the language model"
+    title="Disconnect {name}"
     action="Disconnect"
-    onclose={() => (disconnecting = false)}
+    onclose={() => (disconnecting = null)}
     onconfirm={async () => {
-      await del("/language-model");
+      await del(path`/language-models/${name}`);
+      form = null;
       read();
     }}
   >
-    <p>Troupe deletes the API key. Without a language model, Troupe answers only simple questions.</p>
+    <p>Troupe deletes the API key. {models.length > 1 ? "Conversations with this model continue with the default model." : "Without a language model, Troupe answers only simple questions."}</p>
   </Confirm>
 {/if}
