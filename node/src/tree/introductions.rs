@@ -6,13 +6,14 @@ use troupe_actors::{
     builtin::{SERVER_NAME, tools::DESCRIPTION},
     conversation::model_services::{Introduction, IntroductionLookup},
     registry::RegistryHandle,
-    session::instructions::ServerInstructions,
+    router::KeptTools,
+    store::Store,
     upstream::UpstreamsHandle,
 };
 
 /// Guards apply to instructions as they do at `/mcp`.
-pub fn lookup(registry: RegistryHandle, upstreams: &UpstreamsHandle) -> IntroductionLookup {
-    let upstreams = upstreams.clone();
+pub fn lookup(registry: RegistryHandle, upstreams: &UpstreamsHandle, store: &Store) -> IntroductionLookup {
+    let (upstreams, kept) = (upstreams.clone(), KeptTools::new(store));
     Arc::new(move |server| {
         let view = registry.view();
         let Some(entry) = view.get(server) else {
@@ -22,14 +23,11 @@ pub fn lookup(registry: RegistryHandle, upstreams: &UpstreamsHandle) -> Introduc
                 ..Introduction::default()
             };
         };
-        let info = upstreams.info(&entry.name);
-        let own = info.as_ref().and_then(|info| info.instructions.as_deref());
-        let shown = upstreams.gate().shown_instructions(&entry.name, own);
+        let own = kept.instructions(&entry.name);
+        let shown = upstreams.gate().shown_instructions(&entry.name, own.as_deref());
         Introduction {
             description: entry.manifest.description.clone(),
-            instructions: ServerInstructions::of(server, shown.as_deref())
-                .map(|shown| shown.text)
-                .unwrap_or_default(),
+            instructions: shown.unwrap_or_default(),
         }
     })
 }

@@ -9,7 +9,7 @@ use troupe_actors::{
     policy::PolicyHandle,
     registry::RegistryHandle,
     router::{
-        NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare,
+        KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare,
         outcomes::Outcomes,
         planner::{
             Planner,
@@ -59,6 +59,7 @@ pub fn build(
             registry: sources.registry.clone(),
             upstreams: sources.upstreams.clone(),
             health: sources.health.clone(),
+            kept: KeptTools::new(store),
         }),
         kept: Some(RouterStorage::new(
             store,

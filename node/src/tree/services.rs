@@ -278,7 +278,7 @@ pub async fn build(
 
             meter: Some(Arc::new(language_model.clone())),
 
-            introduction: Some(introductions::lookup(registry.clone(), &upstreams)),
+            introduction: Some(introductions::lookup(registry.clone(), &upstreams, store)),
         },
     };
     let (conversations, conversations_child) =

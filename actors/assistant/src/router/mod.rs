@@ -57,7 +57,7 @@ use troupe_protocol::server::ServerName;
 pub use messages::{RouterHandle, RouterMessage, ToolLens, ToolPolicy, ToolPriorFn};
 pub use node_servers::NodeServers;
 pub use sources::ToolSource;
-pub use storage::{RouterStorage, WorkShare};
+pub use storage::{KeptTools, RouterStorage, WorkShare};
 
 use embedding::{Embedded, Embedding};
 use index::document::ToolDocument;

@@ -1,6 +1,7 @@
 //! The node's own registry, probers and connections as the router's source of servers and tools.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
 use futures::stream::{BoxStream, StreamExt, select_all};
@@ -12,11 +13,16 @@ use troupe_protocol::server::{Accounts, Audience, ServerName, Transport};
 use troupe_protocol::upstream::UpstreamState;
 
 use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource};
+use super::storage::KeptTools;
 use troupe_gateway::health::HealthHandle;
 use troupe_gateway::policy::Action;
 use troupe_gateway::registry::{RegistryEvent, RegistryHandle};
+use troupe_gateway::session::instructions::ServerInstructions;
 use troupe_gateway::upstream::{UpstreamEvent, UpstreamsHandle};
 use troupe_runtime::Deadline;
+
+/// A node without a majority still reads the tools.
+const KEEP_WITHIN: Duration = Duration::from_secs(1);
 
 /// The node's own registry and connections.
 #[derive(Clone)]
@@ -27,6 +33,8 @@ pub struct NodeServers {
     pub upstreams: UpstreamsHandle,
     /// Which of them are down though this node has not tried.
     pub health: HealthHandle,
+    /// Where their instructions are kept.
+    pub kept: KeptTools,
 }
 
 impl ToolSource for NodeServers {
@@ -64,6 +72,16 @@ impl ToolSource for NodeServers {
             // Operators read the reason in the router's state.
             let for_others = |error| self.upstreams.error_for(Audience::Others, error).to_string();
             let upstream = self.upstreams.get(server, deadline).await.map_err(for_others)?;
+            let instructions =
+                ServerInstructions::of(server.as_str(), upstream.info().instructions.as_deref());
+            let text = instructions.map(|instructions| instructions.text);
+            if let Err(error) = self
+                .kept
+                .keep_instructions(server, text, Deadline::within(KEEP_WITHIN))
+                .await
+            {
+                tracing::debug!(%server, %error, "cannot store the server's instructions");
+            }
             upstream.tools(deadline).await.map_err(for_others)
         })
     }

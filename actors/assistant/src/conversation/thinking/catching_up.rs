@@ -110,7 +110,7 @@ impl Thinking {
         let at = jiff::Timestamp::from_millisecond(turn.at.unix_ms()).unwrap_or_default();
         let at = at
             .to_zoned(jiff::tz::TimeZone::system())
-            .strftime("%A, %Y-%m-%d %H:%M %Z (UTC%:z)")
+            .strftime("%A, %Y-%m-%d %H:%M %:z (%Q)")
             .to_string();
         text += &format!("\n\n<sent by={:?} at={at:?}/>", self.principal.name);
         Reading { text, pictures }

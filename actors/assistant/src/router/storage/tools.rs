@@ -14,6 +14,7 @@ use troupe_runtime::store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, TreeChange, TreeFeed, WriteError};
 
 const TREE: &str = "router_tools";
+const INSTRUCTIONS_TREE: &str = "router_instructions";
 const SCHEMA_VERSION: u16 = 1;
 /// The most bytes of a piece: a record may have 96 KiB, and in one each quote takes two bytes.
 const PIECE_BYTES_MAX: usize = 40 * 1024;
@@ -47,6 +48,8 @@ struct KeptTool {
 pub struct KeptTools {
     store: Store,
     tree: ReplicatedTree<Piece>,
+    /// What each server says about its tools.
+    instructions: ReplicatedTree<String>,
 }
 
 impl KeptTools {
@@ -55,6 +58,7 @@ impl KeptTools {
         Self {
             store: store.clone(),
             tree: store.replicated(TREE, SCHEMA_VERSION),
+            instructions: store.replicated(INSTRUCTIONS_TREE, SCHEMA_VERSION),
         }
     }
 
@@ -116,6 +120,30 @@ impl KeptTools {
         self.write(batches).await
     }
 
+    /// A server's instructions, so that a language model reads the same at every node. Reads the disk.
+    pub fn instructions(&self, server: &ServerName) -> Option<String> {
+        self.instructions.get(server.as_str()).ok().flatten()
+    }
+
+    /// Keeps a server's instructions, if they have changed.
+    ///
+    /// # Errors
+    /// As [`keep`](Self::keep).
+    pub async fn keep_instructions(
+        &self,
+        server: &ServerName,
+        text: Option<String>,
+        deadline: Deadline,
+    ) -> Result<(), WriteError> {
+        let mut batch = RecordBatch::default();
+        match text {
+            _ if text == self.instructions(server) => {}
+            Some(text) => self.instructions.put_into(&mut batch, server.as_str(), &text)?,
+            None => self.instructions.remove_into(&mut batch, server.as_str()),
+        }
+        self.store.write_records(batch, deadline).await
+    }
+
     /// Forgets the tools of a server.
     ///
     /// # Errors
@@ -124,6 +152,9 @@ impl KeptTools {
         let mut batch = RecordBatch::default();
         for key in self.tree.keys_with_prefix(&prefix(server)) {
             self.tree.remove_into(&mut batch, &key?);
+        }
+        if self.instructions(server).is_some() {
+            self.instructions.remove_into(&mut batch, server.as_str());
         }
         self.write(vec![batch]).await
     }
