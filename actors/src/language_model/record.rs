@@ -90,7 +90,9 @@ impl LanguageModelRecord {
 
     /// Whether release 0.2 would ignore a part of the record.
     pub fn needs_format_3(&self) -> bool {
-        self.api.is_some()
+        // Release 0.2 refuses a URL with a query.
+        self.url.contains('?')
+            || self.api.is_some()
             || !self.extra.is_empty()
             || self.name.is_some()
             || self.prices.is_some()

@@ -41,12 +41,14 @@ async fn a_model_calls_a_tool_and_the_server_reuses_the_earlier_request() {
     let node = NodeOptions::default()
         .environment("TROUPE_ROUTER_PLANNER_TIMEOUT_MS", "600000")
         .environment("TROUPE_CONVERSATION_TURN_TIMEOUT_MS", "600000")
+        // One call and the answer: so small a model would go on calling.
+        .environment("TROUPE_CONVERSATION_REPLIES_MAX", "2")
         .start()
         .await;
     shop::add_to(&node).await;
     // With a temperature of 0 the model does the same in each run.
     let wanted =
-        json!({ "url": format!("http://{address}"), "extra": { "temperature": 0, "max_tokens": 200 } });
+        json!({ "url": format!("http://{address}"), "extra": { "temperature": 0, "max_tokens": 48 } });
     node.api.put("/api/v1/language-model", &wanted).await.ok();
     let connected = eventually("the trial ends", WITHIN, async || {
         let status = node.api.get("/api/v1/language-model").await.ok();
