@@ -53,4 +53,8 @@ impl TokenMeter for LanguageModelHandle {
         let counts = self.counts(principal, &usage.model, usage.cost == 0.0);
         Box::pin(self.parts.limits.count_request(counts, usage))
     }
+
+    fn abandoned(&self, principal: &Principal, usage: &ModelUsage) {
+        self.counts(principal, &usage.model, usage.cost == 0.0).owe(usage);
+    }
 }

@@ -70,7 +70,7 @@ fn indexed() -> Vec<Value> {
             "description": "Search the uploaded documents (contracts, reports, manuals, mails, notes, scans) for what they say about something. Answers with the passages that fit, each with its document and page.",
             "inputSchema": {"type": "object", "properties": {
                 "query": {"type": "string", "minLength": 1, "maxLength": 2000, "description": "The question, or what to look for, in plain words"},
-                "documents": {"type": "array", "items": {"type": "string", "maxLength": 255, "description": "ID or file name"}, "maxItems": 16, "description": "Only in these documents, by their IDs"},
+                "documents": {"type": "array", "items": {"type": "string", "maxLength": 255, "description": "ID or file name"}, "maxItems": 16, "description": "Only in these documents"},
                 "collection": {"type": "string", "description": "Only in this collection"},
                 "limit": {"type": "integer", "minimum": 1, "maximum": 50, "default": 5, "description": "How many passages to return at most"},
             }, "required": ["query"], "additionalProperties": false},

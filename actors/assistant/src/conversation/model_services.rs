@@ -62,4 +62,7 @@ pub trait TokenMeter: Send + Sync {
 
     /// Counts a request that was answered.
     fn spent<'a>(&'a self, principal: &'a Principal, usage: &'a ModelUsage) -> BoxFuture<'a, ()>;
+
+    /// Counts a request that was cancelled or broke off. It cannot wait: the request's task is ending.
+    fn abandoned(&self, principal: &Principal, usage: &ModelUsage);
 }

@@ -6,13 +6,14 @@
 //! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`: results for a model
 //! - `system_text`, `offer`: the fixed start of each request; `budget`: the share of each part
 //! - `calls`: what the model requests; `answer_stream`: what it writes
-//! - `consent`: approvals in any language
+//! - `consent`: approvals in any language; `metering`: tokens and their limits
 
 mod answer_stream;
 mod budget;
 mod calls;
 mod catching_up;
 mod consent;
+mod metering;
 mod offer;
 mod reading;
 mod system_text;
@@ -331,27 +332,6 @@ impl Thinking {
             );
         }
         Ok(())
-    }
-
-    /// Every request to a model passes here, and is counted.
-    async fn ask(
-        &self,
-        model: &ChatClient,
-        request: &ChatRequest,
-        on_text: &mut (dyn FnMut(&str) + Send),
-    ) -> Result<ChatReply, Failure> {
-        let meter = self.services.meter.as_ref();
-        if let Some(meter) = meter {
-            let admitted = meter.admit(&self.principal, model.name(), self.deadline).await;
-            admitted.map_err(|problem| Failure::Limited(Box::new(problem)))?;
-        }
-        let reply = model.complete(request, on_text, self.deadline).await?;
-        let usage = model.priced(reply.usage);
-        self.usage.lock().get_or_insert_default().add(&usage);
-        if let Some(meter) = meter {
-            meter.spent(&self.principal, &usage).await;
-        }
-        Ok(reply)
     }
 
     fn failed(&self, failures: Vec<(&str, Failure)>) -> Thought {

@@ -28,6 +28,20 @@ const UNAVAILABLE_MS: u64 = 1_000;
 /// The counts to which a caller's requests to one model belong.
 pub struct ModelCounts(Vec<(Arc<Rule>, Option<Arc<Account>>)>);
 
+impl ModelCounts {
+    /// Notes a request on this node. The owners learn of it before the next request, or within a minute.
+    pub fn owe(&self, usage: &ModelUsage) {
+        for (rule, account) in &self.0 {
+            if let Some(account) = account {
+                account.owe(match rule.limit.definition.tokens {
+                    Some(_) => usage.tokens(),
+                    None => nanos(usage.cost),
+                });
+            }
+        }
+    }
+}
+
 impl LimitsHandle {
     /// Whether any limit is about language models.
     pub fn limits_models(&self) -> bool {
@@ -75,17 +89,15 @@ impl LimitsHandle {
 
     /// Counts an answered request. What an owner does not confirm is reported again, at the latest before the next request.
     pub async fn count_request(&self, counts: ModelCounts, usage: &ModelUsage) {
+        counts.owe(usage);
         let deadline = Deadline::within(ADMITTED_WITHIN);
-        let settled = counts.0.iter().map(|(rule, account)| {
-            if let Some(account) = account {
-                account.owe(match rule.limit.definition.tokens {
-                    Some(_) => usage.tokens(),
-                    None => nanos(usage.cost),
-                });
-            }
-            self.settle(account.as_deref(), deadline)
-        });
-        join_all(settled).await;
+        join_all(
+            counts
+                .0
+                .iter()
+                .map(|(_, account)| self.settle(account.as_deref(), deadline)),
+        )
+        .await;
     }
 
     /// Reports what this node has spent. Returns the units that count, and in how many milliseconds more is free.

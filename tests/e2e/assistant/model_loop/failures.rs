@@ -43,6 +43,29 @@ async fn rules_stand_in_for_a_failed_model_and_results_are_kept() {
 }
 
 #[tokio::test]
+async fn a_cancelled_request_counts_for_limits() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    node.cli(&["limit", "set", "small", "--tokens", "500/day"])
+        .await
+        .ok();
+    script.then([Step::Hangs]);
+    let opened = node.api.post("/api/v1/conversations", &json!({})).await.ok();
+    let path = format!("/api/v1/conversations/{}", opened["id"].as_str().unwrap());
+    node.api
+        .post(&format!("{path}/messages"), &json!({ "text": "Write a book." }))
+        .await
+        .ok();
+    eventually("the request", SETTLED_WITHIN, async || script.requests().pop()).await;
+    node.api.post(&format!("{path}/cancel"), &json!({})).await.ok();
+    // The request's task ends a moment after the turn.
+    eventually("the limit is reached", SETTLED_WITHIN, async || {
+        (node.ask("Go on.").await["problem"]["code"] == "T4013").then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn a_chain_of_three_tools_ends_at_another_node() {
     let script = Script::start(200_000, 0).await;
     let mut cluster = ClusterOptions::default()
