@@ -46,8 +46,10 @@ pub struct ChatQuestion {
     pub question: String,
     /// System messages, for the language model.
     pub instructions: String,
-    /// Images, files and passages of the question and of earlier messages.
+    /// Images, files and passages of the question.
     pub files: Vec<SentFile>,
+    /// Images and files of earlier messages, oldest first.
+    pub earlier_files: Vec<SentFile>,
     /// Size of all texts in bytes.
     pub bytes: u64,
     /// Number of client-side functions in the request.
@@ -146,12 +148,18 @@ pub fn question_of(list: &str, messages: &[SentMessage<'_>]) -> Result<ChatQuest
             "the last message with the role \"user\" is empty",
         ));
     }
+    let of_earlier = said.iter().map(|said| &messages[said.place]);
+    // What cannot be read was refused when it was the question, or was meant for another model.
+    let earlier_files =
+        of_earlier.flat_map(|message| files_of(&message.param, message.content).unwrap_or_default());
+    let earlier_files = earlier_files.collect();
     let before = said.into_iter().map(|said| (said.speaker, said.text.question));
     Ok(ChatQuestion {
         before: before.filter(|(_, text)| !text.is_empty()).collect(),
         question,
         instructions: joined(&instructions),
         files,
+        earlier_files,
         bytes,
         functions: 0,
     })

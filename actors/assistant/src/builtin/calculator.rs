@@ -40,6 +40,8 @@ const REFUSED: u8 = 65;
 /// A comma that cannot separate thousands. fend skips it, and would read 1,5 as 15.
 static DECIMAL_COMMA: LazyLock<Regex> =
     LazyLock::new(|| constant(r"[0-9],([0-9]{1,2}([^0-9]|$)|[0-9]{4})|(^|[^0-9,])0,[0-9]"));
+static SMALL: LazyLock<Regex> = LazyLock::new(|| constant(r"^approx\. -?0(\.00|$| )"));
+static ROUNDING: LazyLock<Regex> = LazyLock::new(|| constant(r"(dp|sf)\b"));
 static NUMBER: LazyLock<Regex> = LazyLock::new(|| constant(r"[0-9]+(\.[0-9]+)?"));
 
 /// Arguments of `calculate`.
@@ -133,7 +135,7 @@ fn evaluate(expression: &str) -> Result<String, String> {
         let result = fend_core::evaluate(expression, &mut context)?;
         Ok::<_, String>(result.get_main_result().trim().to_owned())
     };
-    let result = text_of(expression).map_err(|reason| {
+    let mut result = text_of(expression).map_err(|reason| {
         let reason = shortened(&reason, RESULT_CHARS_MAX);
         format!(
             "{reason}. Write numbers, operators and units without words or currencies; round with `to 2 dp`"
@@ -146,6 +148,10 @@ fn evaluate(expression: &str) -> Result<String, String> {
         return Err(format!(
             "the result has more than {RESULT_CHARS_MAX} characters; calculate its log10 instead"
         ));
+    }
+    // Ten decimals say little or nothing about a small number.
+    if SMALL.is_match(&result) && !ROUNDING.is_match(expression) {
+        result = text_of("ans to 10 sf").unwrap_or(result);
     }
     if result.contains("approx.")
         && let Ok(precise) = text_of(&format!("ans to {} dp", result.len() + CHECKED_DECIMALS))
@@ -191,6 +197,7 @@ mod tests {
             ("1,000,000 / 8", "125000"),
             ("15% of 80", "12"),
             ("2/3 to 2 dp", "approx. 0.67"),
+            ("1/3000000000000", "approx. 0.0000000000003333333333"),
             ("5 ft + 3 inches to cm", "160.02 cm"),
             ("@2026-03-01 + 45 days", "Wednesday, 15 April 2026"),
         ] {

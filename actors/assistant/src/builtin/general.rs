@@ -51,8 +51,8 @@ pub(super) fn descriptions() -> Vec<Value> {
         tool(
             "calculate",
             "Calculate",
-            "Calculate exactly, with units. Examples: 1299.50 * 1.19; 15% of 80; 2/3 to 2 dp; 5 ft + 3 inches to cm; \
-             @2026-03-01 + 45 days. % means /100. No currencies.",
+            "Calculate exactly, with units. Examples: 1299.50 * 1.19; 15% of 80; 80 * (1 - 15%); 2/3 to 2 dp; 5 ft + 3 inches to cm; \
+             @2026-03-01 + 45 days. % only means /100. No currencies.",
             json!({ "expression": {"type": "string", "minLength": 1, "maxLength": 4000} }),
             &["expression"],
         ),
@@ -60,7 +60,8 @@ pub(super) fn descriptions() -> Vec<Value> {
             "query_tables",
             "Query tables",
             "Run one SQLite SELECT over all rows of the tables in the user's documents (CSV, sheets, others): sums, counts, \
-             filters, joins. Omit sql to list the tables and their columns. _row is the row number.",
+             filters, joins. Omit sql to list the tables and their columns. _row is the row number. \
+             Multiply by 1.0 before you divide integers.",
             json!({
                 "sql": {"type": "string", "maxLength": 20000},
                 "documents": {"type": "array", "items": document, "maxItems": 64, "description": "Only these documents"},

@@ -3,6 +3,7 @@
 //! Clients of the OpenAI API send all earlier messages with each question: the next question finds its conversation by their
 //! hash. A single question (`POST /api/v1/ask`) opens one whose id the next question names.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -11,6 +12,7 @@ use tokio::sync::broadcast::error::RecvError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{ConversationEvent, Scope, Turn, UserInput};
 use troupe_protocol::document::Attachment;
+use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
 use troupe_protocol::time::Timestamp;
@@ -66,6 +68,8 @@ pub struct NewTurn {
     pub scope: Scope,
     /// The earlier messages. A model gets them if they belong to no known conversation.
     pub history: Vec<(Speaker, String)>,
+    /// Their files. They tell apart conversations with the same texts.
+    pub earlier_attachments: Vec<Attachment>,
     /// The hash of the earlier messages, if there are any.
     pub thread: Option<ThreadKey>,
 }
@@ -96,7 +100,7 @@ impl ConversationsHandle {
     async fn begin_as(
         &self,
         new: &EphemeralConversation,
-        turn: NewTurn,
+        mut turn: NewTurn,
         principal: &Principal,
     ) -> Result<TurnStream, ConversationError> {
         let known = turn
@@ -104,6 +108,7 @@ impl ConversationsHandle {
             .as_ref()
             .and_then(|thread| Some((self.of_thread(thread, principal)?, thread)));
         if let Some((id, thread)) = known
+            && self.has_attachments(id, &turn.earlier_attachments)
             && self.claim(id, thread, new).await?
         {
             return self.begin_in(id, &turn, principal).await;
@@ -112,7 +117,8 @@ impl ConversationsHandle {
         let answered = turn
             .thread
             .as_ref()
-            .and_then(|thread| self.answered(thread, principal));
+            .and_then(|thread| self.answered(thread, principal))
+            .filter(|at| self.has_attachments(at.conversation_id, &turn.earlier_attachments));
         let branched = match answered {
             // The question may still be answered without the earlier turns.
             Some(at) => self.branch(at, new, principal).await.ok(),
@@ -123,6 +129,10 @@ impl ConversationsHandle {
             None => {
                 let id = self.open_expiring(new.clone(), principal).await?;
                 self.begin_with_history(id, &turn.history).await?;
+                let mut known = HashSet::new();
+                turn.attachments
+                    .splice(..0, std::mem::take(&mut turn.earlier_attachments));
+                turn.attachments.retain(|attachment| known.insert(attachment.id));
                 id
             }
         };
@@ -159,6 +169,20 @@ impl ConversationsHandle {
         stream.is_over = said.is_err();
         stream.turn_id = Some(said?);
         Ok(stream)
+    }
+
+    /// Whether all these documents were attached in a conversation.
+    fn has_attachments(&self, id: ConversationId, wanted: &[Attachment]) -> bool {
+        if wanted.is_empty() {
+            return true;
+        }
+        let steps = self.shared.trees.steps(id).unwrap_or_default();
+        let attached = steps.into_iter().flat_map(|event| match event.step {
+            FlowStep::DocumentsAttached { attachments } => attachments,
+            _ => Vec::new(),
+        });
+        let attached: HashSet<_> = attached.map(|attachment| attachment.id).collect();
+        wanted.iter().all(|attachment| attached.contains(&attachment.id))
     }
 
     fn of_thread(&self, thread: &ThreadKey, principal: &Principal) -> Option<ConversationId> {

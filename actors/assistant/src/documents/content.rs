@@ -159,7 +159,7 @@ impl DocumentsHandle {
         }
         let tables = match entry.record.is_sheet() {
             true => {
-                self.describe_tables(&[id], bytes_max, principal, deadline)
+                self.describe_tables(&[id], super::sql::named_with_ids, bytes_max, principal, deadline)
                     .await?
             }
             false => None,
@@ -202,7 +202,10 @@ impl AttachmentReader for DocumentsHandle {
                 text: format!("The content is not available: {error}."),
                 picture: None,
             });
-            let text = format!("File {name} (document ID {id})\n\n{}", text.trim());
+            let text = format!(
+                "File {name} (in calls, use its document ID {id})\n\n{}",
+                text.trim()
+            );
             Presented { text, picture }
         })
     }

@@ -54,6 +54,7 @@ mod tests {
             question: question.to_owned(),
             instructions: String::new(),
             files: Vec::new(),
+            earlier_files: Vec::new(),
             bytes: 0,
             functions: 0,
         }

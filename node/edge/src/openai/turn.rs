@@ -65,10 +65,19 @@ impl InHand {
         let selected = models::select(state, model)?;
         let text = asked(&mut said);
         let instructions = std::mem::take(&mut said.instructions);
+        let attachments = attached(state, std::mem::take(&mut said.files), principal).await?;
+        let mut earlier_files = std::mem::take(&mut said.earlier_files);
+        earlier_files.drain(..(earlier_files.len() + attachments.len()).saturating_sub(ATTACHMENTS_MAX));
+        let mut earlier_attachments = Vec::new();
+        for file in earlier_files {
+            // A file that is refused must not end the chat.
+            earlier_attachments.extend(attached(state, vec![file], principal).await.unwrap_or_default());
+        }
         let new = NewTurn {
             text,
             instructions: Some(instructions).filter(|text| !text.is_empty()),
-            attachments: attached(state, &mut said, principal).await?,
+            attachments,
+            earlier_attachments,
             history: said.before.clone(),
             model: selected.language_model,
             scope: selected.scope,
@@ -162,12 +171,7 @@ fn asked(said: &mut ChatQuestion) -> String {
 }
 
 /// Stores the files of a question for a day, as documents of the caller. Equal files are stored once.
-async fn attached(
-    state: &EdgeState,
-    said: &mut ChatQuestion,
-    principal: &Principal,
-) -> Answer<Vec<Attachment>> {
-    let files = std::mem::take(&mut said.files);
+async fn attached(state: &EdgeState, files: Vec<SentFile>, principal: &Principal) -> Answer<Vec<Attachment>> {
     if files.len() > ATTACHMENTS_MAX {
         let reason = format!(
             "must have at most {ATTACHMENTS_MAX} images and files in the question, not {}",

@@ -115,6 +115,52 @@ async fn attachments_arrive_in_the_message() {
 }
 
 #[tokio::test]
+async fn chats_with_the_same_words_keep_their_own_files() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    // The column Pay has 1 and 2 in one file, and 100 and 200 in the other.
+    let files = ["TixQYXkKYSwxCmIsMgo=", "TixQYXkKYSwxMDAKYiwyMDAK"].map(|data| {
+        let file = json!({ "filename": "pay.csv", "file_data": format!("data:text/csv;base64,{data}") });
+        json!({ "role": "user", "content": [{ "type": "text", "text": "Read it." }, { "type": "file", "file": file }] })
+    });
+    let chat = async |messages: Value| {
+        script.then([Step::Says("OK")]);
+        node.api
+            .post(
+                "/v1/chat/completions",
+                &json!({ "model": "troupe", "messages": messages }),
+            )
+            .await
+            .ok();
+        texts(&script.last_request(), "user").join("\n")
+    };
+    let first = chat(json!([files[0]])).await;
+    chat(json!([files[1]])).await;
+    let table = first.split_once("Table \"").unwrap().1.split_once('"').unwrap().0;
+    let sum = |table: &str| {
+        (
+            "troupe__query_tables",
+            json!({ "sql": format!("SELECT sum(Pay) * 1111 FROM {table}") }),
+        )
+    };
+    script.then([Step::Calls(vec![sum(table), sum("pay")])]);
+    let more = [
+        json!({ "role": "assistant", "content": "OK" }),
+        json!({ "role": "user", "content": "More." }),
+    ];
+    let continued = chat(json!([files[0], more[0], more[1]])).await;
+    assert!(
+        continued.contains("| a | 1 |") && !continued.contains("| 100 |"),
+        "{continued}"
+    );
+    let results = texts(&script.last_request(), "tool");
+    assert!(
+        results[0].contains("3333") && results[1].contains("Other documents have this name"),
+        "{results:#?}"
+    );
+}
+
+#[tokio::test]
 async fn speech_in_then_the_screen_then_a_server_then_speech_out() {
     let site = Site::start("<title>Lab</title><h1>Sample 41</h1>").await;
     let (Some(models), Some(browser)) = (

@@ -18,6 +18,7 @@ fn asks(text: &str, thread: Option<ThreadKey>) -> NewTurn {
     NewTurn {
         model: None,
         history: Vec::new(),
+        earlier_attachments: Vec::new(),
         text: text.to_owned(),
         instructions: None,
         attachments: Vec::new(),

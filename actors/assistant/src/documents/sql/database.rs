@@ -134,6 +134,8 @@ fn written(text: &str) -> Vec<Written<'_>> {
 #[derive(Default)]
 struct Survey {
     notation: Option<Notation>,
+    /// A cell whose separator may mark decimals or thousands.
+    ambiguous_number: Option<String>,
     tallies: Vec<Tally>,
     /// The numbers of the rows that sum up others.
     totals: HashSet<usize>,
@@ -159,9 +161,11 @@ impl Survey {
         let widest = rows.iter().map(|row| row.cells.len()).max().unwrap_or_default();
         let columns = widest.min(COLUMNS_MAX).max(self.tallies.len());
         self.tallies.resize_with(columns, Tally::default);
-        let notation = *self
-            .notation
-            .get_or_insert_with(|| Notation::of(&sampled(&rows, columns)));
+        let notation = *self.notation.get_or_insert_with(|| {
+            let sample = sampled(&rows, columns);
+            self.ambiguous_number = Notation::ambiguous_number(&sample).map(str::to_owned);
+            Notation::of(&sample)
+        });
         for row in &rows {
             for (tally, cell) in self.tallies.iter_mut().zip(&row.cells) {
                 tally.add(cell, notation);
@@ -205,6 +209,15 @@ impl Written<'_> {
         let notation = survey.notation.unwrap_or_else(|| Notation::of(&[]));
         let types: Vec<(ColumnType, usize)> = survey.tallies.iter().map(Tally::column_type).collect();
         let mut table = Table::new(&header, &survey.tallies, notation);
+        if let Some(cell) = &survey.ambiguous_number {
+            let sign = if notation.sign == DecimalSign::Comma {
+                "comma"
+            } else {
+                "point"
+            };
+            let note = format!("Numbers such as {cell} are ambiguous; they were read with a decimal {sign}.");
+            table.notes.push(note);
+        }
         table.heading = self.heading.map(str::to_owned);
         table.at = self.parts.first().map_or(0, |part| part.start);
 

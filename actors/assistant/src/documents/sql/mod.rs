@@ -79,7 +79,7 @@ impl std::fmt::Display for TableSource {
 }
 
 /// A document, with the part of its tables' names that stands for it.
-type File = (String, Arc<Entry>);
+pub(super) type File = (String, Arc<Entry>);
 
 fn may_have_tables(entry: &Entry) -> bool {
     !matches!(entry.record.kind(), Kind::Text | Kind::Picture)
@@ -95,13 +95,21 @@ fn with_id(entry: &Entry) -> String {
 }
 
 /// Names documents. Of those with the same name, the first keeps it.
-fn named(entries: impl IntoIterator<Item = Arc<Entry>>) -> Vec<File> {
+fn named(entries: Vec<Arc<Entry>>) -> Vec<File> {
     let mut taken = HashSet::new();
     let name = |entry: Arc<Entry>| match names::of_file(&entry.record.name) {
         name if taken.insert(name.clone()) => (name, entry),
         _ => (with_id(&entry), entry),
     };
     entries.into_iter().map(name).collect()
+}
+
+/// Names that stay with their documents when others of the same name arrive.
+pub(super) fn named_with_ids(entries: Vec<Arc<Entry>>) -> Vec<File> {
+    entries
+        .into_iter()
+        .map(|entry| (with_id(&entry), entry))
+        .collect()
 }
 
 /// The first of some names.
@@ -146,7 +154,15 @@ impl DocumentsHandle {
         }
         let mut loaded = Vec::new();
         for file in &needed {
-            loaded.extend(self.tables_of(file, principal, deadline).await?);
+            let mut tables = self.tables_of(file, principal, deadline).await?;
+            let has_its_name = |(_, entry): &&File| names::of_file(&entry.record.name) == file.0;
+            if files.iter().filter(has_its_name).count() > 1 {
+                let note = "Other documents have this name, too. To choose one, put its ID into `documents`.";
+                tables
+                    .iter_mut()
+                    .for_each(|(_, source)| source.notes.push(note.to_owned()));
+            }
+            loaded.extend(tables);
         }
         let is_used = |(table, _): &&(Bound, TableSource)| words.contains(&table.name);
         let (used, sources): (Vec<Bound>, Vec<TableSource>) = loaded.iter().filter(is_used).cloned().unzip();
@@ -189,14 +205,15 @@ impl DocumentsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<Option<String>, DocumentError> {
-        self.describe_tables(documents, LIST_BYTES_MAX, principal, deadline)
+        self.describe_tables(documents, named, LIST_BYTES_MAX, principal, deadline)
             .await
     }
 
-    /// As [`list_tables`](Self::list_tables), in about so many bytes.
+    /// As [`list_tables`](Self::list_tables), with these names and in about so many bytes.
     pub(super) async fn describe_tables(
         &self,
         documents: &[DocumentId],
+        named: fn(Vec<Arc<Entry>>) -> Vec<File>,
         bytes_max: usize,
         principal: &Principal,
         deadline: Deadline,

@@ -38,9 +38,26 @@ impl Notation {
             are_days_unclear,
         }
     }
+
+    /// A cell such as "1,250", if no other cell shows whether its separator marks decimals or thousands.
+    pub fn ambiguous_number<'a>(columns: &[Vec<&'a str>]) -> Option<&'a str> {
+        let mut cells = columns.iter().flatten().copied();
+        (certain_signs(columns) == (0, 0)).then(|| cells.find(|cell| only_separator(cell).is_some()))?
+    }
 }
 
-fn decimal_sign(columns: &[Vec<&str>]) -> DecimalSign {
+/// The separator of a number that has exactly one, before three digits.
+fn only_separator(cell: &str) -> Option<char> {
+    let number = cell.trim_matches(|letter: char| !letter.is_ascii_digit());
+    let (before, after) = number.split_once(['.', ','])?;
+    let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    let is_one =
+        is_value(cell) && before.len() <= 3 && after.len() == 3 && is_digits(before) && is_digits(after);
+    is_one.then(|| number[before.len()..].chars().next())?
+}
+
+/// How many cells have a decimal point for certain, and how many a decimal comma.
+fn certain_signs(columns: &[Vec<&str>]) -> (usize, usize) {
     let (mut points, mut commas) = (0_usize, 0_usize);
     for cell in columns.iter().flatten().filter(|cell| is_value(cell)) {
         let Some(at) = cell.rfind(['.', ',']) else {
@@ -61,6 +78,11 @@ fn decimal_sign(columns: &[Vec<&str>]) -> DecimalSign {
             _ => points += 1,
         }
     }
+    (points, commas)
+}
+
+fn decimal_sign(columns: &[Vec<&str>]) -> DecimalSign {
+    let (points, commas) = certain_signs(columns);
     let has_dates = || {
         let mut cells = columns.iter().flatten();
         cells.any(|cell| cell.contains('.') && day_in(cell, true).is_some())
@@ -69,7 +91,15 @@ fn decimal_sign(columns: &[Vec<&str>]) -> DecimalSign {
         let mut columns = columns.iter();
         columns.any(|column| separates_thousands_by_points(column, &has_dates))
     };
-    match commas > points || (commas == points && points == 0 && are_thousands()) {
+    // Those who write 31.12.2025 separate no thousands by commas.
+    let are_decimals = || {
+        columns
+            .iter()
+            .flatten()
+            .any(|cell| only_separator(cell) == Some(','))
+            && has_dates()
+    };
+    match commas > points || (commas == points && points == 0 && (are_thousands() || are_decimals())) {
         true => DecimalSign::Comma,
         false => DecimalSign::Point,
     }

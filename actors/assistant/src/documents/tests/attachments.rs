@@ -38,7 +38,7 @@ async fn texts_sheets_and_pictures_are_presented_to_their_readers_only() {
     let fees = bed.add("Port Fees.csv", file.as_bytes(), None, &ada).await;
     let sheet = bed.present(&fees, 1_000, &ada).await.text;
     for part in [
-        "\"port_fees\"",
+        "\"port_fees_",
         "4 rows",
         "\"Fee\" REAL (in €)",
         "| 1 | Kiel | 12.5 |",

@@ -215,6 +215,7 @@ impl Talk {
             question,
             instructions: joined(&instructions),
             files: Vec::new(),
+            earlier_files: Vec::new(),
             bytes,
             functions: 0,
         })
