@@ -21,7 +21,10 @@ async fn texts_sheets_and_pictures_are_presented_to_their_readers_only() {
     let (_folder, store) = store();
     let (bed, ada) = (bed(&store).await, named("ada", Role::User));
     let note = bed.add("note.txt", "Grüße aus Köln".as_bytes(), None, &ada).await;
-    let whole = format!("File note.txt (document ID {})\n\nGrüße aus Köln", note.id);
+    let whole = format!(
+        "File note.txt (in calls, use its document ID {})\n\nGrüße aus Köln",
+        note.id
+    );
     assert_eq!(bed.present(&note, 100, &ada).await.text, whole);
     let beginning = bed.present(&note, 5, &ada).await.text;
     assert!(
