@@ -133,7 +133,7 @@ web: ## build the UI into web/dist (committed, embedded in the binary)
 web-check: ## type-check and unit-test the UI
 	cd web && npm ci --no-progress --loglevel=error && npm run check && npm test
 
-bench: ## what a proxied call costs beside nginx, memory, start, restarts; three minutes on a quiet machine
+bench: ## what a proxied call costs beside nginx, memory, start, restarts, first token; three minutes on a quiet machine
 	$(CARGO) run --profile dist -- bench gateway
 
 bench-index: ## what 17,578 tools cost: memory, search, restart; needs setup and build once; minutes

@@ -24,8 +24,9 @@ const LOADED_POLL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Subcommand)]
 pub enum LanguageModelCommand {
-    /// Connect all nodes to a language model, in place of the default model. Without a URL, Troupe looks for a model server on
-    /// the node's machine.
+    /// Connect all nodes to a language model, in place of the default model.
+    ///
+    /// Without a URL, Troupe looks for a model server on the node's machine.
     Connect(ConnectModelArgs),
     /// Connect a further language model, or replace the model of the same name.
     Add(ConnectModelArgs),

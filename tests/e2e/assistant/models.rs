@@ -238,10 +238,7 @@ async fn the_openai_api_and_the_metrics_have_the_models_and_their_tokens() {
     streamed["stream"] = json!(true);
     streamed["stream_options"] = json!({ "include_usage": true });
     let streamed = node.api.post("/v1/chat/completions", &streamed).await.text;
-    let last = streamed
-        .lines()
-        .filter(|line| line.starts_with("data: {"))
-        .next_back();
+    let last = streamed.lines().rfind(|line| line.starts_with("data: {"));
     let last: Value = serde_json::from_str(&last.unwrap()["data: ".len()..]).unwrap();
     assert_eq!(last["usage"], usage, "{streamed}");
     let by_default = node.api.post("/v1/chat/completions", &chat("troupe")).await.ok();
