@@ -48,7 +48,7 @@ impl ConversationsHandle {
         let transcript = Transcript::load(
             &self.shared.trees.contents,
             from.conversation_id,
-            Some(from.turn_id),
+            |turn| turn <= from.turn_id,
             |_| true,
         );
         self.begin_with(to, transcript).await

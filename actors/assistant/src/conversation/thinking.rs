@@ -106,7 +106,9 @@ impl Thinking {
     pub async fn think(&self, may_call: bool) -> (Thought, Option<Page>) {
         let recent = &self.turns[self.turns.len().saturating_sub(TURNS_MAX / 2)..];
         let is_old = |id| self.turns.len() > recent.len() && !recent.iter().any(|turn| turn.id == id);
-        let stored = Transcript::load(&self.contents, self.conversation, None, is_old);
+        // The pages of a replaced turn are removed only after the new turn has begun.
+        let counts = |id| self.turns.iter().any(|turn| turn.id == id);
+        let stored = Transcript::load(&self.contents, self.conversation, counts, is_old);
         let tools = Toolset::of(self.router.tools(&self.principal));
         let briefing = self.briefing(&tools);
         let mut failures = Vec::new();

@@ -1,6 +1,7 @@
 //! Every message reaches the model, and each request begins with the one before it.
 
 use serde_json::{Value, json};
+use troupe_tests::conversation::ended_turn;
 
 use super::script::{INSTRUCTIONS, SUMMARY, Script, Step, assert_grow, calls, follow_up, texts};
 
@@ -60,6 +61,27 @@ async fn every_message_goes_to_the_model_and_requests_only_grow() {
     assert!(
         system.contains("- lab") && system.contains(INSTRUCTIONS),
         "{system}"
+    );
+}
+
+#[tokio::test]
+async fn an_edited_question_replaces_its_turn_for_the_model() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    script.then([Step::Says("One."), Step::Says("Two."), Step::Says("Three.")]);
+    let first = node.ask("first").await;
+    let second = follow_up(&node, &first, "second").await;
+    let id = first["conversation_id"].as_str().unwrap();
+    let edited = json!({ "text": "edited", "replaces": second["id"] });
+    node.api
+        .post(&format!("/api/v1/conversations/{id}/messages"), &edited)
+        .await
+        .ok();
+    assert_eq!(ended_turn(&node.api, id).await["answer"], "Three.");
+    let request = script.last_request();
+    assert_eq!(
+        (texts(&request, "user").len(), texts(&request, "assistant")),
+        (2, vec!["One.".to_owned()])
     );
 }
 

@@ -76,16 +76,16 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// The transcript as it was after this turn. `is_old` is true for turns that will be dropped soon, with their pages.
+    /// The transcript of the turns that count. `is_old` is true for turns that will be dropped soon, with their pages.
     pub(in crate::conversation) fn load(
         contents: &Contents,
         id: ConversationId,
-        until: Option<TurnId>,
+        counts: impl Fn(TurnId) -> bool,
         is_old: impl Fn(TurnId) -> bool,
     ) -> Self {
         let (mut pages, mut restarts) = (Vec::new(), true);
         let keys = contents.pages(id).into_iter().rev();
-        for (turn, key) in keys.filter(|(turn, _)| until.is_none_or(|until| *turn <= until)) {
+        for (turn, key) in keys.filter(|(turn, _)| turn.as_ulid().is_nil() || counts(*turn)) {
             let Some(page) = contents.get::<Page>(&key) else {
                 break;
             };
@@ -349,7 +349,7 @@ mod tests {
             TurnId::from_ulid(Ulid(number))
         });
         for number in 1..=3 {
-            let mut transcript = Transcript::load(&contents, id, None, |_| false);
+            let mut transcript = Transcript::load(&contents, id, |_| true, |_| false);
             transcript.entries.extend(chain(1));
             transcript.tools = vec!["f".to_owned()];
             let page = transcript.into_page();
@@ -363,12 +363,12 @@ mod tests {
                 .unwrap();
         }
         assert_eq!(
-            Transcript::load(&contents, id, Some(turn(2)), |_| false)
+            Transcript::load(&contents, id, |id| id <= turn(2), |_| false)
                 .entries
                 .len(),
             6
         );
-        let page = Transcript::load(&contents, id, None, |old| old == turn(1)).into_page();
+        let page = Transcript::load(&contents, id, |_| true, |old| old == turn(1)).into_page();
         assert_eq!((page.entries.len(), page.tools), (9, Some(vec!["f".to_owned()])));
     }
 }
