@@ -247,8 +247,7 @@ mod tests {
 
     #[test]
     fn numbers_are_read_as_people_write_them() {
-        let cases: [(&[&str], &str); 10] = [
-            (&["1,759 €", "1,819 €", "01.03.2024"], "REAL: 1.759|1.819|!"),
+        let cases: [(&[&str], &str); 9] = [
             (
                 &["1", "-20", "", "9007199254740993"],
                 "INTEGER: 1|-20|NULL|9007199254740993",

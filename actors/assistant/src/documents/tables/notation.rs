@@ -42,18 +42,18 @@ impl Notation {
     /// A cell such as "1,250", if no other cell shows whether its separator marks decimals or thousands.
     pub fn ambiguous_number<'a>(columns: &[Vec<&'a str>]) -> Option<&'a str> {
         let mut cells = columns.iter().flatten().copied();
-        (certain_signs(columns) == (0, 0)).then(|| cells.find(|cell| only_separator(cell).is_some()))?
+        (certain_signs(columns) == (0, 0)).then(|| cells.find(|cell| has_one_separator(cell)))?
     }
 }
 
-/// The separator of a number that has exactly one, before three digits.
-fn only_separator(cell: &str) -> Option<char> {
+/// Whether a cell is a number with exactly one separator, before three digits.
+fn has_one_separator(cell: &str) -> bool {
     let number = cell.trim_matches(|letter: char| !letter.is_ascii_digit());
-    let (before, after) = number.split_once(['.', ','])?;
     let is_digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    let is_one =
-        is_value(cell) && before.len() <= 3 && after.len() == 3 && is_digits(before) && is_digits(after);
-    is_one.then(|| number[before.len()..].chars().next())?
+    let is_group = |(before, after): (&str, &str)| {
+        before.len() <= 3 && after.len() == 3 && is_digits(before) && is_digits(after)
+    };
+    number.split_once(['.', ',']).is_some_and(is_group) && is_value(cell)
 }
 
 /// How many cells have a decimal point for certain, and how many a decimal comma.
@@ -91,15 +91,7 @@ fn decimal_sign(columns: &[Vec<&str>]) -> DecimalSign {
         let mut columns = columns.iter();
         columns.any(|column| separates_thousands_by_points(column, &has_dates))
     };
-    // Those who write 31.12.2025 separate no thousands by commas.
-    let are_decimals = || {
-        columns
-            .iter()
-            .flatten()
-            .any(|cell| only_separator(cell) == Some(','))
-            && has_dates()
-    };
-    match commas > points || (commas == points && points == 0 && (are_thousands() || are_decimals())) {
+    match commas > points || (commas == points && points == 0 && are_thousands()) {
         true => DecimalSign::Comma,
         false => DecimalSign::Point,
     }
@@ -176,6 +168,15 @@ mod tests {
     fn notation(columns: &[&[&str]]) -> Notation {
         let columns: Vec<Vec<&str>> = columns.iter().map(|column| column.to_vec()).collect();
         Notation::of(&columns)
+    }
+
+    #[test]
+    fn a_number_is_ambiguous_unless_another_cell_shows_the_sign() {
+        assert_eq!(
+            Notation::ambiguous_number(&[vec!["7", "1,759 €"]]),
+            Some("1,759 €")
+        );
+        assert_eq!(Notation::ambiguous_number(&[vec!["1,759 €"], vec!["3,99"]]), None);
     }
 
     #[test]
