@@ -85,7 +85,7 @@ impl Contents {
         while !rest.is_empty() {
             let mut batch = RecordBatch::default();
             for _ in 0..PARTS_PER_WRITE {
-                let (part, after) = rest.split_at(boundary(rest, PART_BYTES_MAX));
+                let (part, after) = rest.split_at(rest.floor_char_boundary(PART_BYTES_MAX));
                 if !part.is_empty() {
                     let part = Content::Text(part.to_owned());
                     self.tree
@@ -136,12 +136,6 @@ impl Contents {
         };
         keys.filter_map(page).collect()
     }
-}
-
-/// The length of the longest beginning of a text that has at most so many bytes.
-pub(super) fn boundary(text: &str, bytes_max: usize) -> usize {
-    let mut ends = (0..=bytes_max.min(text.len())).rev();
-    ends.find(|end| text.is_char_boundary(*end)).unwrap_or(0)
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! How the context of a model is shared among the parts of a request. Pure.
 
-use crate::conversation::contents::boundary;
 use crate::router::planner::chat::ChatMessage;
 
 /// Bytes of a token in JSON and in languages with short tokens: an estimate had better be too high.
@@ -96,7 +95,7 @@ pub fn beginning(text: &str, bytes_max: usize) -> String {
         true => text.to_owned(),
         false => format!(
             "{}… ({} bytes in all)",
-            &text[..boundary(text, bytes_max)],
+            &text[..text.floor_char_boundary(bytes_max)],
             text.len()
         ),
     }

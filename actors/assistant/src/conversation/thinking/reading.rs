@@ -9,7 +9,6 @@ use serde_json::Value;
 use troupe_protocol::id::TurnId;
 
 use super::budget::beginning;
-use crate::conversation::contents::boundary;
 use crate::conversation::state::RESULT_BYTES_KEY;
 use crate::router::planner::chat::Picture;
 
@@ -97,7 +96,7 @@ impl Reading {
             return false;
         }
         let all = self.text.chars().count();
-        self.text.truncate(boundary(&self.text, bytes_max));
+        self.text.truncate(self.text.floor_char_boundary(bytes_max));
         let shown = self.text.chars().count();
         self.text += &format!("\n\n[These are the first {shown} of {all} characters.");
         if let Some(reader) = reader {

@@ -87,7 +87,7 @@ impl Outage {
 }
 
 impl EndpointError {
-    /// What operators are told of this failure of a request. Nothing for a mistake of the model.
+    /// The failure as operators see it. Nothing for a mistake of the model.
     pub(super) fn outage(&self, request: &ChatRequest) -> Option<Outage> {
         Some(match self {
             Self::Unreachable(detail) => Outage::Unreachable(detail.clone()),

@@ -1,4 +1,4 @@
-//! Hands the text of a reply on as it comes, in whichever API.
+//! Streams the text of a reply to the caller, for every API.
 
 use super::error::EndpointError;
 use super::reply::{Assembly, ChatReply};
