@@ -227,7 +227,8 @@ impl Access {
     }
 
     async fn revoke_keys_of_node(&mut self, node: &NodeName) -> Result<Vec<KeyInfo>, AccessError> {
-        self.kept.linearize().await?; // the node may have created a key a moment ago
+        // The node may have created a key a moment ago. If it was the leader, it is handing over right now.
+        self.kept.linearize_for_write().await?;
         self.catch_up().await?;
         let mut revoked = Vec::new();
         for id in self.state.keys_of_node(node) {

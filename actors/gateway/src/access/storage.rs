@@ -323,6 +323,11 @@ impl AccessTrees {
         self.store.linearize(Deadline::within(LINEARIZE_WITHIN)).await
     }
 
+    /// The same, as patient as a write: it outlasts a change of the leader.
+    pub async fn linearize_for_write(&self) -> Result<(), WriteError> {
+        self.store.linearize(Deadline::within(WRITE_WITHIN)).await
+    }
+
     /// See [`Store::show_everywhere`].
     pub async fn show_everywhere(&self) {
         self.store.show_everywhere().await;
