@@ -158,6 +158,11 @@ pub fn contacts() -> Option<(CommandLine, CommandLine)> {
     npm_script("servers/contacts.mjs").zip(npm_script("clients/contacts.mjs"))
 }
 
+/// The server `tests/servers/NAME.mjs`, on the TypeScript SDK.
+pub fn script(name: &str) -> Option<CommandLine> {
+    npm_script(&format!("servers/{name}.mjs"))
+}
+
 /// The MCP client of the AI SDK.
 pub fn ai_sdk() -> Option<CommandLine> {
     fetched("npm", "npm/node_modules/@ai-sdk/mcp/package.json")?;
