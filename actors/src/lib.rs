@@ -6,7 +6,7 @@
 //!
 //! | crate | content |
 //! |---|---|
-//! | `assistant` | [`router`], [`conversation`], [`documents`], [`screen`], [`builtin`] |
+//! | `assistant` | [`router`], [`conversation`], [`documents`], [`screen`], [`builtin`], [`chat`], [`responder`], [`tools`] |
 //! | `gateway` | [`registry`], [`upstream`], [`openapi`], [`grpc`], [`health`], [`session`], [`policy`], [`access`], [`vault`], [`secret_sources`], [`audit`] |
 //! | `cluster` | [`cluster`]: identity, links, replicated log, leases, placement |
 //! | `models` | [`pipeline`]: models on text, speech and pictures; beside the others |
@@ -21,7 +21,7 @@ pub mod backup;
 pub mod language_model;
 pub mod trees;
 
-pub use troupe_assistant::{builtin, conversation, documents, router, screen};
+pub use troupe_assistant::{builtin, chat, conversation, documents, responder, router, screen, tools};
 pub use troupe_cluster as cluster;
 pub use troupe_gateway::{access, audit, grpc, health, openapi, policy, registry, session, upstream, vault};
 pub use troupe_gateway::{approvals, call_records, guards, limits, secret_sources, sensitive};

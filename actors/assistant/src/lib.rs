@@ -1,19 +1,22 @@
-//! From a question to its answer.
+//! From a question to its answer. A language model or the phrasebook reads the question; no English pattern is here.
 //!
 //! # Layout
-//! - [`conversation`]: one actor per conversation
-//! - [`router`]: the index of all tools, the choice among them, and their arguments
-//! - [`documents`]: files that people add, and search in them
-//! - [`screen`]: the content of people's screens
-//! - [`thesaurus`]: words and phrases with about the same meaning
-//! - [`letters`]: words without their accents; [`nouns`]: in the singular
+//! Each module knows only those below it.
 //! - [`builtin`]: the MCP server `troupe` that every node offers
+//! - [`conversation`]: one actor per conversation, with the loop of calls and answers
+//! - [`responder`]: what leads that loop
+//! - [`documents`]: files that people add, and search in them; [`screen`]: the content of people's screens
+//! - [`router`]: the index of all tools, and their ranking
+//! - [`chat`]: the client of language models
+//! - [`tools`]: a tool's description, schema, effect, form and results
+//! - [`words`]: stems, synonyms and places
 
 pub mod builtin;
+pub mod chat;
 pub mod conversation;
 pub mod documents;
-pub mod letters;
-pub mod nouns;
+pub mod responder;
 pub mod router;
 pub mod screen;
-pub mod thesaurus;
+pub mod tools;
+pub mod words;

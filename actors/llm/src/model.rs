@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use futures::future::BoxFuture;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
+use troupe_actors::chat::ChatMessage;
 use troupe_actors::pipeline::onnx::ModelError;
 use troupe_actors::pipeline::worker::{IDLE_MAX, Priority, Worker};
-use troupe_actors::router::planner::chat::ChatMessage;
-use troupe_actors::router::planner::embedded::{LocalModel, file};
+use troupe_phrasebook::routing::planner::embedded::{LocalModel, file};
 
 use crate::engine::{Engine, EngineError, Speaker};
 

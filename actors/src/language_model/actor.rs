@@ -12,8 +12,8 @@ use troupe_protocol::language_model::LanguageModelTrial;
 use super::context::{self, ReadContext};
 use super::record::{LanguageModelRecord, TREES};
 use super::{LanguageModelError, LanguageModelHandle, UsedModel, Wanted, status};
-use crate::router::planner::chat::ChatClient;
-use crate::router::planner::models::LanguageModels;
+use crate::chat::ChatClient;
+use crate::chat::models::LanguageModels;
 use crate::runtime::{Actor, ActorError, Context, Message, Reply, TimerHandle};
 use crate::store::replicated::nudge;
 
@@ -120,7 +120,7 @@ impl LanguageModelActor {
                 }
             }
         }
-        self.handle.parts.planner.connect(LanguageModels {
+        self.handle.parts.connected.connect(LanguageModels {
             all: used.iter().map(|used| Arc::clone(&used.client)).collect(),
             fallback: list.settings.fallback,
             instructions: list.settings.instructions,

@@ -8,7 +8,7 @@ use serde_json::Value;
 use troupe_protocol::language_model::ModelApi;
 
 use super::servers::{self, GetError, own_name};
-use crate::router::planner::chat::{ChatClient, Service};
+use crate::chat::{ChatClient, Service};
 
 /// Enough for long results and conversations.
 const TOKENS_ENOUGH: u32 = 16_000;

@@ -4,8 +4,8 @@ use troupe_protocol::access::TemplateError;
 use troupe_protocol::error::{Code, Coded};
 use url::Url;
 
-use crate::router::planner::chat::Outage;
-use crate::router::planner::models::NotConnected;
+use crate::chat::Outage;
+use crate::chat::models::NotConnected;
 use crate::runtime::AskError;
 use crate::store::{StoreError, WriteError};
 use crate::vault::VaultError;

@@ -6,7 +6,7 @@ use troupe_protocol::language_model::{ConnectLanguageModel, LanguageModelPatch};
 
 use super::LanguageModelError;
 use super::record::{FIRST_KEY, LanguageModelRecord, ModelSettings};
-use crate::router::planner::models::{NAME_BYTES_MAX, NotConnected};
+use crate::chat::models::{NAME_BYTES_MAX, NotConnected};
 
 const MODELS_MAX: usize = 100;
 const INSTRUCTIONS_BYTES_MAX: usize = 32 * 1024;

@@ -9,7 +9,6 @@ use super::LanguageModelHandle;
 use crate::conversation::model_services::TokenMeter;
 use crate::limits::ModelCounts;
 use crate::pipeline::endpoint::usage::Prices;
-use crate::router::planner::Planner;
 use crate::runtime::Deadline;
 
 impl LanguageModelHandle {
@@ -21,7 +20,7 @@ impl LanguageModelHandle {
     }
 
     fn is_free(&self, name: &str) -> bool {
-        let models = self.parts.planner.models();
+        let models = self.parts.connected.all();
         let prices = models.named(name).map(|model| model.settings().prices);
         prices.is_some_and(
             |Prices {

@@ -35,13 +35,13 @@ use troupe_protocol::language_model::{
     ConnectLanguageModel, LanguageModelPatch, LanguageModelTrial, LocalModelServer, ModelPrices,
 };
 
+use crate::chat::connected::ConnectedModels;
+use crate::chat::models::LanguageModels;
+use crate::chat::{ChatClient, EndpointSettings, Service};
 use crate::cluster::ClusterHandle;
 use crate::limits::LimitsHandle;
 use crate::pipeline::endpoint::usage::{EndpointTotals, Prices};
 use crate::policy::PolicyHandle;
-use crate::router::planner::chat::{ChatClient, EndpointSettings, Service};
-use crate::router::planner::connected::ConnectedPlanner;
-use crate::router::planner::models::LanguageModels;
 use crate::runtime::{ActorPath, AskError, ChildSpec, Deadline, Mailbox, System};
 use crate::store::Store;
 use crate::store::replicated::WRITE_WITHIN;
@@ -68,7 +68,7 @@ pub struct LanguageModelParts {
     /// Who a caller is, for the limits.
     pub policy: PolicyHandle,
     /// Answers this node's questions with the models.
-    pub planner: Arc<ConnectedPlanner>,
+    pub connected: Arc<ConnectedModels>,
     /// The model of this node's configuration file.
     pub from_file: Option<Arc<ChatClient>>,
     /// How long an endpoint may be silent.
@@ -131,7 +131,7 @@ pub fn actor(
         })
     }));
     // The first question may come before the actor has read the records.
-    parts.planner.connect(LanguageModels {
+    parts.connected.connect(LanguageModels {
         all: parts.from_file.iter().cloned().collect(),
         ..LanguageModels::default()
     });

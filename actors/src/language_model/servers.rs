@@ -11,7 +11,7 @@ use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer, M
 use url::Url;
 
 use super::LanguageModelError;
-use crate::router::planner::chat::{ChatClient, Outage, Service};
+use crate::chat::{ChatClient, Outage, Service};
 
 /// Name, title and base URL of services. Each URL has Chat Completions, which nodes of 0.2 use.
 const PROVIDERS: [(&str, &str, &str); 9] = [

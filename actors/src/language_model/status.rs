@@ -9,9 +9,8 @@ use troupe_protocol::language_model::{LanguageModel, LanguageModelStatus, ModelP
 
 use super::record::LanguageModelRecord;
 use super::{LanguageModelError, LanguageModelHandle, Seen, context, servers};
+use crate::chat::ChatClient;
 use crate::pipeline::endpoint::usage::{EndpointTotals, Prices};
-use crate::router::planner::Planner;
-use crate::router::planner::chat::ChatClient;
 
 /// A simple answer that takes longer deserves a hint.
 const REPLY_SLOW: Duration = Duration::from_secs(20);
@@ -50,7 +49,7 @@ impl LanguageModelHandle {
     /// # Errors
     /// When the store cannot be read.
     pub async fn checked_status(&self) -> Result<LanguageModelStatus, LanguageModelError> {
-        let mut clients = self.parts.planner.models().all;
+        let mut clients = self.parts.connected.all().all;
         if self
             .seen
             .lock()

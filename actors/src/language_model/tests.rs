@@ -15,8 +15,8 @@ use tokio_util::task::AbortOnDropHandle;
 use url::Url;
 
 use super::{LanguageModelError, servers, trial};
+use crate::chat::{ChatClient, EndpointSettings, Service};
 use crate::pipeline::endpoint::usage::Prices;
-use crate::router::planner::chat::{ChatClient, EndpointSettings, Service};
 
 const KEY: &str = "right";
 

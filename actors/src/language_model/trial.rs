@@ -6,7 +6,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use super::{LanguageModelError, servers};
-use crate::router::planner::chat::{
+use crate::chat::{
     ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, EndpointSettings, FunctionCall,
     FunctionTool, ToolChoice,
 };

@@ -3,18 +3,14 @@
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode, sync::Arc, time::Duration};
 
 use clap::Args;
-use troupe_actors::router::{
-    bench::parse_lines,
-    planner::{
-        Planner,
-        bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine},
-        chat::{ChatClient, EndpointSettings},
-        endpoint::EndpointPlanner,
-        rules::RulesPlanner,
-    },
-};
+use troupe_actors::chat::{ChatClient, EndpointSettings};
+use troupe_actors::router::bench::parse_lines;
+use troupe_phrasebook::routing::arguments::RulesPlanner;
+use troupe_phrasebook::routing::planner::Planner;
+use troupe_phrasebook::routing::planner::bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine};
 use url::Url;
 
+use super::endpoint_planner::EndpointPlanner;
 use crate::{
     cli::{error::CliError, output::Output},
     tree::embedded_planner,

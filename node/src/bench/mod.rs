@@ -7,6 +7,7 @@
 
 mod arguments;
 mod documents;
+mod endpoint_planner;
 mod retrieval;
 mod routing;
 

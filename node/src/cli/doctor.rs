@@ -15,10 +15,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use troupe_actors::{
     pipeline::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT},
-    router::planner::embedded::file,
     store::{Store, StoreError},
     upstream::programs::install_hint,
 };
+use troupe_phrasebook::routing::planner::embedded::file;
 use troupe_protocol::routing::ModelState;
 
 use super::{

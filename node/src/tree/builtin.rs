@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Instant};
 use serde_json::{Value, json};
 use troupe_actors::{
     builtin::{Builtin, BuiltinServices, SERVER_NAME, calculator::Calculator, document},
-    conversation::ConversationsHandle,
+    conversation::{ConversationsHandle, ToolboxServices},
     documents::DocumentsHandle,
     health::Health,
     policy::{Action, CallSource, PolicyHandle},
@@ -28,7 +28,25 @@ pub struct LookedAt<'a> {
     pub documents: &'a DocumentsHandle,
     pub conversations: &'a ConversationsHandle,
     pub screens: &'a GlazyrHandle,
+    pub calculator: &'a Calculator,
     pub policy: &'a PolicyHandle,
+}
+
+pub fn calculator() -> Calculator {
+    Calculator::new(std::env::current_exe().unwrap_or_default())
+}
+
+/// What the phrasebook uses of the built-in server without a call.
+pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> ToolboxServices {
+    let (documents, calculator) = (documents.clone(), calculator.clone());
+    ToolboxServices {
+        reranker: documents.reranker().clone(),
+        documents: Arc::new(move |principal, name| documents.has(principal, name)),
+        calculation: Arc::new(move |expression| {
+            let calculator = calculator.clone();
+            Box::pin(async move { calculator.calculate(&expression).await })
+        }),
+    }
 }
 
 /// Registers the built-in server like any other.
@@ -44,6 +62,7 @@ pub fn register(
         documents,
         conversations,
         screens,
+        calculator,
         policy,
     } = looked_at;
     let (policy, policy_of_tools) = (policy.clone(), policy.clone());
@@ -65,7 +84,7 @@ pub fn register(
         upstreams: Arc::new(caller),
         conversations: Arc::new(conversations.downgrade()),
         screens: Arc::new(screens.downgrade()),
-        calculator: Calculator::new(std::env::current_exe().unwrap_or_default()),
+        calculator: calculator.clone(),
         status: status(system.clone(), registry.clone(), router.clone(), upstreams),
         instructions: instructions(registry.clone(), upstreams),
     };

@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, sync::Arc};
 
-use troupe_actors::router::planner::Planner;
+use troupe_phrasebook::routing::planner::Planner;
 
 /// Whether this program can run one.
 pub const HAS_ENGINE: bool = cfg!(feature = "embedded-llm");
@@ -10,8 +10,8 @@ pub const HAS_ENGINE: bool = cfg!(feature = "embedded-llm");
 /// A planner with the model from the first of these folders that has it.
 #[cfg(feature = "embedded-llm")]
 pub fn embedded_planner(folders: &[PathBuf]) -> Option<Arc<dyn Planner>> {
-    use troupe_actors::router::planner::embedded::{EmbeddedPlanner, file};
     use troupe_llm::LanguageModel;
+    use troupe_phrasebook::routing::planner::embedded::{EmbeddedPlanner, file};
 
     let file = file::find(folders)?;
     Some(EmbeddedPlanner::new(LanguageModel::new(file)))

@@ -3,20 +3,14 @@
 use std::{path::PathBuf, sync::Arc};
 
 use troupe_actors::{
+    chat::{ChatClient, EndpointSettings, connected::ConnectedModels},
     cluster::ClusterHandle,
     health::HealthHandle,
     pipeline::endpoint::usage::Prices,
     policy::PolicyHandle,
     registry::RegistryHandle,
     router::{
-        KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare,
-        outcomes::Outcomes,
-        planner::{
-            Planner,
-            chat::{ChatClient, EndpointSettings},
-            connected::ConnectedPlanner,
-            rules::RulesPlanner,
-        },
+        KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare, outcomes::Outcomes,
         tool_prior::ToolPrior,
     },
     runtime::{ActorPath, ChildSpec, System},
@@ -24,6 +18,7 @@ use troupe_actors::{
     upstream::UpstreamsHandle,
 };
 
+use troupe_phrasebook::routing::{arguments::RulesPlanner, planner::Planner};
 use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
 
 use super::{StartError, embedded_model::embedded_planner, media};
@@ -38,7 +33,7 @@ pub struct Sources<'a> {
     pub outcomes: &'a Outcomes,
     /// The permissions of callers for tools.
     pub policy: &'a PolicyHandle,
-    pub planner: Arc<dyn Planner>,
+    pub language_models: Arc<ConnectedModels>,
 }
 
 pub fn build(
@@ -67,7 +62,7 @@ pub fn build(
             share_of(sources.cluster.clone()),
         )),
         embedder,
-        planner: Arc::clone(&sources.planner),
+        language_models: Arc::clone(&sources.language_models),
         policy: Arc::new(move |principal, tool| {
             // Tools that an earlier release stored have only the hint.
             let annotations = match tool.hints {
@@ -96,8 +91,8 @@ fn share_of(cluster: ClusterHandle) -> Arc<dyn Fn() -> WorkShare + Send + Sync> 
 }
 
 /// What fills arguments while no connected language model answers: the model in the node, if there is one; else the rules.
-pub fn planner(folders: &[PathBuf]) -> Arc<ConnectedPlanner> {
-    ConnectedPlanner::new(embedded_planner(folders).unwrap_or_else(|| Arc::new(RulesPlanner)))
+pub fn planner(folders: &[PathBuf]) -> Arc<dyn Planner> {
+    embedded_planner(folders).unwrap_or_else(|| Arc::new(RulesPlanner))
 }
 
 /// The language model of the configuration file.

@@ -194,20 +194,21 @@ pub async fn build(
     }
     let outcomes = Outcomes::new(store, cluster.node_id());
     let planner = routing::planner(&media::model_folders(&config, store.folder()));
+    let connected = troupe_actors::chat::connected::ConnectedModels::new(planner.kind());
     let parts = LanguageModelParts {
         store: store.clone(),
         vault: vault.clone(),
         cluster: cluster.clone(),
         limits: limits.clone(),
         policy: access.policy().clone(),
-        planner: Arc::clone(&planner),
+        connected: Arc::clone(&connected),
         from_file: routing::model_from_file(&config.router)?,
         timeout: config.router.planner_timeout_ms.millis(),
     };
     let (language_model, language_model_child) =
         language_model::actor(system, top.child("language_model"), parts);
     let sources = routing::Sources {
-        planner,
+        language_models: connected,
         registry: &registry,
         upstreams: &upstreams,
         health: &health,
@@ -260,6 +261,7 @@ pub async fn build(
         &vision,
         &cluster,
     )?;
+    let calculator = builtin::calculator();
     let services = ConversationServices {
         store: store.clone(),
         router: router.clone(),
@@ -268,11 +270,8 @@ pub async fn build(
         settings: settings::conversations(&config, access.policy().clone()),
         virtual_servers: virtual_servers.clone(),
         cluster: cluster.clone(),
-        documents: {
-            let documents = documents.clone();
-            Arc::new(move |principal, name| documents.has(principal, name))
-        },
-        reranker: documents.reranker().clone(),
+        phrasebook: Arc::new(troupe_phrasebook::Phrasebook::new(planner)),
+        for_tools: builtin::for_tools(&documents, &calculator),
         for_model: troupe_actors::conversation::model_services::ModelServices {
             attachments: Some(Arc::new(documents.clone())),
 
@@ -291,6 +290,7 @@ pub async fn build(
         documents: &documents,
         conversations: &conversations,
         screens: &glazyr,
+        calculator: &calculator,
         policy: access.policy(),
     };
     builtin::register(system, looked_at, move || fares.view())?;

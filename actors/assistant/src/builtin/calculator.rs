@@ -47,7 +47,7 @@ static NUMBER: LazyLock<Regex> = LazyLock::new(|| constant(r"[0-9]+(\.[0-9]+)?")
 /// Arguments of `calculate`.
 #[derive(Deserialize)]
 pub(super) struct Calculate {
-    expression: String,
+    pub expression: String,
 }
 
 /// Starts calculations. Cheap to clone.
@@ -66,9 +66,10 @@ impl Calculator {
         }
     }
 
-    pub(super) async fn calculate(&self, arguments: Calculate) -> Value {
+    /// A `CallToolResult` with the value of an expression.
+    pub async fn calculate(&self, expression: &str) -> Value {
         let _permit = self.processes.acquire().await;
-        let ended = match tokio::time::timeout(ENDED_WITHIN, self.run(&arguments.expression)).await {
+        let ended = match tokio::time::timeout(ENDED_WITHIN, self.run(expression)).await {
             Ok(Err(error)) => {
                 return refused(Code::Internal, format!("cannot start the calculator: {error}"));
             }

@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 
-use super::general::TURNS_DEFAULT;
 use super::server::{BuiltinServices, failure, refused, stopping, structured};
 use crate::conversation::FoundTurn;
+use crate::tools::general::TURNS_DEFAULT;
 
 #[derive(Deserialize)]
 pub struct SearchChats {

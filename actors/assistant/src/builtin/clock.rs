@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::server::structured;
-use crate::router::planner::rules::place;
+use crate::words::places;
 use troupe_gateway::upstream::BuiltinError;
 
 /// Arguments of `current_time`.
@@ -19,7 +19,7 @@ pub struct CurrentTime {
 /// The time in a zone.
 pub fn current_time(arguments: CurrentTime, now: Timestamp) -> Result<Value, BuiltinError> {
     let name = arguments.timezone.unwrap_or_else(|| "UTC".to_owned());
-    let zone = place::zone_of(&name)
+    let zone = places::zone_of(&name)
         .and_then(|name| TimeZone::get(&name).ok())
         .or_else(|| TimeZone::get(&name).ok())
         .ok_or_else(|| {

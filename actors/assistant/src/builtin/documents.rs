@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
 
-use super::server::{failed, failure, read, said, structured};
-use crate::conversation::answer::{CONFIDENCE, SHORT_ANSWER};
-use crate::documents::{DocumentError, DocumentsHandle, Figures, Search, SearchResult, cited};
+use super::server::{BuiltinServices, failed, failure, read, said, structured};
+use crate::documents::{DocumentError, DocumentsHandle, Search, SearchResult, quoting};
+use crate::tools::results::{CONFIDENCE, SHORT_ANSWER};
 use troupe_gateway::upstream::BuiltinError;
 use troupe_runtime::Deadline;
 
@@ -15,8 +15,6 @@ use troupe_runtime::Deadline;
 const PASSAGES_DEFAULT: u32 = 5;
 /// Documents that are listed at once.
 const LISTED_MAX: usize = 200;
-/// The confidence in the beginning of a document as the answer to a question about all of it.
-const OVERVIEW_CONFIDENCE: f32 = 0.9;
 /// From here on two pictures are the same, or nearly: one was cropped a little, mirrored, or is darker.
 const SAME_LIKENESS_MIN: f32 = 0.85;
 
@@ -43,11 +41,12 @@ struct FindSimilarPictures {
 }
 
 pub async fn search(
-    documents: &DocumentsHandle,
+    services: &BuiltinServices,
     arguments: Value,
     principal: &Principal,
     deadline: Deadline,
 ) -> Result<Value, BuiltinError> {
+    let documents = &services.documents;
     let SearchDocuments {
         query,
         documents: wanted,
@@ -59,7 +58,7 @@ pub async fn search(
         Err(error) => return Ok(failure(&error)),
     };
     let search = Search {
-        text: cited::in_english(&query).into_owned(),
+        text: query,
         collection,
         documents: wanted,
         limit: Some(limit.unwrap_or(PASSAGES_DEFAULT)),
@@ -78,58 +77,12 @@ pub async fn search(
             let names: Vec<&str> = read.iter().map(|document| document.name.as_str()).collect();
             return Ok(Err(format!("no text was found in {}", names.join(", "))));
         }
-        let (search, note) = documents.with_known_names(search, principal).await;
-        if let [only] = search.documents.as_slice()
-            && search.collection.is_none()
-            && cited::asks_for_overview(&search.text)
+        let SearchResult { passages } = documents.search(&search, principal).await?;
+        let (answer, confidence) = match figure(services, &search.text, &passages, principal, deadline).await
         {
-            let limit = search.limit.unwrap_or(PASSAGES_DEFAULT);
-            let passages = documents.beginning(*only, limit, principal).await?;
-            if let Some(answer) = passages.first().map(cited::beginning) {
-                return Ok(Ok((passages, answer, OVERVIEW_CONFIDENCE)));
-            }
-        }
-        let SearchResult {
-            mut passages,
-            judgements,
-        } = documents.search(&search, principal).await?;
-        let computed = documents.computed(&search, &passages, principal).await?;
-        let computed = computed.filter(|found| !cited::lacks_asked_in_rows(&search.text, &found.text));
-        let Some(found) = computed else {
-            // The header of a long email is in its first passage.
-            if cited::asks_about_header(&search.text)
-                && let Some(best) = passages.first()
-                && best.passage.number > 0
-                && best.name.to_lowercase().ends_with(".eml")
-            {
-                let (id, score) = (best.passage.document_id, best.score);
-                passages.retain(|found| found.passage.document_id != id || found.passage.number > 0);
-                for mut header in documents.beginning(id, 1, principal).await? {
-                    header.score = score;
-                    passages.insert(0, header);
-                }
-            }
-            let confidence = cited::confidence(&search.text, &passages, &judgements);
-            let answer = cited::answer(&search.text, &passages, &judgements);
-            let answer = cited::with_note(cited::hedged(answer, confidence), note.as_deref());
-            return Ok(Ok((passages, answer, confidence)));
+            Some(figure) => figure,
+            None => (quoting::answer(&passages), 0.0),
         };
-        let Figures {
-            text: figures,
-            first,
-            confidence,
-            other,
-            is_refusal,
-        } = found;
-        let answer = cited::computed(&figures, other.as_deref(), &first);
-        let answer = match is_refusal {
-            true => answer,
-            false => cited::hedged(answer, confidence),
-        };
-        let answer = cited::with_note(answer, note.as_deref());
-        let place = |found: &FoundPassage| (found.passage.document_id, found.passage.number);
-        passages.retain(|found| place(found) != place(&first));
-        passages.insert(0, first);
         Ok::<_, DocumentError>(Ok((passages, answer, confidence)))
     };
     Ok(match found.await {
@@ -148,9 +101,30 @@ pub async fn search(
     })
 }
 
-/// The passages with their sources. What the table rules computed is left out: they guess, and a reader could not tell.
+/// What the phrasebook computes from the tables among these passages, and its confidence.
+async fn figure(
+    services: &BuiltinServices,
+    question: &str,
+    passages: &[FoundPassage],
+    principal: &Principal,
+    deadline: Deadline,
+) -> Option<(String, f32)> {
+    let tables = passages
+        .iter()
+        .filter(|found| found.passage.text.contains("| ---"));
+    let mut documents = Vec::new();
+    for id in tables.map(|found| found.passage.document_id) {
+        documents.extend((!documents.contains(&id)).then_some(id));
+    }
+    let conversations = (services.conversations)().filter(|_| !documents.is_empty())?;
+    conversations
+        .figure(question, &documents, principal, deadline)
+        .await
+}
+
+/// The passages with their sources. A computed figure is left out: a language model would trust it more than its own query.
 fn in_words(passages: &[FoundPassage]) -> String {
-    let text = cited::whole(passages);
+    let text = quoting::whole(passages);
     match passages.iter().any(|found| found.passage.text.starts_with('|')) {
         true => format!(
             "{}\n\nPassages show only some rows of a table. To filter, count or add up all rows, use query_tables.",

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 
-use super::general::READ_CHARS_DEFAULT;
 use super::server::{BuiltinServices, failure, refused, said, shown, stopping, structured};
 use crate::documents::{DocumentError, DocumentsHandle, Excerpt, Length, Start};
+use crate::tools::general::READ_CHARS_DEFAULT;
 use troupe_runtime::Deadline;
 
 #[derive(Deserialize)]

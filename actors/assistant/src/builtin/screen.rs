@@ -9,7 +9,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::screen::ScreenFrame;
 
 use super::server::{BuiltinServices, failure, refused, shown, stopping};
-use crate::router::planner::chat::Picture;
+use crate::chat::Picture;
 use crate::screen::messages::FramePlace;
 use crate::screen::{GlazyrHandle, Want};
 use troupe_runtime::Deadline;

@@ -17,12 +17,12 @@ use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use super::calculator::Calculator;
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
 use super::{chats, clock, documents, reading, screen};
+use crate::chat::Picture;
 use crate::conversation::{ConversationsHandle, ToolCaller};
 use crate::documents::DocumentsHandle;
 use crate::router::RouterHandle;
-use crate::router::planner::chat::Picture;
-use crate::router::planner::{Arguments, schema};
 use crate::screen::GlazyrHandle;
+use crate::tools::{Arguments, schema};
 use troupe_gateway::registry::{Health, RegistryHandle};
 use troupe_gateway::session::instructions::ServerInstructions;
 use troupe_gateway::session::names;
@@ -280,7 +280,7 @@ impl Builtin {
             "list_servers" => self.list_servers(arguments, principal).await,
             "find_tools" => self.find_tools(arguments, principal, deadline).await,
             "call_tool" => self.call_tool(arguments, principal, deadline).await,
-            "search_documents" => documents::search(documents, arguments, principal, deadline).await,
+            "search_documents" => documents::search(&self.services, arguments, principal, deadline).await,
             "list_documents" => documents::list(documents, arguments, principal),
             "find_similar_pictures" => documents::similar(documents, arguments, principal, deadline).await,
             "cluster_status" => {
@@ -288,7 +288,10 @@ impl Builtin {
                 Ok(structured(status.clone(), status))
             }
             "current_time" => clock::current_time(read(arguments)?, Timestamp::now()),
-            "calculate" => Ok(self.services.calculator.calculate(read(arguments)?).await),
+            "calculate" => {
+                let super::calculator::Calculate { expression } = read(arguments)?;
+                Ok(self.services.calculator.calculate(&expression).await)
+            }
             "query_tables" => Ok(reading::tables(documents, read(arguments)?, principal, deadline).await),
             "read_document" => Ok(reading::document(documents, read(arguments)?, principal, deadline).await),
             "look_at_picture" => Ok(reading::picture(documents, read(arguments)?, principal, deadline).await),
@@ -481,8 +484,8 @@ mod tests {
     #[test]
     fn general_tools_only_read_and_are_not_indexed() {
         let indexed = tools::document().tools;
-        assert!(!super::super::general::tools().is_empty());
-        for tool in super::super::general::tools() {
+        assert!(!super::crate::tools::general::tools().is_empty());
+        for tool in super::crate::tools::general::tools() {
             assert!(tool.hints.read_only, "{}", tool.name);
             assert!(
                 indexed.iter().all(|other| other.name != tool.name),

@@ -10,7 +10,6 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
 
-use super::ahead::CallAhead;
 use super::awake::Activity;
 use super::contents::PreparedContent;
 use super::messages::ConversationMessage;
@@ -57,8 +56,6 @@ pub(super) struct CurrentTurn {
     pub work: Vec<AbortHandle>,
     /// The part of the answer that watchers have received already, before it is stored.
     pub streamed: Arc<Mutex<String>>,
-    /// The calls that the routing has made already: the calls of the turn take their results.
-    pub made_ahead: Arc<Mutex<Vec<CallAhead>>>,
     pub deadline: Deadline,
     pub timer: TimerHandle,
     pub is_resumed: bool,
@@ -109,9 +106,7 @@ impl ConversationActor {
                     }
                 }
                 Effect::Look(glance) => self.look(glance, ctx),
-                Effect::Route { question, context } => self.route(question, context, ctx),
-                Effect::Fill(task) => self.fill(task, ctx),
-                Effect::Run(submission) => self.run(submission, ctx),
+                Effect::Run(submission) => self.run(*submission, ctx),
                 Effect::Think { may_call } => self.think(may_call, ctx),
                 Effect::Judge => self.judge(ctx),
                 Effect::Call {
@@ -159,7 +154,6 @@ impl ConversationActor {
             principal,
             work: Vec::new(),
             streamed: Arc::default(),
-            made_ahead: Arc::default(),
             deadline: Deadline::within(within),
             timer: ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id }),
             is_resumed,
@@ -254,7 +248,7 @@ impl ConversationActor {
         let services = &self.shared.services;
         self.state = ConversationState::rebuild(self.shared.trees.steps(self.id)?).within(
             services.settings.limits,
-            services.router.planner().chat().is_some(),
+            services.router.language_models().is_any(),
         );
         let Some(unfinished) = self.shared.trees.unfinished_of(self.id)? else {
             if let Err(error) = self.repair_summary().await {

@@ -12,9 +12,9 @@ use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 
 use super::caller::CallFailure;
-use crate::router::index::document::ToolDocument;
-use crate::router::planner::Arguments;
-use crate::router::tool_effect::may_change_something;
+use crate::tools::Arguments;
+use crate::tools::document::ToolDocument;
+use crate::tools::effect::may_change_something;
 
 /// The error of a call that the operator denies.
 pub(super) const FORBIDDEN: &str =
@@ -113,7 +113,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::router::index::document::ToolHints;
+    use crate::tools::document::ToolHints;
 
     fn tool(name: &str, annotations: Value) -> ToolDocument {
         ToolDocument {

@@ -5,16 +5,13 @@ use std::time::Duration;
 
 use tokio::sync::broadcast;
 use troupe_protocol::access::Principal;
-use troupe_protocol::conversation::{AskAnswer, ConversationEvent, Scope, Turn, UserInput};
-use troupe_protocol::document::Attachment;
+use troupe_protocol::conversation::{AskAnswer, ConversationEvent, Scope, Turn, TurnStatus, UserInput};
+use troupe_protocol::document::{Attachment, DocumentId};
 use troupe_protocol::id::{ConversationId, TurnId};
 
-use super::direct;
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
-use super::parts::Surroundings;
 use super::record::EphemeralConversation;
-use crate::router::planner::PlanContext;
 use troupe_runtime::Deadline;
 
 /// Example questions for a new conversation.
@@ -97,16 +94,9 @@ impl ConversationsHandle {
 
     /// Questions that work with the tools which the principal may use now.
     pub async fn examples(&self, principal: &Principal) -> Vec<String> {
-        let services = &self.shared.services;
-        let router = services.router.with_accounts_of(principal).await;
-        let around = Surroundings {
-            router: &router,
-            policy: &services.settings.approval,
-            principal,
-            context: &PlanContext::default(),
-            deadline: Deadline::within(EXAMPLES_WITHIN),
-        };
-        direct::examples(&around, EXAMPLES_MAX).await
+        let mut examples = self.follow_ups(&[], &Scope::All, principal).await;
+        examples.truncate(EXAMPLES_MAX);
+        examples
     }
 
     /// Questions that may follow these, the latest last, and that work with the tools of this scope.
@@ -116,16 +106,37 @@ impl ConversationsHandle {
         scope: &Scope,
         principal: &Principal,
     ) -> Vec<String> {
-        let (router, _) = self.shared.within(scope);
-        let router = router.with_accounts_of(principal).await;
-        let around = Surroundings {
-            router: &router,
-            policy: &self.shared.approval_within(scope),
-            principal,
-            context: &PlanContext::default(),
-            deadline: Deadline::within(EXAMPLES_WITHIN),
-        };
-        direct::follow_ups(questions, &around).await
+        let tools = self
+            .shared
+            .tools(scope, principal, Deadline::within(EXAMPLES_WITHIN))
+            .await;
+        self.shared
+            .services
+            .phrasebook
+            .suggestions(questions, &tools)
+            .await
+    }
+
+    /// The phrasebook's answer from the tables of these documents, with its confidence.
+    pub async fn figure(
+        &self,
+        question: &str,
+        documents: &[DocumentId],
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Option<(String, f32)> {
+        let tools = self
+            .shared
+            .tools(&Scope::All, principal, deadline)
+            .await
+            .counted();
+        let ending = self
+            .shared
+            .services
+            .phrasebook
+            .figure(question, documents, &tools)
+            .await?;
+        (ending.status == TurnStatus::Answered).then_some((ending.text, ending.confidence))
     }
 
     pub(super) async fn ended_turn(

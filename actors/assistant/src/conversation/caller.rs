@@ -15,7 +15,7 @@ use troupe_protocol::mcp::method;
 use troupe_protocol::server::{Audience, ServerName};
 
 use super::progress::{NOTIFICATIONS_MAX, ProgressReport, reporting};
-use crate::router::planner::Arguments;
+use crate::tools::Arguments;
 use troupe_gateway::policy::{CallContext, CallSource};
 use troupe_gateway::upstream::{CallOptions, OnBehalfOf, UpstreamError, UpstreamsHandle};
 use troupe_runtime::Deadline;
@@ -51,9 +51,6 @@ pub trait ToolCaller: Send + Sync + 'static {
         principal: &'a Principal,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, CallFailure>>;
-
-    /// The next calls are for another question of the same message.
-    fn begin_question(&self) {}
 
     /// As [`call`](Self::call), reporting the progress that the server sends.
     fn call_reporting<'a>(

@@ -9,7 +9,7 @@ use troupe_protocol::server::ServerName;
 
 use super::error::ConversationError;
 use super::handle::ConversationsHandle;
-use crate::router::planner::models::NotConnected;
+use crate::chat::models::NotConnected;
 
 impl ConversationsHandle {
     /// Has a conversation use the tools of this virtual server from its next question on; without one, all tools.
@@ -49,7 +49,7 @@ impl ConversationsHandle {
     }
 
     pub(super) fn check_model(&self, name: Option<&str>) -> Result<(), ConversationError> {
-        let models = self.shared.services.router.planner().models();
+        let models = self.shared.services.router.language_models().all();
         match name {
             Some(name) if models.named(name).is_none() => Err(NotConnected::new(name, models.names()).into()),
             _ => Ok(()),

@@ -46,6 +46,8 @@ pub(super) enum ContentName {
     Page(usize),
     /// The result of the call of this number.
     Result(u32),
+    /// What the phrasebook wants to know later.
+    Memo,
 }
 
 #[derive(Clone)]
@@ -66,6 +68,7 @@ impl Contents {
         match name {
             ContentName::Page(step) => format!("{id}/{turn}/page/{step:06}"),
             ContentName::Result(call) => format!("{id}/{turn}/result/{call:06}"),
+            ContentName::Memo => format!("{id}/{turn}/memo"),
         }
     }
 

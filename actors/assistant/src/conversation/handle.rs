@@ -25,12 +25,12 @@ use super::record::{ConversationKind, ConversationRecord, Owner};
 use super::settings::ConversationSettings;
 use super::shared::{ConversationContext, EventReceiver};
 use super::thinking::beginning;
-use super::understanding::DocumentLookup;
+use super::toolbox::ToolboxServices;
+use crate::responder::Responder;
 use crate::router::RouterHandle;
 use crate::screen::Eyes;
 use troupe_cluster::ClusterHandle;
 use troupe_gateway::registry::VirtualServersHandle;
-use troupe_models::reranking::Reranker;
 use troupe_runtime::store::Store;
 use troupe_runtime::{ChildSpec, Intensity, Mailbox, SupervisorSpec, System, trace};
 
@@ -61,10 +61,9 @@ pub struct ConversationServices {
     pub virtual_servers: VirtualServersHandle,
     /// Places conversations on nodes.
     pub cluster: ClusterHandle,
-    /// Whether a caller has documents.
-    pub documents: DocumentLookup,
-    /// Judges which lines of files and notes answer a question.
-    pub reranker: Reranker,
+    /// Stands in for a language model.
+    pub phrasebook: Arc<dyn Responder>,
+    pub for_tools: ToolboxServices,
     pub for_model: ModelServices,
 }
 

@@ -18,7 +18,7 @@ impl ConversationsHandle {
         id: ConversationId,
         history: &[(Speaker, String)],
     ) -> Result<(), WriteError> {
-        if self.shared.services.router.planner().chat().is_none() {
+        if !self.shared.services.router.language_models().is_any() {
             return Ok(());
         }
         let mut bytes = 0;

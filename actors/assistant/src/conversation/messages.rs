@@ -6,12 +6,12 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{CallProgress, Conversation, ConversationSummary, Scope};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::id::{CorrelationId, TurnId};
-use troupe_protocol::language_model::ModelUsage;
 
 use super::caller::CallFailure;
 use super::contents::PreparedContent;
 use super::error::ConversationError;
-use super::state::{Routed, ScreenResult, Thought};
+use super::state::{ModelReply, ScreenResult};
+use crate::responder::Response;
 use troupe_runtime::{Message, Reply};
 
 type Answer<T> = Reply<Result<T, ConversationError>>;
@@ -47,26 +47,20 @@ pub enum ConversationMessage {
         /// Answered when the message is stored.
         reply: Answer<TurnId>,
     },
-    /// The result of routing; nothing if the message does not continue the previous turn.
-    Routed {
-        turn_id: TurnId,
-        routed: Option<Box<Routed>>,
-    },
     /// The screen was read, or could not be.
     Seen {
         turn_id: TurnId,
         /// The content, or why it is unknown.
         seen: Box<ScreenResult>,
     },
-    /// The language model has answered, or requests calls.
-    Thought {
+    /// A responder has answered, or requests calls.
+    Responded {
         turn_id: TurnId,
-        /// What it came to.
-        thought: Box<Thought>,
-        /// What its requests took.
-        usage: Option<Box<ModelUsage>>,
-        /// What it adds to the transcript.
-        page: Option<PreparedContent>,
+        response: Box<Response>,
+        /// Present if that was a language model.
+        model: Option<ModelReply>,
+        /// The model's page of the transcript, or the phrasebook's memo.
+        kept: Option<PreparedContent>,
     },
     /// The server reports the progress of a call.
     CallProgressed {

@@ -31,21 +31,15 @@
 //! - [`messages`], [`error`], [`settings`]
 
 mod actor;
-mod ahead;
 pub mod answer;
 pub mod approval;
 mod asking;
-pub mod attached;
 mod awake;
 pub mod caller;
 mod choosing;
 mod contents;
-mod counted_once;
-mod direct;
 pub mod ephemeral;
 pub mod error;
-pub mod fill;
-mod foreign;
 pub mod handle;
 mod history;
 mod keeper;
@@ -53,14 +47,12 @@ mod kept;
 mod live;
 pub mod messages;
 pub mod model_services;
-pub mod offer;
-mod parts;
 mod placed;
 mod progress;
 mod receiving;
 pub mod record;
 mod replacing;
-mod replies;
+mod responding;
 mod saving;
 mod scope;
 mod searching;
@@ -69,12 +61,10 @@ mod shared;
 pub mod state;
 pub mod storage;
 mod stored;
+mod submission;
 mod telling;
 mod thinking;
-mod thinking_work;
-mod topics;
-mod unclaimed;
-pub mod understanding;
+mod toolbox;
 mod unwritten;
 mod watch;
 mod work;
@@ -94,6 +84,7 @@ pub use shared::EventReceiver;
 pub use state::TurnLimits;
 pub use storage::TREES;
 pub use stored::TurnPosition;
+pub use toolbox::ToolboxServices;
 
 fn now() -> Timestamp {
     Timestamp::from(jiff::Timestamp::now())

@@ -5,7 +5,7 @@ use super::error::ConversationError;
 use super::messages::{ConversationMessage, MessageDetails};
 use super::state::ConversationState;
 use super::unwritten::WRITE_AGAIN_AFTER;
-use super::{attached, now, replacing};
+use super::{now, replacing};
 use troupe_runtime::{ActorError, Context};
 
 impl ConversationActor {
@@ -67,9 +67,9 @@ impl ConversationActor {
                     is_resumed: false,
                 };
                 self.take(turn, ctx);
-                let planner = self.shared.services.router.planner();
-                self.state.lead_by_model(planner.chat().is_some());
-                let effects = attached::noted(self.state.said(&text, now()), attachments);
+                let models = self.shared.services.router.language_models();
+                self.state.lead_by_model(models.is_any());
+                let effects = self.state.said(&text, attachments, now());
                 let effects = replacing::noted(effects, replaces);
                 self.perform(effects, ctx).await;
                 let refusal = self.refusal.take();
@@ -81,29 +81,18 @@ impl ConversationActor {
                     None => Ok(turn_id),
                 });
             }
-            ConversationMessage::Routed { turn_id, routed } if self.is_current(turn_id) => {
-                let effects = match routed {
-                    Some(routed) => {
-                        let mut effects = self.read_ahead(&routed);
-                        effects.extend(self.state.routed(*routed, now()));
-                        effects
-                    }
-                    None => self.state.not_an_answer(),
-                };
-                self.perform(effects, ctx).await;
-            }
             ConversationMessage::Seen { turn_id, seen } if self.is_current(turn_id) => {
-                let effects = self.state.seen(*seen, now());
+                let effects = self.state.seen(*seen);
                 self.perform(effects, ctx).await;
             }
-            ConversationMessage::Thought {
+            ConversationMessage::Responded {
                 turn_id,
-                thought,
-                usage,
-                page,
+                response,
+                model,
+                kept,
             } if self.is_current(turn_id) => {
-                self.store_with_next_step(page);
-                let effects = self.state.thought(*thought, usage, now());
+                self.store_with_next_step(kept);
+                let effects = self.state.responded(*response, model, now());
                 self.perform(effects, ctx).await;
             }
             ConversationMessage::CallProgressed {
@@ -136,9 +125,8 @@ impl ConversationActor {
                 self.break_off(ConversationState::timed_out, ctx).await;
             }
             // Results of a turn that has ended.
-            ConversationMessage::Routed { .. }
-            | ConversationMessage::Seen { .. }
-            | ConversationMessage::Thought { .. }
+            ConversationMessage::Seen { .. }
+            | ConversationMessage::Responded { .. }
             | ConversationMessage::CallProgressed { .. }
             | ConversationMessage::CallEnded { .. }
             | ConversationMessage::TurnTimedOut { .. }

@@ -57,7 +57,7 @@ impl ConversationActor {
         let mut steps = standing(self.shared.trees.steps(self.id)?);
         steps.retain(|step| step.turn_id < first);
         let services = &self.shared.services;
-        let has_model = services.router.planner().chat().is_some();
+        let has_model = services.router.language_models().is_any();
         let state = ConversationState::rebuild(steps).within(services.settings.limits, has_model);
         let before = std::mem::replace(&mut self.state, state);
         Ok(Replaced { before, turns })

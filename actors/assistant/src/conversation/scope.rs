@@ -19,9 +19,9 @@ use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 
 use super::caller::{CallFailure, ToolCaller};
 use super::progress::ProgressReport;
-use crate::router::index::document::ToolDocument;
-use crate::router::planner::Arguments;
 use crate::router::{RouterHandle, ToolLens};
+use crate::tools::Arguments;
+use crate::tools::document::ToolDocument;
 use troupe_gateway::registry::virtual_servers::view;
 use troupe_gateway::registry::{VirtualServer, VirtualServersHandle};
 use troupe_runtime::Deadline;

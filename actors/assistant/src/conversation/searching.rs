@@ -13,8 +13,8 @@ use troupe_protocol::time::Timestamp;
 use super::error::ConversationError;
 use super::handle::ConversationsHandle;
 use super::replacing;
-use crate::router::index::analysis::{self, RepeatedWords};
 use crate::router::index::bm25;
+use crate::words::analysis::{self, RepeatedWords};
 
 /// The latest conversations whose texts are searched; of older ones, the titles.
 const READ_MAX: usize = 1_000;

@@ -20,6 +20,7 @@ use super::messages::ConversationMessage;
 use super::record::ConversationRecord;
 use super::scope;
 use super::storage::ConversationTrees;
+use super::toolbox::TurnTools;
 use crate::router::RouterHandle;
 use troupe_runtime::store::StoreError;
 use troupe_runtime::store::replicated::{TreeChange, TreeFeed};
@@ -89,10 +90,16 @@ impl ConversationContext {
         }
     }
 
+    /// The tools of a person in this scope.
+    pub async fn tools(&self, scope: &Scope, principal: &Principal, deadline: Deadline) -> TurnTools {
+        let (policy, services) = (self.approval_within(scope), self.services.for_tools.clone());
+        TurnTools::new(self.within(scope), policy, principal.clone(), services, deadline).await
+    }
+
     /// Begins to load the reranking model for a person with documents, who will ask soon.
     pub fn load_reranker(&self, principal: &Principal) {
-        if (self.services.documents)(principal, None) {
-            self.services.reranker.start_loading();
+        if (self.services.for_tools.documents)(principal, None) {
+            self.services.for_tools.reranker.start_loading();
         }
     }
 

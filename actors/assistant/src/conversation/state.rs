@@ -8,24 +8,20 @@
 //!
 //! # Layout
 //! - `effect`: what goes in and comes out
-//! - `pending`: what the next message may answer; `reply`: yes, no, and which of several; `corrections`: "I meant Osaka"
 //! - `approval`: calls that wait for a yes
 //! - `sight`: questions about what is on the screen
-//! - `thought`: turns that a language model leads
+//! - `thought`: what follows from a response
 //! - `ending`: the answer made of the calls' outcomes; cancelling
-//! - `reading`: calls behind answers that quote files and tables
+//! - `reading`: calls that have read what an answer says
 //! - `resumption`: turns that were interrupted
 //! - `fold`: the turns, step by step
 //! - here: the way from the question to the calls and their outcomes
 
 mod approval;
-mod corrections;
 mod effect;
 mod ending;
 mod fold;
-mod pending;
 mod reading;
-mod reply;
 mod resumption;
 mod sight;
 mod thought;
@@ -34,22 +30,21 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde_json::Value;
-use troupe_protocol::conversation::{CallProgress, ToolCall, Turn, TurnStatus};
+use troupe_protocol::conversation::{CallProgress, ToolCall, ToolOffer, Turn};
+use troupe_protocol::document::Attachment;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
-use troupe_protocol::routing::Decision;
 use troupe_protocol::time::Timestamp;
 
-use super::answer;
 use super::caller::CallFailure;
-use crate::router::planner::Arguments;
+use crate::tools::form::Submission;
+use crate::tools::results;
+use approval::Waiting;
+pub use effect::Effect;
 use effect::Outcome;
-pub use effect::{Effect, FillTask, PlannedCall, Routed, Thought};
-use pending::Pending;
-pub use reading::{ReadCall, chosen_calls};
-pub(super) use reply::consent;
 use sight::Sight;
 pub use sight::{Glance, ScreenResult};
+pub use thought::ModelReply;
 
 /// Most turns that are kept; the oldest goes when another comes.
 pub const TURNS_MAX: usize = 200;
@@ -143,6 +138,16 @@ impl Running {
         }
     }
 
+    /// Whether a call has failed or was refused. A model's mistakes are no calls.
+    fn has_failures(&self) -> bool {
+        let mut outcomes = self
+            .calls
+            .iter()
+            .filter(|call| !call.is_mistake)
+            .flat_map(|call| &call.outcome);
+        outcomes.any(|outcome| !outcome.is_result)
+    }
+
     fn is_calling(&self) -> bool {
         self.calls.iter().any(|call| call.outcome.is_none())
     }
@@ -163,8 +168,8 @@ impl Running {
 pub struct ConversationState {
     turns: VecDeque<Turn>,
     running: Option<Running>,
-    pending: Option<Pending>,
-    earlier: Arguments,
+    /// The calls that the next message may approve.
+    waiting: Option<Waiting>,
     limits: TurnLimits,
     /// Whether there is a language model to lead turns.
     has_model: bool,
@@ -206,7 +211,7 @@ impl ConversationState {
     }
 
     /// A person sends a message. Only when no turn is running.
-    pub fn said(&mut self, text: &str, at: Timestamp) -> Vec<Effect> {
+    pub fn said(&mut self, text: &str, attachments: Vec<Attachment>, at: Timestamp) -> Vec<Effect> {
         self.running = Some(self.begun_by(text));
         let mut effects = Vec::new();
         if self.turns.len() >= TURNS_MAX
@@ -218,85 +223,34 @@ impl ConversationState {
             text: text.to_owned(),
             replaces: None,
         }));
-        match (
-            self.submission(text),
-            sight::look(text).filter(|_| !self.thinks()),
-        ) {
-            (None, Some(looking)) => effects.extend(looking),
-            _ => effects.extend(self.begin(text, at)),
+        if !attachments.is_empty() {
+            effects.push(Effect::Write(FlowStep::DocumentsAttached { attachments }));
         }
+        effects.extend(self.begin(text, at));
         effects
     }
 
-    /// The message is no reply to the pending question, but a new one.
-    pub fn not_an_answer(&mut self) -> Vec<Effect> {
-        self.pending = None;
-        let Some(turn) = self.running_turn() else {
-            return Vec::new();
-        };
-        if self.thinks() {
-            return vec![self.think()];
+    /// The first thing to do for a message.
+    fn begin(&self, text: &str, at: Timestamp) -> Vec<Effect> {
+        match self.submission(text) {
+            Some(submission) => vec![Effect::Run(Box::new(submission))],
+            None => self.decision(text, at).unwrap_or_else(|| vec![self.think()]),
         }
-        vec![Effect::Route {
-            question: self.meant(&turn.question),
-            context: self.context(),
-        }]
     }
 
-    /// Tool and arguments were chosen, or not.
-    pub fn routed(&mut self, routed: Routed, at: Timestamp) -> Vec<Effect> {
-        let Some(running) = self.running.as_mut() else {
-            return Vec::new();
-        };
-        match routed {
-            Routed::Calls(planned) => {
-                running.notes.extend(planned.iter().flat_map(PlannedCall::notes));
-                let route = |call: &PlannedCall| {
-                    let route = call.route.clone();
-                    Effect::Write(FlowStep::RouteChosen { route })
-                };
-                let mut effects: Vec<Effect> = planned.iter().map(route).collect();
-                effects.extend(self.propose(planned, at));
-                effects
-            }
-            Routed::Said(text) => vec![self.finish(TurnStatus::Answered, text, Vec::new(), None)],
-            Routed::Missing {
-                route,
-                names,
-                question,
-                offer,
-            } => vec![
-                Effect::Write(FlowStep::RouteChosen { route }),
-                self.finish_with_offers(TurnStatus::ArgumentNeeded, question, names, vec![*offer]),
-            ],
-            Routed::Refused { route, reason } => {
-                let problem = Problem::new(Code::ArgumentsInvalid, reason.clone());
-                let text = format!(
-                    "The tool {}/{} was not called, because {reason}.",
-                    route.server, route.tool
-                );
-                vec![
-                    Effect::Write(FlowStep::RouteChosen { route }),
-                    self.finish(TurnStatus::Failed, text, Vec::new(), Some(problem)),
-                ]
-            }
-            Routed::NoCall {
-                route,
-                decision,
-                offered,
-            } => {
-                let text = answer::offers::of_no_call(decision, &offered);
-                let status = if decision == Decision::Ask {
-                    TurnStatus::ArgumentNeeded
-                } else {
-                    TurnStatus::NothingFits
-                };
-                self.unanswered(route, status, text, offered)
-            }
-            Routed::Explained { text, route, offered } => {
-                self.unanswered(route, TurnStatus::NothingFits, text, offered)
-            }
-        }
+    /// The form that a message submits, if it does.
+    fn submission(&self, text: &str) -> Option<Submission> {
+        let offers = || self.turns.iter().flat_map(|turn| &turn.offers);
+        Submission::read(text, |server, tool| {
+            offers().any(|offer| offer.server == server && offer.tool == tool)
+        })
+    }
+
+    /// What the person has asked for with a form: the question for which it was offered, or else the message itself.
+    pub fn request_behind(&self, form: &Submission) -> &str {
+        let is_it = |offer: &ToolOffer| offer.server == form.server && offer.tool == form.tool;
+        let offering = self.turns.iter().rfind(|turn| turn.offers.iter().any(is_it));
+        offering.or(self.turns.back()).map_or("", |turn| &turn.question)
     }
 
     /// The server reports how far a call is. Answers whether the call is still running.
@@ -317,7 +271,7 @@ impl ConversationState {
         let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
             return Vec::new();
         };
-        let outcome = Outcome::of_result(&result, turn, number);
+        let outcome = Outcome::of_result(&result);
         let seen = sight::in_result(turn.calls.get(number as usize), &result);
         let result = kept(result, &outcome.text);
         running.end(number, outcome);
@@ -362,7 +316,7 @@ impl ConversationState {
             .calls
             .iter()
             .any(|call| call.outcome.as_ref().is_some_and(|outcome| outcome.is_unsure));
-        effects.push(match self.thinks() && !is_unsure {
+        effects.push(match !is_unsure && (self.thinks() || !running.has_failures()) {
             true => self.think(),
             false => self.finish_with_outcomes(),
         });
@@ -402,13 +356,6 @@ impl ConversationState {
     }
 }
 
-/// The part of a turn's question that a call answers.
-fn asked(turn: &Turn, number: u32) -> &str {
-    let call = turn.calls.get(number as usize);
-    call.and_then(|call| call.question.as_deref())
-        .unwrap_or(&turn.question)
-}
-
 fn make(number: u32, server: &str, tool: &str, arguments: &Value) -> Effect {
     Effect::Call {
         number,
@@ -426,7 +373,7 @@ fn kept(result: Value, answer: &str) -> Value {
     }
     serde_json::json!({
         "content": [{"type": "text", "text": answer}],
-        "isError": answer::is_error(&result),
+        "isError": results::is_error(&result),
         "_meta": {RESULT_BYTES_KEY: bytes},
     })
 }

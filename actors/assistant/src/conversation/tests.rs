@@ -19,10 +19,10 @@ use troupe_protocol::server::ServerName;
 
 use super::state::ConversationState;
 use super::*;
-use crate::router::planner::Arguments;
 use crate::router::planner::rules::RulesPlanner;
 use crate::router::sources::{LiveServer, ToolChange};
 use crate::router::{RouterHandle, RouterServices, ToolSource};
+use crate::tools::Arguments;
 use troupe_cluster::ClusterHandle;
 use troupe_cluster::testkit::Net;
 use troupe_cluster::testkit::alone;
@@ -35,7 +35,6 @@ use troupe_runtime::{Deadline, Root, System, SystemConfig};
 
 mod documents;
 mod ephemeral;
-mod everyday;
 mod interruptions;
 mod nodes;
 mod replacing;

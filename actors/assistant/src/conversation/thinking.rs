@@ -21,6 +21,7 @@ mod transcript;
 
 use std::sync::Arc;
 
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Turn;
@@ -29,19 +30,18 @@ use troupe_protocol::id::ConversationId;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::routing::Candidate;
 
-use super::approval::ApprovalPolicy;
 use super::contents::Contents;
 use super::model_services::{Introduction, ModelServices};
-use super::state::{TURNS_MAX, Thought};
-use crate::router::RouterHandle;
-use crate::router::planner::Arguments;
-use crate::router::planner::chat::{
+use super::state::TURNS_MAX;
+use crate::chat::{
     ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool, ToolChoice,
 };
+use crate::responder::{Request, Responder, Response, Step};
+use crate::router::RouterHandle;
+use crate::tools::Arguments;
 pub(super) use answer_stream::AnswerStream;
 use budget::Budget;
 pub(super) use budget::beginning;
-pub(super) use consent::REPLY_CHARS_MAX;
 use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL, READ_RESULT, Toolset};
 pub(super) use reading::{Reading, ResultId};
 use system_text::Briefing;
@@ -64,18 +64,19 @@ pub(super) struct Thinking {
     pub models: Vec<Arc<ChatClient>>,
     pub services: ModelServices,
     pub router: RouterHandle,
-    pub policy: ApprovalPolicy,
     pub principal: Principal,
     pub conversation: ConversationId,
     pub contents: Contents,
     /// The last one is running.
-    pub turns: Vec<Turn>,
+    pub turns: Arc<[Turn]>,
     pub instructions: Vec<String>,
     /// The operator's limit for a request.
     pub tokens_max: usize,
     pub answer: AnswerStream,
     /// What the requests have taken so far.
     pub usage: Mutex<Option<ModelUsage>>,
+    /// What the step adds to the transcript.
+    pub page: Mutex<Option<Page>>,
     pub deadline: Deadline,
 }
 
@@ -101,15 +102,24 @@ enum Failure {
     Limited(Box<Problem>),
 }
 
+impl Responder for Thinking {
+    fn respond<'a>(&'a self, request: Request<'a>) -> BoxFuture<'a, Step> {
+        Box::pin(async move { self.think(request).await.into() })
+    }
+
+    fn judge<'a>(&'a self, message: &'a str) -> BoxFuture<'a, Response> {
+        Box::pin(self.consent(message))
+    }
+}
+
 impl Thinking {
-    /// The next step, and what it adds to the transcript.
-    pub async fn think(&self, may_call: bool) -> (Thought, Option<Page>) {
+    async fn think(&self, Request { tools, may_call, .. }: Request<'_>) -> Response {
         let recent = &self.turns[self.turns.len().saturating_sub(TURNS_MAX / 2)..];
         let is_old = |id| self.turns.len() > recent.len() && !recent.iter().any(|turn| turn.id == id);
         // The pages of a replaced turn are removed only after the new turn has begun.
         let counts = |id| self.turns.iter().any(|turn| turn.id == id);
         let stored = Transcript::load(&self.contents, self.conversation, counts, is_old);
-        let tools = Toolset::of(self.router.tools(&self.principal));
+        let tools = Toolset::of(tools.tools().to_vec());
         let briefing = self.briefing(&tools);
         let mut failures = Vec::new();
         for model in &self.models {
@@ -128,7 +138,10 @@ impl Thinking {
                     candidates: Vec::new(),
                 };
                 match self.step(&mut attempt, &briefing, may_call).await {
-                    Ok(thought) => return (thought, Some(attempt.transcript.into_page())),
+                    Ok(response) => {
+                        *self.page.lock() = Some(attempt.transcript.into_page());
+                        return response;
+                    }
                     Err(Failure::Endpoint(EndpointError::TooLong { .. })) if shortened < SHORTENED_MAX => {}
                     Err(failure) => {
                         failures.push((model.name(), failure));
@@ -137,16 +150,15 @@ impl Thinking {
                 }
             }
         }
-        (self.failed(failures), None)
+        self.failed(failures)
     }
 
-    /// Whether the person's message approves the calls that wait.
-    pub async fn judge(&self) -> Thought {
-        let request = consent::request(self.question());
+    async fn consent(&self, message: &str) -> Response {
+        let request = consent::request(message);
         let mut failures = Vec::new();
         for model in &self.models {
             match self.ask(model, &request, &mut |_| ()).await {
-                Ok(reply) => return Thought::Judged(consent::read(&reply.text)),
+                Ok(reply) => return Response::Judged(consent::read(&reply.text)),
                 Err(failure) => failures.push((model.name(), failure)),
             }
         }
@@ -176,7 +188,7 @@ impl Thinking {
         attempt: &mut Attempt<'_>,
         briefing: &Briefing,
         may_call: bool,
-    ) -> Result<Thought, Failure> {
+    ) -> Result<Response, Failure> {
         let has_cut = self
             .catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
             .await;
@@ -221,7 +233,7 @@ impl Thinking {
             // A partial answer is more useful than none.
             Err(Failure::Endpoint(EndpointError::Late)) if !begins && self.deadline.remaining().is_zero() => {
                 let said = self.answer.said() + UNFINISHED;
-                return Ok(Thought::Answered { said });
+                return Ok(Response::Answered { said });
             }
             Err(failure) => return Err(failure),
         };
@@ -237,7 +249,7 @@ impl Thinking {
         fault: Option<String>,
         may_call: bool,
         attempt: &mut Attempt<'_>,
-    ) -> Result<Thought, Failure> {
+    ) -> Result<Response, Failure> {
         let said = self.answer.said();
         // Signatures cover the calls, so they go with calls that are ignored.
         let native = reply.native.filter(|_| may_call || reply.calls.is_empty());
@@ -247,17 +259,17 @@ impl Thinking {
         } else if reply.is_filtered {
             (
                 Vec::new(),
-                Thought::Answered {
+                Response::Answered {
                     said: said + FILTERED,
                 },
             )
         } else if reply.text.trim().is_empty() {
             return has_results
-                .then_some(Thought::Silent { said })
+                .then_some(Response::Silent { said })
                 .ok_or(Failure::Empty);
         } else {
             let said = said + if reply.is_cut_off { AT_TOKEN_LIMIT } else { "" };
-            (Vec::new(), Thought::Answered { said })
+            (Vec::new(), Response::Answered { said })
         };
         let tokens = reply.usage.input_tokens + reply.usage.output_tokens;
         attempt.transcript.entries.push(Entry::Reply(Reply {
@@ -336,14 +348,14 @@ impl Thinking {
         Ok(())
     }
 
-    fn failed(&self, failures: Vec<(&str, Failure)>) -> Thought {
+    fn failed(&self, failures: Vec<(&str, Failure)>) -> Response {
         let said = self.answer.said();
         let is_one = failures.len() == 1;
         let mut causes = Vec::new();
         for (model, failure) in failures {
             causes.push(match failure {
                 Failure::Limited(problem) => {
-                    return Thought::Limited {
+                    return Response::Limited {
                         said,
                         problem: *problem,
                     };
@@ -356,6 +368,6 @@ impl Thinking {
             causes.push("the language model was disconnected".to_owned());
         }
         let note = format!("the built-in rules answered, because {}", causes.join(", and "));
-        Thought::Failed { said, note }
+        Response::Failed { said, note }
     }
 }

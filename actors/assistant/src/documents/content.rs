@@ -14,8 +14,8 @@ use super::handle::DocumentsHandle;
 use super::reading::{Kind, ReadError};
 use super::record::Stage;
 use super::view::Entry;
+use crate::chat::Picture;
 use crate::conversation::model_services::{AttachmentReader, Presented};
-use crate::router::planner::chat::Picture;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::BlobId;
 

@@ -4,23 +4,22 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::Zoned;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{
     CollectionName, DocumentId, FOUND_PASSAGES_DEFAULT, FOUND_PASSAGES_MAX, FoundPassage, Passage,
     SIMILAR_PICTURES_MAX, SimilarPicture,
 };
 
-use super::cited::{self, Candidate, Judgements, PassageText, Readings};
 use super::error::DocumentError;
 use super::handle::{DocumentsHandle, FETCH_WITHIN};
 use super::index::{SearchQuery, Segment, whole};
 use super::meaning::Searched;
+use super::quoting;
 use super::rerank::{self, READ_AGAIN};
 use super::view::Entry;
-use crate::letters;
-use crate::router::index::analysis;
-use crate::thesaurus;
+use crate::words::analysis;
+use crate::words::letters;
+use crate::words::thesaurus;
 use troupe_runtime::Deadline;
 
 /// Longest question, in bytes.
@@ -54,8 +53,6 @@ pub struct Search {
 pub struct SearchResult {
     /// The best first.
     pub passages: Vec<FoundPassage>,
-    /// How well statements of the passages answer; empty without a reranking model. [`cited::answer`] uses them.
-    pub judgements: Judgements,
 }
 
 /// A document with its segment, if this node has loaded the segment.
@@ -128,62 +125,24 @@ impl DocumentsHandle {
                 });
             }
         }
-        let mut judgements = Judgements::on(Zoned::now().date());
-        let asked = cited::as_written(search.text.trim(), &passages);
         if is_read_again {
-            judgements = self
-                .read_again(&asked, &mut passages, read_again, &judgements)
+            self.read_again(search.text.trim(), &mut passages, read_again)
                 .await;
-            if !judgements.is_empty() {
-                // The limit must not remove the answer.
-                cited::put_quoted_first(&asked, &mut passages, &judgements);
-            }
             passages.truncate(limit);
         }
-        cited::put_quoted_first(&asked, &mut passages, &judgements);
-        Ok(SearchResult { passages, judgements })
+        Ok(SearchResult { passages })
     }
 
-    /// Reranks the best passages by how well their statements answer; `count` says how many. Without a reranking model, the order stays.
-    /// `before`: the judgements without the model.
-    async fn read_again(
-        &self,
-        question: &str,
-        passages: &mut [FoundPassage],
-        count: usize,
-        before: &Judgements,
-    ) -> Judgements {
-        let count = passages.len().min(count);
-        let (best, rest) = passages.split_at_mut(count);
-        let candidates = cited::candidates(question, best.iter().map(PassageText::from));
-        if candidates.is_empty() {
-            return before.clone();
-        }
+    /// Reranks the best passages by how well their statements answer; `count` says how many.
+    async fn read_again(&self, question: &str, passages: &mut [FoundPassage], count: usize) {
+        let (best, rest) = passages.split_at_mut(passages.len().min(count));
+        let candidates = quoting::candidates(best.iter().map(|found| found.passage.text.as_str()));
         let texts = candidates
             .iter()
             .map(|candidate| candidate.text.clone())
             .collect();
-        let reranker = &self.shared.reranker;
-        // The time for loading the model does not count.
-        let loaded = reranker.loaded().await;
-        let deadline = Deadline::within(READ_WITHIN);
-        let judged = match loaded {
-            Ok(()) => reranker.judge(question, texts, READ_WITHIN).await,
-            Err(error) => Err(error),
-        };
-        match judged {
-            Ok(Some(mut logits)) => {
-                let readings = Readings::of(question, best);
-                let translations = readings.translations();
-                self.judge_translated(question, translations, &candidates, &mut logits, deadline)
-                    .await;
-                let mut judgements = before.with(question, best, &candidates, &logits);
-                let further = readings.further();
-                if !further.is_empty() && !cited::is_answered(question, best, &judgements) {
-                    self.judge_translated(question, &further, &candidates, &mut logits, deadline)
-                        .await;
-                    judgements = before.with(question, best, &candidates, &logits);
-                }
+        match self.shared.reranker.judge(question, texts, READ_WITHIN).await {
+            Ok(Some(logits)) => {
                 let scores: Vec<f32> = best.iter().map(|found| found.score).collect();
                 for (found, score) in best.iter_mut().zip(rerank::scores(&scores, &candidates, &logits)) {
                     found.score = score;
@@ -192,49 +151,9 @@ impl DocumentsHandle {
                 for found in rest {
                     found.score = rerank::unread(found.score);
                 }
-                judgements
             }
-            Ok(None) => before.clone(),
-            Err(error) => {
-                tracing::warn!(%error, "reranking failed; passages keep their order");
-                before.clone()
-            }
-        }
-    }
-
-    /// Judges the statements beside translations of the question. The higher logit counts.
-    async fn judge_translated(
-        &self,
-        question: &str,
-        translations: &[String],
-        candidates: &[Candidate],
-        logits: &mut [f32],
-        deadline: Deadline,
-    ) {
-        for translated in translations {
-            let reworded = cited::reworded(question, translated, candidates);
-            let texts = reworded.iter().filter_map(|at| candidates.get(*at));
-            let texts: Vec<String> = texts.map(|candidate| candidate.text.clone()).collect();
-            if texts.is_empty() {
-                continue;
-            }
-            let judged = self
-                .shared
-                .reranker
-                .judge(translated, texts, deadline.remaining());
-            match judged.await {
-                Ok(judged) => {
-                    for (at, judged) in reworded.into_iter().zip(judged.unwrap_or_default()) {
-                        if let Some(logit) = logits.get_mut(at) {
-                            *logit = logit.max(judged);
-                        }
-                    }
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "reranking failed; one translation of the question is ignored");
-                    return;
-                }
-            }
+            Ok(None) => {}
+            Err(error) => tracing::warn!(%error, "reranking failed; passages keep their order"),
         }
     }
 
@@ -333,13 +252,10 @@ impl DocumentsHandle {
         let embedder = &self.shared.tools.embedder;
         let vectors = embedder.embed_question(&[text.to_owned()], VECTOR_WITHIN).await;
         let vector = vectors.ok().and_then(|vectors| vectors.into_iter().next());
-        let written_out = cited::terms_of_abbreviations(text);
         let in_english_letters = letters::in_english_letters(text);
         let terms = analysis::terms(text);
         let foreign = terms.iter().flat_map(|term| thesaurus::foreign(term));
         SearchQuery::new(text, vector.as_deref())
-            .or_nouns(cited::described_nouns(text))
-            .or_nouns(written_out.iter().map(String::as_str))
             .or_nouns(foreign.copied())
             .or_nouns(in_english_letters.iter().map(String::as_str))
     }

@@ -17,7 +17,6 @@ use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
 use super::record::{CollectionRecord, DocumentRecord, DocumentTrees};
 use super::sql::Databases;
-use super::table_cache::TableCache;
 use super::view::{Entry, Segments, View};
 use super::work::{ReadPicture, Tools};
 use troupe_cluster::ClusterHandle;
@@ -53,7 +52,6 @@ pub(super) struct DocumentsContext {
     pub passages: Arc<dyn PassageIndex>,
     pub reranker: Reranker,
     pub cluster: ClusterHandle,
-    pub tables: TableCache,
     pub databases: Databases,
     pub view: ArcSwap<View>,
     /// Notified with each new view.
@@ -137,7 +135,6 @@ impl DocumentsHandle {
             passages,
             reranker,
             cluster,
-            tables: TableCache::default(),
             databases: Databases::default(),
             view: ArcSwap::from_pointee(view),
             changes: watch::Sender::new(()),

@@ -1,7 +1,7 @@
 //! Reranking: where there is a model for it, it judges the statements of the best passages together with the question. A passage that was
 //! found by its words and its meaning need not answer. It counts as much as its best statement. Pure.
 
-use super::cited::Candidate;
+use super::quoting::Candidate;
 
 /// Passages whose statements are judged.
 pub const READ_AGAIN: usize = 12;

@@ -11,11 +11,11 @@ use tokio::time::timeout_at;
 use troupe_protocol::access::Principal;
 
 use super::index::dense::QuantizedVector;
-use super::index::document::{ContentHash, ServerDocument};
 use super::index::{TOOLS_MAX, ToolIndex, Vectors};
 use super::messages::{RouterContext, RouterHandle, RouterMessage};
 use super::sources::AccountTools;
 use super::state::document;
+use crate::tools::document::{ContentHash, ServerDocument};
 use troupe_runtime::Deadline;
 
 /// Timeout for the lists of a person's accounts, including the start of their processes.

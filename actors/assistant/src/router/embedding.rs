@@ -10,9 +10,9 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 
 use super::index::dense::QuantizedVector;
-use super::index::document::ContentHash;
 use super::index::{Catalog, Vectors};
 use super::storage::{RouterStorage, WorkShare};
+use crate::tools::document::ContentHash;
 use troupe_models::embedding::{EmbedError, Embedder};
 
 /// Vectors that are written and handed over together.

@@ -1,4 +1,4 @@
-//! The router's messages, and the handle that finds tools and routes questions.
+//! The router's messages, and the handle that finds tools.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,16 +13,13 @@ use troupe_protocol::server::ServerName;
 
 use super::accounts::PersonalIndexes;
 use super::index::dense::QuantizedVector;
-use super::index::document::{ContentHash, ToolDocument};
 use super::index::meaning::QuestionTexts;
 use super::index::{Catalog, Query, ToolIndex, Vectors};
-use super::planner::rules::RulesPlanner;
-use super::planner::{PlanContext, Planner};
-use super::route::{self, RouteRequest, Routing};
 use super::selection::{self, Ranked};
 use super::sources::{ToolChange, ToolSource};
-use super::wording::{search_text, spelling};
-use crate::builtin::general;
+use crate::chat::connected::ConnectedModels;
+use crate::tools::document::{ContentHash, ToolDocument};
+use crate::tools::general;
 use troupe_models::embedding::Embedder;
 use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 
@@ -112,7 +109,7 @@ impl Message for RouterMessage {
 pub(super) struct RouterContext {
     pub index: ArcSwap<ToolIndex>,
     pub embedder: Embedder,
-    pub planner: Arc<dyn Planner>,
+    pub language_models: Arc<ConnectedModels>,
     pub policy: ToolPolicy,
     pub tool_prior: ToolPriorFn,
     pub servers: Arc<dyn ToolSource>,
@@ -122,15 +119,13 @@ pub(super) struct RouterContext {
     pub mailbox: Mailbox<RouterMessage>,
 }
 
-/// Finds tools and routes questions. Cheap to clone; searches do not wait for the actor.
+/// Finds tools. Cheap to clone; searches do not wait for the actor.
 #[derive(Clone)]
 pub struct RouterHandle {
     pub(super) shared: Arc<RouterContext>,
     /// Replaces the shared index: see [`with_accounts_of`](Self::with_accounts_of).
     pub(super) personal: Option<Arc<ToolIndex>>,
     pub(super) lens: Option<Arc<dyn ToolLens>>,
-    /// Whether rules fill in arguments, whatever else could.
-    pub(super) by_rules: bool,
 }
 
 impl std::fmt::Debug for RouterHandle {
@@ -146,15 +141,6 @@ impl RouterHandle {
     pub fn through(&self, lens: Arc<dyn ToolLens>) -> Self {
         Self {
             lens: Some(lens),
-            ..self.clone()
-        }
-    }
-
-    /// The same router, which fills arguments by rules instead of a language model, as that takes seconds.
-    #[must_use]
-    pub fn by_rules(&self) -> Self {
-        Self {
-            by_rules: true,
             ..self.clone()
         }
     }
@@ -183,34 +169,11 @@ impl RouterHandle {
         ranked.iter().map(selection::Ranked::to_match).collect()
     }
 
-    /// Chooses a tool for a question and fills its arguments.
-    pub async fn route(
-        &self,
-        question: &str,
-        context: &PlanContext,
-        principal: &Principal,
-        deadline: Deadline,
-    ) -> Routing {
-        let now = jiff::Zoned::now();
-        let search_text = {
-            let index = self.index();
-            search_text::of(question, &now, |word| index.knows(word))
-        };
-        let ranked = self.ranked(&search_text, principal, RANKED_MAX, deadline).await;
+    /// The tools among which one is chosen for a question, best first.
+    pub async fn choices(&self, question: &str, principal: &Principal, deadline: Deadline) -> Vec<Ranked> {
+        let ranked = self.ranked(question, principal, RANKED_MAX, deadline).await;
         // Where a call may change something, which of two accounts is meant is for the person to say.
-        let ranked = selection::join_twins(ranked, |first, twin| !first.is_tied_with(twin));
-        let request = RouteRequest {
-            question,
-            search_text: &search_text,
-            context,
-            now: &now,
-            within: deadline.remaining(),
-        };
-        let planner: &dyn Planner = match self.by_rules {
-            true => &RulesPlanner,
-            false => &*self.shared.planner,
-        };
-        route::choose(ranked, request, planner).await
+        selection::join_twins(ranked, |first, twin| !first.is_tied_with(twin))
     }
 
     /// Whether a tool uses this word.
@@ -218,14 +181,8 @@ impl RouterHandle {
         self.index().knows(word)
     }
 
-    /// A question with typing errors corrected, but for the words that tools use.
-    pub fn corrected(&self, question: &str) -> String {
-        let index = self.index();
-        spelling::corrected(question, |word| index.knows(word)).into_owned()
-    }
-
-    pub fn planner(&self) -> &Arc<dyn Planner> {
-        &self.shared.planner
+    pub fn language_models(&self) -> &ConnectedModels {
+        &self.shared.language_models
     }
 
     /// A tool by its names, if the principal may use it.
@@ -341,7 +298,7 @@ impl RouterHandle {
                 tools_embedded: tools_embedded as u32,
             },
             model: (*self.shared.embedder.status()).clone(),
-            planner: self.shared.planner.kind(),
+            planner: self.shared.language_models.planner(),
         }
     }
 

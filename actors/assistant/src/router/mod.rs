@@ -1,4 +1,4 @@
-//! From a question to a tool: the index, the selection, the planner, and the actor that keeps the index following the
+//! From a question to the tools that match it: the index, the ranking, and the actor that keeps the index following the
 //! registry.
 //!
 //! State is **cached**: the index is built from what live servers say, the vectors from their texts; both are kept for all
@@ -8,21 +8,15 @@
 //! # Layout
 //! - [`index`]: what is known of the tools, and the signals of each for a question. Pure
 //! - [`selection`]: fusion, confidence, decision. Pure
-//! - [`planner`]: fills a tool's arguments from the question
-//! - [`route`]: the choice: ranking, what can be filled, decision, arguments
 //! - [`state`]: what happens when servers come, go and change. Pure
 //! - [`sources`]: where servers and tools are learned from; [`node_servers`]: the node's own
 //! - [`storage`]: the replicated tools and vectors; `recall`: how the actor reads and writes them; `embedding`: computes missing
 //!   vectors
 //! - `accounts`: the private index of each person with accounts at servers
 //! - [`outcomes`]: what came of calls; [`tool_prior`]: that, and how servers fare
-//! - [`tool_effect`]: whether a tool may change something; [`wording`]: everyday English
 //! - [`messages`]: the actor's messages, and the handle
 //! - [`bench`]: `troupe bench routing`
 //! - here: the actor
-//!
-//! The router decides whether a tool fits, by the calibrated score of the index; the planner only fills in arguments.
-//! A missing required argument is asked for, never guessed.
 
 mod accounts;
 pub mod bench;
@@ -31,16 +25,12 @@ pub mod index;
 pub mod messages;
 pub mod node_servers;
 pub mod outcomes;
-pub mod planner;
 mod recall;
-pub mod route;
 pub mod selection;
 pub mod sources;
 pub mod state;
 pub mod storage;
-pub mod tool_effect;
 pub mod tool_prior;
-pub mod wording;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -59,10 +49,10 @@ pub use node_servers::NodeServers;
 pub use sources::ToolSource;
 pub use storage::{KeptTools, RouterStorage, WorkShare};
 
+use crate::chat::connected::ConnectedModels;
+use crate::tools::document::ToolDocument;
 use embedding::{Embedded, Embedding};
-use index::document::ToolDocument;
 use messages::RouterContext;
-use planner::Planner;
 use sources::ToolChange;
 use state::{Effect, Recall, RouterState};
 use troupe_models::embedding::Embedder;
@@ -99,7 +89,7 @@ pub struct RouterServices {
     pub embedder: Embedder,
     /// What all nodes remember; without it tools are read and vectors computed again after each start.
     pub kept: Option<RouterStorage>,
-    pub planner: Arc<dyn Planner>,
+    pub language_models: Arc<ConnectedModels>,
     /// Who may use what.
     pub policy: ToolPolicy,
     /// What speaks for a tool besides the question.
@@ -111,9 +101,9 @@ impl RouterHandle {
     pub fn build(system: &System, path: ActorPath, services: RouterServices) -> (Self, ChildSpec) {
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
         let shared = Arc::new(RouterContext {
-            index: ArcSwap::from_pointee(RouterState::new([crate::builtin::document()]).build()),
+            index: ArcSwap::from_pointee(RouterState::new([crate::tools::builtin::document()]).build()),
             embedder: services.embedder.clone(),
-            planner: Arc::clone(&services.planner),
+            language_models: Arc::clone(&services.language_models),
             policy: Arc::clone(&services.policy),
             tool_prior: Arc::clone(&services.tool_prior),
             servers: Arc::clone(&services.servers),
@@ -129,7 +119,6 @@ impl RouterHandle {
             shared,
             personal: None,
             lens: None,
-            by_rules: false,
         };
         (handle, spec)
     }
@@ -161,7 +150,7 @@ struct Router {
 
 impl Router {
     fn new(services: RouterServices, shared: Arc<RouterContext>) -> Self {
-        let state = RouterState::new([crate::builtin::document()]);
+        let state = RouterState::new([crate::tools::builtin::document()]);
         Self {
             services,
             shared,
@@ -398,8 +387,8 @@ impl Actor for Router {
             "tools": self.state.tools_count(),
             "vectors": self.state.vectors_count(),
             "model": self.services.embedder.status().state,
-            "planner": self.services.planner.kind(),
-            "endpoint": self.services.planner.chat().map(|client| client.totals()),
+            "planner": self.services.language_models.planner(),
+            "endpoint": self.services.language_models.all().all.first().map(|client| client.totals()),
             "unreadable": unreadable,
         })
     }

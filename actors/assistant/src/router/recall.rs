@@ -10,11 +10,11 @@ use std::time::Duration;
 use troupe_protocol::server::ServerName;
 
 use super::index::Catalog;
-use super::index::document::ServerDocument;
 use super::sources::ToolChange;
 use super::state::Recall;
 use super::storage::KeptTools;
 use super::{Router, RouterMessage, tell, work};
+use crate::tools::document::ServerDocument;
 use troupe_runtime::Context;
 use troupe_runtime::store::replicated::nudge;
 

@@ -12,9 +12,9 @@ use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
 
 use super::index::dense::QuantizedVector;
-use super::index::document::{ContentHash, ServerDocument, ToolDocument, ToolHints};
 use super::index::{Catalog, TOOLS_MAX, ToolIndex, Vectors};
 use super::sources::LiveServer;
+use crate::tools::document::{ContentHash, ServerDocument, ToolDocument, ToolHints};
 
 /// The pause after the first failure to read a server's tools; doubles with each further one.
 const RETRY_FIRST: Duration = Duration::from_secs(2);

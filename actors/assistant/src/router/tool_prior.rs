@@ -4,8 +4,8 @@
 use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
 
-use super::index::document::ToolDocument;
 use super::outcomes::Outcomes;
+use crate::tools::document::ToolDocument;
 use troupe_gateway::health::HealthHandle;
 
 /// From this latency on a server is slow, in milliseconds; there it loses half of what a degraded one does.

@@ -9,12 +9,10 @@
 //! - [`reader`]: what is written in a picture: by the node's own models, or a Glazyr runtime
 //! - [`observation`] → [`redaction`] → [`context`], with [`words`]: from the observation to the context. Pure
 //! - [`payload`]: what tools that see answer; [`domains`]: whose pages are looked at. Pure
-//! - [`question`], [`answer`]: questions that a context itself answers. Pure
 //! - [`state`], [`messages`], `joint`, `looking`, here: the connector; [`frames`]: pictures as blobs
 //!
 //! State: cached; what people send is replicated, pictures are local.
 
-pub mod answer;
 pub mod cdp;
 pub mod context;
 pub mod domains;
@@ -25,7 +23,6 @@ mod looking;
 pub mod messages;
 pub mod observation;
 pub mod payload;
-pub mod question;
 pub mod reader;
 pub mod redaction;
 pub mod servers;

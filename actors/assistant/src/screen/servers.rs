@@ -11,11 +11,11 @@ use troupe_protocol::time::Timestamp;
 
 use super::payload::{self, PayloadError};
 use super::source::{Look, Sighting, Source, SourceError};
-use crate::builtin::SERVER_NAME;
 use crate::conversation::{CallFailure, ToolCaller};
 use crate::router::RouterHandle;
-use crate::router::index::document::ToolDocument;
-use crate::router::planner::Arguments;
+use crate::tools::Arguments;
+use crate::tools::SERVER_NAME;
+use crate::tools::document::ToolDocument;
 use troupe_runtime::Deadline;
 
 /// The name of this source.
@@ -183,7 +183,7 @@ mod tests {
     use troupe_protocol::error::Problem;
 
     use super::*;
-    use crate::router::index::document::ToolHints;
+    use crate::tools::document::ToolHints;
 
     fn tool(name: &str, description: &str, required: &[&str], read_only: bool) -> ToolDocument {
         ToolDocument {

@@ -82,7 +82,7 @@ async fn change_language_models(
     get, path = "/api/v1/language-models", tag = "conversations", responses((status = 200, body = Page<ModelChoice>))
 )]
 async fn list_language_models(State(state): State<EdgeState>) -> Json<Page<ModelChoice>> {
-    let models = state.router.planner().models();
+    let models = state.router.language_models().all();
     let choices = models.all.iter().enumerate().map(|(place, model)| ModelChoice {
         name: model.name().to_owned(),
         is_default: place == 0,

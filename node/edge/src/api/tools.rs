@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use axum::{Json, extract::State};
 use http::StatusCode;
 use serde::Deserialize;
-use troupe_actors::{router::index::document::ToolDocument, runtime::Deadline};
+use troupe_actors::{runtime::Deadline, tools::document::ToolDocument};
 use troupe_protocol::{
     access::Role,
     api::{Page, ToolListing},

@@ -1,6 +1,6 @@
 //! Requests of this node to each language model, since the model was connected or changed.
 
-use troupe_actors::{pipeline::endpoint::usage::EndpointTotals, router::planner::models::LanguageModels};
+use troupe_actors::{chat::models::LanguageModels, pipeline::endpoint::usage::EndpointTotals};
 use troupe_protocol::metric::{MetricKind, MetricValue};
 
 use super::{Figures, label};

@@ -68,7 +68,7 @@ pub async fn gather(state: &EdgeState) -> Vec<MetricFamily> {
     servers(&mut figures, state);
     calls::add(&mut figures, &state.upstreams.gate().meter().figures());
     endpoints(&mut figures, state);
-    language_models::add(&mut figures, &state.router.planner().models());
+    language_models::add(&mut figures, &state.router.language_models().all());
     certificate(&mut figures, state);
     cluster::add(&mut figures, &cluster);
     let directory = state.system.directory();

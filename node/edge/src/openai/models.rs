@@ -68,7 +68,7 @@ fn all(state: &EdgeState, caller: &Caller) -> Vec<Model> {
         Model::new(server.name.as_str(), created)
     });
     models.extend(chats);
-    for name in state.router.planner().models().names() {
+    for name in state.router.language_models().all().names() {
         let id = match is_taken(state, name) {
             true => format!("{ROUTER}/{name}"),
             false => name.to_owned(),
@@ -123,7 +123,7 @@ pub fn select(state: &EdgeState, model: &str) -> Answer<Selection> {
         );
         return Err(Refusal::at("model", reason));
     }
-    let connected = state.router.planner().models();
+    let connected = state.router.language_models().all();
     if connected.named(model).is_some() {
         return selection(Scope::All, Some(model));
     }
@@ -150,7 +150,7 @@ fn is_taken(state: &EdgeState, name: &str) -> bool {
 }
 
 fn no_model(state: &EdgeState, model: &str) -> Refusal {
-    let connected = state.router.planner().models();
+    let connected = state.router.language_models().all();
     let known: Vec<&str> = [ROUTER].into_iter().chain(connected.names()).collect();
     Refusal::no_model(model, &known)
 }

@@ -11,10 +11,44 @@ use troupe_protocol::text::escape_markdown;
 use troupe_protocol::time::Timestamp;
 
 use super::effect::Outcome;
-use super::pending::Pending;
-use super::{ConversationState, Effect, PlannedCall, Running, RunningCall, reply};
+use super::{ConversationState, Effect, Running, RunningCall};
 use crate::conversation::answer;
 use crate::conversation::approval::FORBIDDEN;
+use crate::responder::{Ending, PlannedCall};
+
+/// A longer message says more than yes or no.
+const REPLY_CHARS_MAX: usize = 200;
+
+/// Calls that wait for an approval, and their choices.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Waiting {
+    pub request: ApprovalRequest,
+    pub routes: Vec<Route>,
+}
+
+impl Waiting {
+    pub fn after(turn: &Turn) -> Option<Self> {
+        Some(Self {
+            request: turn
+                .approval
+                .clone()
+                .filter(|_| turn.status == TurnStatus::ApprovalNeeded)?,
+            routes: turn.route.iter().chain(&turn.further_routes).cloned().collect(),
+        })
+    }
+}
+
+impl Running {
+    pub(super) fn note_replaced<'a>(&mut self, calls: impl IntoIterator<Item = &'a ProposedCall>) {
+        for note in calls
+            .into_iter()
+            .flat_map(|call| &call.replaces)
+            .map(answer::of_replaced)
+        {
+            self.notes.extend((!self.notes.contains(&note)).then_some(note));
+        }
+    }
+}
 
 impl RunningCall {
     pub(super) fn refused(call: &ProposedCall, problem: &Problem) -> Self {
@@ -24,7 +58,7 @@ impl RunningCall {
             is_mistake: is(Code::ArgumentsInvalid) || is(Code::ToolNotFound),
             outcome: Some(Outcome {
                 text: answer::of_refusal(call, problem),
-                is_sentence: false,
+                is_result: false,
                 // Who says no has been understood.
                 has_failed: !is_denied,
                 is_unsure: false,
@@ -36,32 +70,11 @@ impl RunningCall {
 }
 
 impl ConversationState {
-    /// The state of a turn that begins with this message. If the message replaces a question for approval instead of answering it, the
-    /// answer names the calls that were not made. If it corrects a request, the answer names the calls that were made for that request.
+    /// The state of a turn that begins with this message. Unless the message decides on the calls that wait, the answer names them.
     pub(super) fn begun_by(&self, text: &str) -> Running {
-        let request = match &self.pending {
-            Some(Pending::Approval { request, .. })
-                if reply::consent(text).is_none() && self.submission(text).is_none() =>
-            {
-                request
-            }
-            Some(Pending::Approval { request, .. }) if reply::consent(text) == Some(true) => {
-                let replaced = request.calls.iter().filter_map(|call| call.replaces.as_ref());
-                return Running {
-                    notes: replaced.map(answer::of_replaced).collect(),
-                    ..Running::default()
-                };
-            }
-            _ => {
-                let approved = self.corrected(text).map(|corrected| corrected.approved());
-                let approved = approved.filter(|calls| !calls.is_empty());
-                let note =
-                    approved.map(|calls| format!("before your correction, I called {}", calls.join(", ")));
-                return Running {
-                    notes: note.into_iter().collect(),
-                    ..Running::default()
-                };
-            }
+        let Some(Waiting { request, .. }) = self.waiting.as_ref().filter(|_| self.submission(text).is_none())
+        else {
+            return Running::default();
         };
         let calls = request.calls.iter().filter(|call| call.needs_approval);
         let names = calls.map(|call| format!("{}/{}", call.server, escape_markdown(&call.tool)));
@@ -72,6 +85,16 @@ impl ConversationState {
                 names.join(", ")
             )),
             ..Running::default()
+        }
+    }
+
+    /// What follows from a message that may decide on the calls that wait. Clients send exactly `yes` or `no`.
+    pub(super) fn decision(&self, text: &str, at: Timestamp) -> Option<Vec<Effect>> {
+        let waiting = self.waiting.as_ref()?;
+        let is_new = self.running.as_ref().is_some_and(|running| running.replies == 0);
+        match text {
+            "yes" | "no" => Some(self.decided(waiting, text == "yes", at)),
+            _ => (is_new && text.chars().count() <= REPLY_CHARS_MAX).then(|| vec![Effect::Judge]),
         }
     }
 
@@ -138,20 +161,28 @@ impl ConversationState {
     }
 
     fn ask(&self, calls: Vec<ProposedCall>, at: Timestamp) -> [Effect; 2] {
-        let text = answer::of_approval(&calls);
+        let mut asking = self.running.clone().unwrap_or_default();
+        if self
+            .waiting
+            .as_ref()
+            .is_some_and(|waiting| waiting.request.calls == calls)
+        {
+            asking.undecided = None;
+        }
+        asking.note_replaced(&calls);
+        let ending = Ending::new(TurnStatus::ApprovalNeeded, answer::of_approval(&calls));
         let expires_ms = self.limits.approval_expires_after.as_millis() as i64;
         let expires_at = Timestamp::from_unix_ms(at.unix_ms() + expires_ms);
         [
             Effect::Write(FlowStep::ApprovalRequested { calls, expires_at }),
-            self.finish(TurnStatus::ApprovalNeeded, text, Vec::new(), None),
+            asking.end_with(ending),
         ]
     }
 
     /// The person has approved or denied the calls.
     pub(super) fn decided(
         &self,
-        request: &ApprovalRequest,
-        routes: &[Route],
+        Waiting { request, routes }: &Waiting,
         is_approved: bool,
         at: Timestamp,
     ) -> Vec<Effect> {

@@ -10,12 +10,13 @@ use troupe_protocol::id::{CorrelationId, TurnId};
 use troupe_protocol::routing::Route;
 use troupe_protocol::time::Timestamp;
 
+use super::approval::Waiting;
 use super::effect::Outcome;
-use super::pending::Pending;
 use super::sight::{Glance, Sight};
 use super::{ConversationState, RunningCall, TURNS_MAX};
-use crate::conversation::{answer, attached, replacing, topics};
+use crate::conversation::{answer, replacing};
 use crate::screen::Want;
+use crate::tools::{SERVER_NAME, results};
 
 impl ConversationState {
     /// The state that these steps lead to.
@@ -46,7 +47,6 @@ impl ConversationState {
             ..
         } = event;
         if let FlowStep::UserQueryReceived { text, replaces } = step {
-            self.earlier.extend(topics::named_directory(&text));
             let turn = new_turn(turn_id, correlation_id, at, text);
             self.turns.push_back(Turn { replaces, ..turn });
             return;
@@ -55,11 +55,9 @@ impl ConversationState {
             return;
         };
         let mut running = self.running.as_mut();
-        if let Some(running) = running
-            .as_mut()
-            .filter(|_| is_decision(&step, self.pending.as_ref()))
-        {
+        if let Some((running, call)) = running.as_mut().zip(decided(&step, self.waiting.as_ref())) {
             running.undecided = None;
+            running.note_replaced(matches!(step, FlowStep::McpCallStarted { .. }).then_some(call));
         }
         match step {
             FlowStep::DocumentsAttached { attachments } => turn.attachments = attachments,
@@ -93,11 +91,6 @@ impl ConversationState {
                 in_turn,
             } => {
                 turn.status = TurnStatus::Calling;
-                if turn.route.is_some()
-                    && let Some(values) = arguments.as_object()
-                {
-                    self.earlier.extend(values.clone());
-                }
                 turn.calls.push(ToolCall {
                     started_at: Some(at),
                     ..new_call(server, tool, arguments, question)
@@ -114,8 +107,8 @@ impl ConversationState {
                 result,
                 duration_ms,
             } => {
-                let outcome = Outcome::of_result(&result, turn, number);
-                if let Some(confidence) = answer::confidence(&result) {
+                let outcome = Outcome::of_result(&result);
+                if let Some(confidence) = results::confidence(&result) {
                     rate_search(turn, number, confidence);
                 }
                 if let Some(call) = turn.calls.get_mut(number as usize) {
@@ -145,9 +138,9 @@ impl ConversationState {
             FlowStep::AnswerReady {
                 status,
                 text,
-                missing,
                 problem,
                 offers,
+                ..
             } => {
                 turn.status = status;
                 turn.offers = offers;
@@ -155,7 +148,7 @@ impl ConversationState {
                 turn.problem = problem;
                 turn.duration_ms = Some(at.unix_ms().saturating_sub(turn.at.unix_ms()).max(0) as u64);
                 self.running = None;
-                self.pending = Pending::after(turn, missing, self.pending.take());
+                self.waiting = Waiting::after(turn);
             }
             FlowStep::GlazyrContextRequested { want, max_age_ms } => {
                 if let Some(running) = running {
@@ -167,13 +160,13 @@ impl ConversationState {
             }
             FlowStep::ContextReady(context) => {
                 if let Some(running) = running {
-                    running.sight = Sight::Had(Some((context.clone(), at)));
+                    running.sight = Sight::Had;
                 }
                 turn.screen = Some(context);
             }
             FlowStep::ContextFailed { problem } => {
                 if let Some(running) = running {
-                    running.sight = Sight::Had(None);
+                    running.sight = Sight::Had;
                     running.notes.push(problem.detail);
                 }
             }
@@ -186,7 +179,7 @@ impl Outcome {
     pub fn of_failure(call: &ToolCall, problem: Problem, is_unsure: bool) -> Self {
         Self {
             text: answer::of_failure(&call.server, &call.tool, &problem, is_unsure),
-            is_sentence: false,
+            is_result: false,
             has_failed: true,
             is_unsure,
             problem: Some(problem),
@@ -194,8 +187,8 @@ impl Outcome {
     }
 }
 
-/// Whether a step makes or refuses a call that waited for an approval.
-fn is_decision(step: &FlowStep, pending: Option<&Pending>) -> bool {
+/// The call that waited for an approval, if this step makes or refuses it.
+fn decided<'a>(step: &FlowStep, waiting: Option<&'a Waiting>) -> Option<&'a ProposedCall> {
     let decided = match step {
         FlowStep::McpCallStarted {
             server,
@@ -204,11 +197,11 @@ fn is_decision(step: &FlowStep, pending: Option<&Pending>) -> bool {
             ..
         } => (server, tool, arguments),
         FlowStep::McpCallRefused { call, .. } => (&call.server, &call.tool, &call.arguments),
-        _ => return false,
+        _ => return None,
     };
     let is_it =
-        |call: &ProposedCall| call.needs_approval && (&call.server, &call.tool, &call.arguments) == decided;
-    matches!(pending, Some(Pending::Approval { request, .. }) if request.calls.iter().any(is_it))
+        |call: &&ProposedCall| call.needs_approval && (&call.server, &call.tool, &call.arguments) == decided;
+    waiting?.request.calls.iter().find(is_it)
 }
 
 /// The same choice made again after an interruption is one choice.
@@ -228,7 +221,7 @@ fn add_route(turn: &mut Turn, route: Route) {
 /// The choice to search documents is as certain as the answer that the search has found.
 fn rate_search(turn: &mut Turn, number: u32, confidence: f32) {
     let call = turn.calls.get(number as usize);
-    let Some(call) = call.filter(|call| attached::is_search(&call.server, &call.tool)) else {
+    let Some(call) = call.filter(|call| call.server == SERVER_NAME && call.tool == "search_documents") else {
         return;
     };
     let mut routes = turn.route.iter_mut().chain(&mut turn.further_routes);

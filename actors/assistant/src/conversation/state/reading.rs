@@ -1,89 +1,77 @@
-//! Calls that were made to find an answer, such as reading a file that it quotes. The turn lists them with their results. Their route states the
-//! confidence in the answer, but the next message does not go on from their tools.
+//! Calls that have read what an answer says, such as a file that it quotes. The turn lists them with their results.
 
-use serde_json::Value;
-use troupe_protocol::conversation::{ToolCall, Turn};
+use serde_json::{Value, json};
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::routing::{Decision, PlannerKind, Route};
+use troupe_protocol::text::shortened;
 
-use super::{ConversationState, Effect};
-use crate::router::planner::Arguments;
-use crate::router::route::reason::ChoiceReason;
+use super::{Effect, RESULT_BYTES_KEY, Running};
+use crate::responder::{Ending, Read};
 
 /// Most such calls of a turn.
 const CALLS_MAX: usize = 5;
+/// Their size as JSON. They share one write with the answer.
+const BYTES_MAX: usize = 40 * 1024;
+/// The beginning that is kept of a result that does not fit, in characters.
+const BEGINNING_CHARS: usize = 500;
 
-/// A call that has read what an answer says.
-#[derive(Debug, Clone, PartialEq)]
-pub struct ReadCall {
-    pub server: String,
-    pub tool: String,
-    pub arguments: Arguments,
-    pub result: Value,
-    pub duration_ms: u64,
-    /// The confidence in the answer, from 0 to 1.
-    pub confidence: f32,
-}
-
-impl ReadCall {
-    fn route(&self, confidence: f32) -> Route {
-        Route {
-            server: self.server.clone(),
-            tool: self.tool.clone(),
-            arguments: Value::Object(self.arguments.clone()),
-            confidence,
-            decision: Decision::Call,
-            candidates: Vec::new(),
-            planner: PlannerKind::Rules,
-            sources: Vec::new(),
-            why: ChoiceReason::Search.to_string(),
-            by_search: true,
+impl Running {
+    /// The sources, the route and the end of the turn.
+    pub(super) fn ended(&self, mut ending: Ending) -> Vec<Effect> {
+        let route = ending
+            .route
+            .take()
+            .or_else(|| Some(route(ending.sources.first()?, ending.confidence)));
+        let (mut steps, mut bytes_left) = (Vec::new(), BYTES_MAX);
+        for (number, read) in (self.calls.len() as u32..).zip(ending.sources.iter().take(CALLS_MAX)) {
+            let arguments = Value::Object(read.arguments.clone());
+            let Some(left) = bytes_left.checked_sub(arguments.to_string().len()) else {
+                break;
+            };
+            let bytes = read.result.to_string().len();
+            let result = match bytes <= left {
+                true => Value::clone(&read.result),
+                false => json!({
+                    "content": [{"type": "text", "text": shortened(read.text(), BEGINNING_CHARS)}],
+                    "_meta": {RESULT_BYTES_KEY: bytes},
+                }),
+            };
+            bytes_left = left.checked_sub(bytes).unwrap_or(left);
+            steps.push(FlowStep::McpCallStarted {
+                server: read.server.clone(),
+                tool: read.tool.clone(),
+                arguments,
+                safe_to_repeat: true,
+                question: None,
+                in_turn: false,
+            });
+            let duration_ms = read.duration_ms;
+            steps.push(FlowStep::McpResponseReady {
+                call: number,
+                result,
+                duration_ms,
+            });
         }
-    }
-
-    fn into_steps(self, number: u32) -> [FlowStep; 2] {
-        let started = FlowStep::McpCallStarted {
-            server: self.server,
-            tool: self.tool,
-            arguments: Value::Object(self.arguments),
-            safe_to_repeat: true,
-            question: None,
-            in_turn: false,
-        };
-        let ended = FlowStep::McpResponseReady {
-            call: number,
-            result: self.result,
-            duration_ms: self.duration_ms,
-        };
-        [started, ended]
+        steps.extend(route.map(|route| FlowStep::RouteChosen { route }));
+        steps
+            .into_iter()
+            .map(Effect::Write)
+            .chain([self.end_with(ending)])
+            .collect()
     }
 }
 
-impl ConversationState {
-    /// What is written down of the calls behind an answer, before the answer.
-    pub fn read(&self, calls: impl Iterator<Item = ReadCall>) -> Vec<Effect> {
-        let before = self.running.as_ref().map_or(0, |running| running.calls.len());
-        let numbered = (before as u32..).zip(calls.take(CALLS_MAX));
-        let steps = numbered.flat_map(|(number, call)| call.into_steps(number));
-        steps.map(Effect::Write).collect()
-    }
-
-    /// The same for an answer that only these calls have found, with its route. Several answers are as sure as the least sure one.
-    pub fn found(&self, calls: Vec<ReadCall>) -> Vec<Effect> {
-        let confidence = calls.iter().map(|call| call.confidence).fold(1.0, f32::min);
-        let route = calls.first().map(|call| call.route(confidence));
-        let mut effects = self.read(calls.into_iter());
-        effects.extend(route.map(|route| Effect::Write(FlowStep::RouteChosen { route })));
-        effects
-    }
-}
-
-/// The calls that were chosen for the question of a turn, without those that only read what its answer says.
-pub fn chosen_calls(turn: &Turn) -> &[ToolCall] {
-    let is_chosen = turn.route.as_ref().is_some_and(|route| !route.by_search);
-    let has_only_read = !is_chosen && turn.calls.iter().all(|call| call.problem.is_none());
-    match has_only_read {
-        true => &[],
-        false => &turn.calls,
+fn route(read: &Read, confidence: f32) -> Route {
+    Route {
+        server: read.server.clone(),
+        tool: read.tool.clone(),
+        arguments: Value::Object(read.arguments.clone()),
+        confidence,
+        decision: Decision::Call,
+        candidates: Vec::new(),
+        planner: PlannerKind::Rules,
+        sources: Vec::new(),
+        why: "The result of this tool has the answer.".to_owned(),
+        by_search: true,
     }
 }

@@ -1,5 +1,4 @@
-//! Questions about the caller's screen. Rules read the screen first, and a question that it answers needs no tool. A language model
-//! asks for the screen with a tool.
+//! Questions about the caller's screen. The phrasebook asks for the screen with a response, a language model with a tool.
 
 use std::time::Duration;
 
@@ -8,11 +7,10 @@ use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::screen::ScreenContext;
-use troupe_protocol::time::Timestamp;
 
 use super::{ConversationState, Effect};
-use crate::builtin::SERVER_NAME;
-use crate::screen::{Want, answer, question};
+use crate::screen::Want;
+use crate::tools::SERVER_NAME;
 
 /// The oldest that would do.
 const AGE_MAX: Duration = Duration::from_secs(1);
@@ -25,8 +23,8 @@ pub(super) enum Sight {
     NotNeeded,
     /// It is being looked at.
     Wanted(Glance),
-    /// It was, with this at this moment; or it could not be.
-    Had(Option<(Box<ScreenContext>, Timestamp)>),
+    /// It was, or it could not be.
+    Had,
 }
 
 /// The content of a screen, or why it is unknown.
@@ -40,11 +38,8 @@ pub struct Glance {
     pub age_max: Duration,
 }
 
-/// Asks for context where the question needs it.
-pub(super) fn look(question: &str) -> Option<[Effect; 2]> {
-    if !question::is_about_screen(question) {
-        return None;
-    }
+/// Asks for the words on the screen.
+pub(super) fn look() -> Vec<Effect> {
     let glance = Glance {
         want: Want::WORDS,
         age_max: AGE_MAX,
@@ -53,7 +48,7 @@ pub(super) fn look(question: &str) -> Option<[Effect; 2]> {
         want: glance.want.names(),
         max_age_ms: glance.age_max.as_millis() as u64,
     };
-    Some([Effect::Write(requested), Effect::Look(glance)])
+    vec![Effect::Write(requested), Effect::Look(glance)]
 }
 
 /// The screen that a model has asked for, which clients show with the turn.
@@ -65,37 +60,18 @@ pub(super) fn in_result(call: Option<&ToolCall>, result: &Value) -> Option<Effec
 
 impl ConversationState {
     /// The turn continues with the content of the screen, or without it if it could not be read.
-    pub fn seen(&mut self, seen: ScreenResult, at: Timestamp) -> Vec<Effect> {
-        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
-            return Vec::new();
-        };
-        let question = turn.question.clone();
-        let step = match seen {
-            Ok(context) => {
-                running.sight = Sight::Had(Some((context.clone(), at)));
-                FlowStep::ContextReady(context)
-            }
-            Err(problem) => {
-                running.sight = Sight::Had(None);
-                FlowStep::ContextFailed { problem }
-            }
-        };
-        let mut effects = vec![Effect::Write(step)];
-        effects.extend(self.begin(&question, at));
-        effects
+    pub fn seen(&self, seen: ScreenResult) -> Vec<Effect> {
+        let step = seen.map_or_else(
+            |problem| FlowStep::ContextFailed { problem },
+            FlowStep::ContextReady,
+        );
+        vec![Effect::Write(step), self.think()]
     }
 
-    /// What the turn has seen of the screen.
-    pub(super) fn screen(&self) -> Option<&(Box<ScreenContext>, Timestamp)> {
-        match self.running.as_ref().map(|running| &running.sight) {
-            Some(Sight::Had(seen)) => seen.as_ref(),
-            _ => None,
-        }
-    }
-
-    /// The answer, if the screen itself gives it.
-    pub(super) fn seen_answer(&self, question: &str) -> Option<String> {
-        let (context, at) = self.screen()?;
-        answer::answer(question, context, *at)
+    /// Whether the turn has tried to read the screen.
+    pub fn has_looked(&self) -> bool {
+        self.running
+            .as_ref()
+            .is_some_and(|running| running.sight == Sight::Had)
     }
 }

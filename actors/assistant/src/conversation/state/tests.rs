@@ -12,7 +12,6 @@ use ulid::Ulid;
 use super::*;
 
 mod calls;
-mod corrections;
 mod interruptions;
 mod sight;
 mod thought;

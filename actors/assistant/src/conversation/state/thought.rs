@@ -1,5 +1,5 @@
-//! Turns that a language model leads: it calls tools, sees the results, calls again, and
-//! writes the answer. What it may take is bounded, and what it may call is not its to decide.
+//! What follows from a response. A language model calls tools, sees the results, calls again, and writes the answer; the phrasebook
+//! calls once. What either may take is bounded, and what it may call is not its to decide.
 
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::error::Code;
@@ -7,18 +7,19 @@ use troupe_protocol::event::FlowStep;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::time::Timestamp;
 
-use super::pending::Pending;
-use super::sight::{self, Sight};
-use super::{ConversationState, Effect, Thought};
-use crate::conversation::answer;
-use crate::conversation::thinking::REPLY_CHARS_MAX;
+use super::{ConversationState, Effect, sight};
+use crate::responder::{PlannedCall, Response};
 
 /// Equal calls with equal results in a row, after which a model has to answer.
 const REPEATS_MAX: usize = 3;
 
+/// A reply of a language model, with what its requests took.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct ModelReply(pub Option<Box<ModelUsage>>);
+
 impl ConversationState {
     /// Whether a language model leads the turn.
-    pub(super) fn thinks(&self) -> bool {
+    pub fn thinks(&self) -> bool {
         let is_without_model = self
             .running
             .as_ref()
@@ -26,17 +27,13 @@ impl ConversationState {
         self.has_model && !is_without_model
     }
 
-    /// A message goes to the model, unless it decides on the calls that wait.
-    pub(super) fn first_thought(&self, text: &str) -> Effect {
-        let is_new = self.running.as_ref().is_some_and(|running| running.replies == 0);
-        let may_decide = is_new && text.chars().count() <= REPLY_CHARS_MAX;
-        match self.pending {
-            Some(Pending::Approval { .. }) if may_decide => Effect::Judge,
-            _ => self.think(),
-        }
-    }
-
     pub(super) fn think(&self) -> Effect {
+        if !self.thinks() {
+            let mut calls = self.running.iter().flat_map(|running| &running.calls);
+            return Effect::Think {
+                may_call: calls.all(|call| call.is_mistake),
+            };
+        }
         let may_call = self.running.as_ref().is_some_and(|running| {
             running.replies + 1 < self.limits.replies_max
                 && running.tokens < self.limits.tokens_max
@@ -77,16 +74,14 @@ impl ConversationState {
         }
     }
 
-    /// The model has answered, or wants something.
-    pub fn thought(
-        &mut self,
-        thought: Thought,
-        usage: Option<Box<ModelUsage>>,
-        at: Timestamp,
-    ) -> Vec<Effect> {
-        let has_replied = usage.is_some() || matches!(thought, Thought::Calls { .. });
-        let mut effects = self.follow(thought, at);
-        if let Some(running) = self.running.as_ref().filter(|_| has_replied) {
+    /// A responder has answered, or wants something.
+    pub fn responded(&mut self, response: Response, model: Option<ModelReply>, at: Timestamp) -> Vec<Effect> {
+        let has_calls = matches!(response, Response::Calls { .. });
+        let mut effects = self.follow(response, model.is_some(), at);
+        let usage = model
+            .map(|reply| reply.0)
+            .filter(|usage| usage.is_some() || has_calls);
+        if let Some((running, usage)) = self.running.as_ref().zip(usage) {
             let replied = FlowStep::ModelReplied {
                 text: running.said.clone(),
                 tokens: usage.as_deref().map_or(0, ModelUsage::tokens),
@@ -97,37 +92,45 @@ impl ConversationState {
         effects
     }
 
-    fn follow(&mut self, thought: Thought, at: Timestamp) -> Vec<Effect> {
+    fn follow(&mut self, response: Response, is_of_model: bool, at: Timestamp) -> Vec<Effect> {
         let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
             return Vec::new();
         };
-        match thought {
-            Thought::Answered { said } if said.trim().is_empty() => vec![self.finish_with_outcomes()],
-            Thought::Answered { said } => {
+        match response {
+            Response::Ended(ending) => running.ended(*ending),
+            Response::Answered { said } if said.trim().is_empty() => vec![self.finish_with_outcomes()],
+            Response::Answered { said } => {
                 running.said = said;
                 let asks_back = running.calls.is_empty() && running.said.trim_end().ends_with('?');
                 let status = match asks_back {
                     true => TurnStatus::ArgumentNeeded,
                     false => TurnStatus::Answered,
                 };
-                vec![self.finish(status, String::new(), Vec::new(), None)]
+                vec![self.finish(status, String::new(), None)]
             }
-            Thought::Calls {
+            Response::Calls {
                 said,
                 planned,
                 refused,
             } => {
-                let is_first = turn.route.is_none();
-                running.said = said;
-                let mut effects = Vec::new();
-                let route = planned.first().filter(|_| is_first);
-                effects.extend(route.map(|call| {
-                    let route = call.route.clone();
-                    Effect::Write(FlowStep::RouteChosen { route })
-                }));
+                // Of a model's many calls, only the first has its reasons.
+                let explained = if is_of_model {
+                    usize::from(turn.route.is_none())
+                } else {
+                    planned.len()
+                };
+                let routes = planned.iter().take(explained).map(|call| call.route.clone());
+                let mut effects: Vec<_> = routes
+                    .map(|route| Effect::Write(FlowStep::RouteChosen { route }))
+                    .collect();
+                if is_of_model {
+                    running.said = said;
+                }
                 if refused.is_empty() {
-                    let replaced = planned.iter().filter_map(|call| call.replaces.as_ref());
-                    running.notes.extend(replaced.map(answer::of_replaced));
+                    running
+                        .notes
+                        .extend(planned.iter().filter_map(|call| call.note.clone()));
+                    running.note_replaced(&planned.iter().map(PlannedCall::proposed).collect::<Vec<_>>());
                     effects.extend(self.propose(planned, at));
                 } else {
                     // The model learns about invalid calls before any call is made.
@@ -135,51 +138,34 @@ impl ConversationState {
                 }
                 effects
             }
-            Thought::Judged(decision) => match (&self.pending, decision) {
-                (Some(Pending::Approval { request, routes }), Some(is_approved)) => {
-                    let replaced = request.calls.iter().filter_map(|call| call.replaces.as_ref());
-                    running
-                        .notes
-                        .extend(replaced.filter(|_| is_approved).map(answer::of_replaced));
-                    running.undecided = None;
-                    self.decided(request, routes, is_approved, at)
-                }
-                _ => vec![self.think()],
+            Response::Look => sight::look(),
+            Response::Judged(decision) => match self.waiting.as_ref().zip(decision) {
+                Some((waiting, is_approved)) => self.decided(waiting, is_approved, at),
+                None => vec![self.think()],
             },
-            Thought::Limited { said, problem } => {
+            Response::Limited { said, problem } => {
                 running.said = said;
                 let text = format!(
                     "I cannot ask the language model: {}.",
                     problem.detail.trim_end_matches('.')
                 );
-                vec![self.finish(TurnStatus::Failed, text, Vec::new(), Some(problem))]
+                vec![self.finish(TurnStatus::Failed, text, Some(problem))]
             }
-            Thought::Silent { said } => {
-                running.said = said;
-                self.go_on_without_model(at)
-            }
-            Thought::Failed { said, note } => {
-                running.said = said;
+            Response::Silent { .. } if !is_of_model => vec![self.finish_with_outcomes()],
+            Response::Silent { said } => self.go_on_without_model(&said),
+            Response::Failed { said, note } => {
                 running.notes.push(note);
-                self.go_on_without_model(at)
+                self.go_on_without_model(&said)
             }
         }
     }
 
-    /// Answers with the results of the calls. If none could be made, rules choose one.
-    fn go_on_without_model(&mut self, at: Timestamp) -> Vec<Effect> {
-        let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
-            return Vec::new();
-        };
-        running.is_without_model = true;
-        running.said.truncate(running.said.trim_end().len());
-        if running.calls.iter().all(|call| call.is_mistake) {
-            let question = turn.question.clone();
-            return match sight::look(&question).filter(|_| running.sight == Sight::NotNeeded) {
-                Some(looking) => looking.into(),
-                None => self.begin(&question, at),
-            };
+    /// The phrasebook takes over. It words the results of the calls, or answers if none was made.
+    fn go_on_without_model(&mut self, said: &str) -> Vec<Effect> {
+        if let Some(running) = self.running.as_mut() {
+            running.is_without_model = true;
+            said.trim_end().clone_into(&mut running.said);
         }
-        vec![self.finish_with_outcomes()]
+        self.go_on()
     }
 }

@@ -6,8 +6,8 @@ use parking_lot::Mutex;
 use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::id::TurnId;
 
+use crate::chat::repetition::said_once;
 use crate::conversation::shared::EventSender;
-use crate::router::planner::chat::repetition::said_once;
 
 /// Longest answer, in bytes; a record has room for it.
 const ANSWER_BYTES_MAX: usize = 32 * 1024;

@@ -9,11 +9,10 @@ use super::budget::beginning;
 use super::offer::{FIND_TOOLS, function_name};
 use super::transcript::Call;
 use super::{Attempt, Thinking};
-use crate::conversation::state::{PlannedCall, Thought};
-use crate::router::index::document::ToolDocument;
-use crate::router::planner::chat::FunctionCall;
-use crate::router::planner::{Arguments, schema};
-use crate::router::route::reason::{self, ChoiceReason};
+use crate::chat::FunctionCall;
+use crate::responder::{PlannedCall, Response};
+use crate::tools::document::ToolDocument;
+use crate::tools::{Arguments, schema};
 
 /// Tools that one search adds.
 const TOOLS_FOUND_MAX: usize = 5;
@@ -29,7 +28,7 @@ impl Thinking {
         functions: Vec<FunctionCall>,
         fault: Option<String>,
         attempt: &mut Attempt<'_>,
-    ) -> (Vec<Call>, Thought) {
+    ) -> (Vec<Call>, Response) {
         let (mut calls, mut planned, mut refused, mut bytes) = (Vec::new(), Vec::new(), Vec::new(), 0);
         for FunctionCall { id, name, arguments } in functions {
             let values = Value::Object(arguments.clone());
@@ -50,11 +49,9 @@ impl Thinking {
                 );
                 let faults = || schema::faults(&tool.input_schema.read(), &arguments).join("; ");
                 match fault.clone().unwrap_or_else(faults) {
-                    faults if faults.is_empty() => planned.push(PlannedCall::new(
-                        route(&tool, values, attempt),
-                        &tool,
-                        &self.policy,
-                    )),
+                    faults if faults.is_empty() => {
+                        planned.push(PlannedCall::new(route(&tool, values, attempt), &tool))
+                    }
                     faults => refused.push(refusal(
                         &tool.server,
                         &tool.name,
@@ -82,7 +79,7 @@ impl Thinking {
         let said = self.answer.said();
         (
             calls,
-            Thought::Calls {
+            Response::Calls {
                 said,
                 planned,
                 refused,
@@ -150,11 +147,7 @@ fn route(tool: &ToolDocument, arguments: Value, attempt: &Attempt<'_>) -> Route 
     let mut candidates = attempt.candidates.iter();
     let candidate =
         candidates.find(|candidate| candidate.server == *tool.server && candidate.tool == tool.name);
-    let why = ChoiceReason::LanguageModel {
-        model: attempt.model.name().to_owned(),
-        tool: reason::full_name(tool),
-        offered: attempt.transcript.tools.len(),
-    };
+    let (model, offered) = (attempt.model.name(), attempt.transcript.tools.len());
     Route {
         server: tool.server.to_string(),
         tool: tool.name.clone(),
@@ -164,7 +157,10 @@ fn route(tool: &ToolDocument, arguments: Value, attempt: &Attempt<'_>) -> Route 
         candidates: attempt.candidates.clone(),
         planner: PlannerKind::Endpoint,
         sources: Vec::new(),
-        why: why.to_string(),
+        why: format!(
+            "{model} chose {}/{} from {offered} tools.",
+            tool.server, tool.name
+        ),
         by_search: false,
     }
 }

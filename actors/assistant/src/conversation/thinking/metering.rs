@@ -4,7 +4,7 @@ use troupe_models::endpoint::usage::TokenUsage;
 
 use super::budget::bytes_of;
 use super::{Failure, Thinking};
-use crate::router::planner::chat::{ChatClient, ChatReply, ChatRequest, FunctionTool};
+use crate::chat::{ChatClient, ChatReply, ChatRequest, FunctionTool};
 
 /// Counts an estimate when it is dropped, unless the request has ended in order.
 struct Running<'a> {

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use serde_json::json;
 
 use super::budget::Budget;
-use crate::builtin::SERVER_NAME;
-use crate::router::index::document::ToolDocument;
-use crate::router::planner::chat::FunctionTool;
+use crate::chat::FunctionTool;
+use crate::tools::SERVER_NAME;
+use crate::tools::document::ToolDocument;
 use troupe_gateway::session::names::listed_tool_name;
 
 /// The function that finds more tools. It replaces the built-in tool of this name, which cannot add to the offer.

@@ -9,8 +9,8 @@ use serde_json::Value;
 use troupe_protocol::id::TurnId;
 
 use super::budget::beginning;
+use crate::chat::Picture;
 use crate::conversation::state::RESULT_BYTES_KEY;
-use crate::router::planner::chat::Picture;
 
 /// Longest text of a result that is kept.
 const TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;

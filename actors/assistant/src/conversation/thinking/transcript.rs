@@ -7,9 +7,9 @@ use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::budget::{BYTES_PER_TOKEN, Budget, beginning, bytes_of};
 use super::reading::Reading;
+use crate::chat::{ChatMessage, FunctionCall, NativeReply};
 use crate::conversation::contents::Contents;
-use crate::router::planner::Arguments;
-use crate::router::planner::chat::{ChatMessage, FunctionCall, NativeReply};
+use crate::tools::Arguments;
 
 /// Providers refuse requests with many more pictures, or with more bytes of them.
 const PICTURES_MAX: usize = 40;

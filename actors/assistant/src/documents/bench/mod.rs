@@ -18,9 +18,9 @@ use serde::Serialize;
 pub use figures::RetrievalFigures;
 pub use rows::{RowsError, RowsFile};
 
-use super::cited::{PassageText, candidates};
 use super::index::{PassageMatch, SearchQuery, Segment, Vectors, indexed, search};
 use super::passages::DocumentText;
+use super::quoting::candidates;
 use super::reading::Kind;
 use super::rerank::{self, READ_AGAIN};
 use crate::router::bench::{Embed, TimeFigures};
@@ -186,12 +186,8 @@ fn read_again(
 ) -> Result<(), RetrievalError> {
     let count = found.len().min(READ_AGAIN);
     let best = &mut found[..count];
-    let text = |found: &PassageMatch| PassageText {
-        name: "",
-        heading: None,
-        text: &passages[found.segment][found.passage as usize],
-    };
-    let candidates = candidates(question, best.iter().map(text));
+    let text = |found: &PassageMatch| passages[found.segment][found.passage as usize].as_str();
+    let candidates = candidates(best.iter().map(text));
     let texts: Vec<String> = candidates
         .iter()
         .map(|candidate| candidate.text.clone())

@@ -12,7 +12,7 @@ use super::segment::Segment;
 use super::words::{Posting, Term, of_analysed, terms};
 use crate::router::index::bm25;
 use crate::router::index::dense::{exact, whole};
-use crate::thesaurus;
+use crate::words::thesaurus;
 
 /// BM25's `b`: low, because all passages have about the same length.
 const LENGTH_NORMALISATION: f32 = 0.5;
@@ -385,7 +385,7 @@ mod tests {
     use crate::documents::index::indexed;
     use crate::documents::passages::DocumentText;
     use crate::documents::reading::Kind;
-    use crate::letters::in_english_letters;
+    use crate::words::letters::in_english_letters;
 
     #[test]
     fn passage_with_another_word_for_the_same_is_found_behind_the_word_itself() {

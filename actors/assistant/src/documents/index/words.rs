@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use crate::letters::in_english_letters;
-use crate::router::index::analysis::{self, RepeatedWords};
+use crate::words::analysis::{self, RepeatedWords};
+use crate::words::letters::in_english_letters;
 
 /// A term: the CRC-32 of its text, the same wherever it is computed. That two of a document's some thousand terms have the
 /// same is so rare that a ranking does not show it.

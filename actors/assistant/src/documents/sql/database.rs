@@ -16,7 +16,7 @@ use crate::documents::cell_value::values_of;
 use crate::documents::passages::{Block, blocks};
 use crate::documents::tables::markdown::cells;
 use crate::documents::tables::notation::Notation;
-use crate::documents::tables::table::{Row, sampled};
+use crate::documents::tables::rows::{Row, sampled};
 use crate::documents::tables::totals::{is_total, remove_sums};
 use crate::documents::tables::values::{DecimalSign, quantity_of};
 

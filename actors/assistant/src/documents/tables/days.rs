@@ -1,7 +1,7 @@
 //! Days at the head of columns, with or without a year: "8 Dec", "22/12", "2026-12-22". Pure.
 
+use super::months::month_in_cell;
 use super::values::{day_in, day_of};
-use super::vocabulary::month_in_cell;
 
 /// Whether a text is a single day.
 pub fn is_day(text: &str) -> bool {

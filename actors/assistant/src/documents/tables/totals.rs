@@ -1,8 +1,8 @@
 //! Rows that sum up others: "Total", "Subtotal Kiel", or figures without a name below a column. They are not added up again. Pure.
 
+use super::months::is_in as has;
 use super::notation::Notation;
-use super::question::has;
-use super::table::{Row, sampled};
+use super::rows::{Row, sampled};
 use super::values::{DecimalSign, Number, quantity_of, year_of};
 
 /// What the first cell of a row says that sums up others.

@@ -2,7 +2,7 @@
 
 use jiff::civil::Date;
 
-use super::vocabulary::{month_in_cell, without_weekday};
+use super::months::{month_in_cell, without_weekday};
 
 /// Decimals with which numbers are calculated, exactly.
 const DECIMALS: usize = 6;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::BenchError;
-use crate::router::index::document::{ServerDocument, ToolDocument, ToolHints};
+use crate::tools::document::{ServerDocument, ToolDocument, ToolHints};
 
 /// A line of a catalog file: a tool, a server as a whole, or a server with its tools.
 #[derive(Debug, Clone, Deserialize)]

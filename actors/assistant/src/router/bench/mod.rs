@@ -23,10 +23,10 @@ pub use lines::{CatalogLine, QueryLine, parse_lines};
 pub use troupe_models::embedding::Embed;
 
 use super::index::dense::QuantizedVector;
-use super::index::document::ToolDocument;
 use super::index::meaning::QuestionTexts;
 use super::index::{Catalog, CatalogFull, Query, ToolIndex, Vectors};
 use super::selection::{self, Ranked};
+use crate::tools::document::ToolDocument;
 use figures::{Judged, Places, milliseconds};
 
 /// How many places of the ranking are looked at.

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::analysis::RepeatedWords;
-use super::document::{ContentHash, ServerDocument, ToolDocument};
 use super::lexical::{FieldTerms, FieldWeight, LexicalIndex};
 use super::vocabulary::{TermNumber, Vocabulary};
 use super::words::{IndexedTools, WordIndex};
-use super::{ToolIndex, Vectors, statements};
+use super::{ToolIndex, Vectors};
+use crate::tools::document::{ContentHash, ServerDocument, ToolDocument};
+use crate::tools::statements;
+use crate::words::analysis::RepeatedWords;
 
 /// Most tools that are indexed; a server that would go beyond is left out and reported.
 pub const TOOLS_MAX: usize = 100_000;

@@ -5,8 +5,7 @@
 //! server comes and goes; an index with more vectors shares all the rest with the one before.
 //!
 //! # Layout
-//! - [`document`]: what is known of a server and its tools; [`statements`]: what texts deny
-//! - [`analysis`]: texts → terms; [`vocabulary`]: terms as numbers; [`question`]: questions → weighted terms
+//! - [`vocabulary`]: terms as numbers; [`question`]: questions → weighted terms
 //! - [`lexical`]: BM25F; [`bm25`]: what a term counts, in other indexes too
 //! - [`dense`]: cosines; [`meaning`]: the vectors of a question
 //! - [`catalog`]: what is indexed; `words`: the index without its vectors
@@ -15,15 +14,12 @@
 //! Tools are searched exactly: 100,000 tools take 13 ms (p99 26 ms), half of it for the vectors. An approximate index
 //! would save less time than it costs in quality, and could not exclude tools that a caller may not use.
 
-pub mod analysis;
 pub mod bm25;
 pub mod catalog;
 pub mod dense;
-pub mod document;
 pub mod lexical;
 pub mod meaning;
 pub mod question;
-pub mod statements;
 pub mod vocabulary;
 mod words;
 
@@ -32,8 +28,8 @@ use std::sync::Arc;
 
 pub use catalog::{Catalog, CatalogFull, TOOLS_MAX};
 
+use crate::tools::document::{ContentHash, ToolDocument};
 use dense::{DenseIndex, QuantizedVector};
-use document::{ContentHash, ToolDocument};
 use lexical::LexicalScores;
 use meaning::QueryVectors;
 use question::QueryTerm;

@@ -10,8 +10,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::analysis::{self, Analyser};
 use super::vocabulary::TermNumber;
+use crate::words::analysis::{self, Analyser};
 
 /// What a compound's parts, or the compound of two words, count against what was written.
 const DERIVED_WEIGHT: f32 = 0.5;

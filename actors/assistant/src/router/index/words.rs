@@ -4,11 +4,11 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::analysis;
-use super::document::{ContentHash, ToolDocument};
 use super::lexical::LexicalIndex;
 use super::question::{self, QueryTerm};
 use super::vocabulary::{TermNumber, Vocabulary};
+use crate::tools::document::{ContentHash, ToolDocument};
+use crate::words::analysis;
 
 /// A server and its tools, as they are put into the index.
 pub(super) struct IndexedTools<'a> {

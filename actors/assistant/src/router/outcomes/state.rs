@@ -13,7 +13,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::ConversationId;
 
-use crate::router::index::analysis;
+use crate::words::analysis;
 
 /// Conversations that are followed; beyond, all are forgotten: a correction comes soon or never.
 const CONVERSATIONS_MAX: usize = 2_000;

@@ -10,7 +10,7 @@ use troupe_protocol::time::Timestamp;
 use super::View;
 use super::state::ToolName;
 use super::tally::Tally;
-use crate::router::index::document::ContentHash;
+use crate::tools::document::ContentHash;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::WRITE_WITHIN;
 use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, TreeFeed, WriteError};

@@ -22,9 +22,9 @@ use std::sync::Arc;
 
 use troupe_protocol::routing::{Candidate, Decision, ToolMatch};
 
-use super::index::document::ToolDocument;
 use super::index::question::QueryTerm;
 use super::index::{Query, Signals, ToolIndex};
+use crate::tools::document::ToolDocument;
 pub use ties::{break_ties, join_twins};
 
 /// The share of the words against the meaning, where both are known.

@@ -4,9 +4,9 @@ use serde_json::json;
 
 use super::*;
 use crate::router::index::dense::QuantizedVector;
-use crate::router::index::document::{ServerDocument, ToolHints};
 use crate::router::index::meaning::QueryVectors;
 use crate::router::index::{Catalog, Vectors};
+use crate::tools::document::{ServerDocument, ToolHints};
 use troupe_models::embedding::Vector;
 
 fn tool(server: &str, name: &str, description: &str, parameters: &[&str]) -> Arc<ToolDocument> {

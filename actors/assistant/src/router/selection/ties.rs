@@ -4,7 +4,7 @@
 //! the person chooses.
 
 use super::Ranked;
-use crate::router::index::document::ToolDocument;
+use crate::tools::document::ToolDocument;
 
 /// What the best standing adds to a score, and the worst takes from it, as a share. A tool that is ahead by more than twice
 /// this stays ahead whatever else speaks for others.

@@ -11,7 +11,7 @@ pub mod vectors;
 
 use std::sync::Arc;
 
-use super::index::document::ContentHash;
+use crate::tools::document::ContentHash;
 use troupe_runtime::store::Store;
 
 pub use tools::KeptTools;

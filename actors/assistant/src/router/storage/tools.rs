@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::ServerName;
 
-use crate::router::index::document::{ContentHash, InputSchema, ToolDocument, ToolHints};
+use crate::tools::document::{ContentHash, InputSchema, ToolDocument, ToolHints};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, TreeChange, TreeFeed, WriteError};

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::router::index::TOOLS_MAX;
 use crate::router::index::dense::QuantizedVector;
-use crate::router::index::document::ContentHash;
+use crate::tools::document::ContentHash;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};

@@ -14,8 +14,8 @@ mod transcript;
 use std::time::Duration;
 
 use troupe_actors::{
+    chat::{ChatMessage, ChatRequest, ToolChoice},
     conversation::model_services::TokenMeter,
-    router::planner::chat::{ChatMessage, ChatRequest, ToolChoice},
     runtime::Deadline,
 };
 use troupe_protocol::{access::Principal, language_model::ModelUsage};
@@ -58,7 +58,7 @@ async fn by_model(
     selected: &Selection,
     principal: &Principal,
 ) -> Option<(String, ModelUsage)> {
-    let models = state.router.planner().models();
+    let models = state.router.language_models().all();
     let model = models
         .in_order(selected.language_model.as_deref())
         .into_iter()

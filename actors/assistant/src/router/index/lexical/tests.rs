@@ -3,8 +3,9 @@ use std::collections::BTreeMap;
 use proptest::prelude::*;
 
 use super::*;
+use crate::router::index::question;
 use crate::router::index::vocabulary::Vocabulary;
-use crate::router::index::{analysis, question};
+use crate::words::analysis;
 
 const NAME_AND_TEXT: [FieldWeight; 2] = [
     FieldWeight {

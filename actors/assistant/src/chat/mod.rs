@@ -1,0 +1,413 @@
+//! A client of language models: local servers and cloud services, each by its API.
+//!
+//! It streams, takes a whole answer where the server sends one, puts tool calls together, tries again what may work the
+//! second time, and counts what it costs. What is said and what follows from it is its callers' business.
+//!
+//! # Layout
+//! - [`connected`], [`models`]: the models of a node, with the default and the fallback
+//! - [`request`]: what is asked; `dialogue`: in the order that every API accepts; `parameters`: JSON Schemas that every endpoint
+//!   accepts; `picture`: pictures that every provider accepts. Pure
+//! - `service`: which API an endpoint has; `completions`: Chat Completions; `own_apis`: Responses, Anthropic and Gemini
+//! - [`reply`]: what is answered, put together from its pieces; `native`: what goes back to the provider; `thoughts`: what is no part
+//!   of the answer; `written_calls`: calls within its text; [`repetition`]: answers without an end. Pure. `listener`: hands text on
+//! - [`error`]: what goes wrong, and whether another attempt may help. Pure
+//! - `adaptation`: what an endpoint refuses, and how requests change because of it; `context`: how much its model reads. Pure
+//! - here: the client, with retries, outages and costs for all APIs
+
+mod adaptation;
+mod completions;
+pub mod connected;
+mod context;
+mod dialogue;
+pub mod error;
+mod listener;
+pub mod models;
+mod native;
+mod own_apis;
+mod parameters;
+mod picture;
+pub mod repetition;
+pub mod reply;
+pub mod request;
+mod service;
+mod thoughts;
+mod written_calls;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use secrecy::{ExposeSecret, SecretString};
+use serde_json::{Map, Value};
+use sha2::{Digest, Sha256};
+use tokio::time::{Instant, sleep, timeout_at};
+use troupe_protocol::language_model::{ModelApi, ModelUsage};
+use url::Url;
+
+pub use error::{EndpointError, Outage};
+pub use native::NativeReply;
+pub use picture::Picture;
+pub use reply::{ChatReply, FunctionCall};
+pub use request::{ChatMessage, ChatRequest, FunctionTool, ToolChoice};
+pub use service::Service;
+
+use adaptation::{Adaptation, Habits};
+use context::{KnownContext, Limit};
+use dialogue::Dialogue;
+use listener::Listener;
+use thoughts::Spoken;
+use troupe_models::endpoint::usage::{Account, EndpointTotals, Prices, TokenUsage};
+use troupe_runtime::Deadline;
+
+/// Longest wait for a connection.
+const CONNECT_WITHIN: Duration = Duration::from_secs(10);
+/// How often one request changes because the endpoint refuses a part of it.
+const CHANGES_MAX: u32 = 12;
+/// After a failure, optional requests avoid the endpoint for this time.
+const AVOIDED_AFTER_FAILURE: Duration = Duration::from_secs(5);
+/// A request with a shorter deadline does not show that the endpoint is silent.
+const SILENCE_MIN: Duration = Duration::from_secs(10);
+
+/// Where the endpoint is and how to use it.
+#[derive(Clone)]
+pub struct EndpointSettings {
+    /// The base, as `https://api.example.com/v1`; the API's path is added.
+    pub base_url: Url,
+    pub model: String,
+    pub api_key: Option<SecretString>,
+    /// How long the endpoint may be silent.
+    pub timeout: Duration,
+    /// What its tokens cost.
+    pub prices: Prices,
+    /// The name by which people choose the model.
+    pub name: String,
+    /// Nothing: the API that the provider at `base_url` recommends.
+    pub api: Option<ModelApi>,
+    /// Members that are added to each request; `null` removes a member.
+    pub extra: Map<String, Value>,
+}
+
+impl EndpointSettings {
+    /// A model without a key and without prices, known by its own name.
+    pub fn new(base_url: Url, model: &str, timeout: Duration) -> Self {
+        Self {
+            base_url,
+            model: model.to_owned(),
+            api_key: None,
+            timeout,
+            prices: Prices::default(),
+            name: model.to_owned(),
+            api: None,
+            extra: Map::new(),
+        }
+    }
+
+    pub fn service(&self) -> Service<'_> {
+        Service::new(&self.base_url, self.api, self.api_key.as_ref())
+    }
+
+    fn add_extra(&self, body: &mut Map<String, Value>) {
+        for (name, value) in &self.extra {
+            match value {
+                Value::Null => body.shift_remove(name),
+                value => body.insert(name.clone(), value.clone()),
+            };
+        }
+    }
+
+    /// Identifies the model in stored replies. A digest, because the URL may carry credentials.
+    fn origin(&self) -> String {
+        let service = self.service();
+        let digest = Sha256::digest(format!("{} {} {}", service.api, service.url(""), self.model));
+        hex::encode(&digest[..8])
+    }
+}
+
+/// One attempt of a request, before it is written in an API.
+struct Asked<'a> {
+    request: &'a ChatRequest,
+    dialogue: Dialogue<'a>,
+    habits: Habits,
+    /// Whether the model is to choose its most likely words.
+    is_exact: bool,
+}
+
+/// Asks one endpoint. Shared by all who need a language model.
+pub struct ChatClient {
+    settings: EndpointSettings,
+    client: reqwest::Client,
+    /// Uses `client`.
+    own_apis: genai::Client,
+    origin: String,
+    adaptation: Mutex<Adaptation>,
+    context: Mutex<KnownContext>,
+    /// Whether the last answer began with thoughts without an opening tag.
+    began_with_thoughts: AtomicBool,
+    failed_at: Mutex<Option<Instant>>,
+    outage: Mutex<Option<Outage>>,
+    account: Account,
+}
+
+impl ChatClient {
+    /// A client of this endpoint.
+    ///
+    /// # Errors
+    /// When the HTTP client cannot be made.
+    pub fn new(settings: EndpointSettings) -> Result<Arc<Self>, EndpointError> {
+        // Installing twice is refused, which is fine: one is in place.
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let client = reqwest::Client::builder()
+            .no_gzip()
+            .connect_timeout(CONNECT_WITHIN)
+            .read_timeout(settings.timeout)
+            .redirect(reqwest::redirect::Policy::none())
+            .build()
+            .map_err(|error| EndpointError::Client(error.to_string()))?;
+        let own_apis = genai::Client::builder().with_reqwest(client.clone()).build();
+        Ok(Arc::new(Self {
+            origin: settings.origin(),
+            settings,
+            client,
+            own_apis: own_apis.map_err(|error| EndpointError::Client(error.to_string()))?,
+            adaptation: Mutex::default(),
+            context: Mutex::default(),
+            began_with_thoughts: AtomicBool::new(false),
+            failed_at: Mutex::default(),
+            outage: Mutex::default(),
+            account: Account::default(),
+        }))
+    }
+
+    /// The model that answers.
+    pub fn model(&self) -> &str {
+        &self.settings.model
+    }
+
+    /// The name by which people choose the model.
+    pub fn name(&self) -> &str {
+        &self.settings.name
+    }
+
+    /// These tokens with their cost.
+    pub fn priced(&self, usage: TokenUsage) -> ModelUsage {
+        ModelUsage {
+            model: self.name().to_owned(),
+            input_tokens: usage.input_tokens,
+            cached_input_tokens: usage.cached_input_tokens,
+            output_tokens: usage.output_tokens,
+            cost: usage.cost_billionths(self.settings.prices) as f64 / 1e9,
+            estimated: usage.is_estimate,
+        }
+    }
+
+    /// Where the endpoint is and how it is used.
+    pub fn settings(&self) -> &EndpointSettings {
+        &self.settings
+    }
+
+    /// How long the endpoint may be silent.
+    pub fn timeout(&self) -> Duration {
+        self.settings.timeout
+    }
+
+    /// How much the model reads at once, in tokens, if that is known.
+    pub fn context_tokens(&self) -> Option<u32> {
+        self.context.lock().tokens(Instant::now())
+    }
+
+    /// Takes note of how much the model reads at once.
+    pub fn set_context_tokens(&self, tokens: u32) {
+        self.context.lock().learn(Limit::Stated(tokens), Instant::now());
+    }
+
+    /// Whether the endpoint failed a moment ago, so that asking it again would only take time.
+    pub fn has_just_failed(&self) -> bool {
+        let failed_at = *self.failed_at.lock();
+        failed_at.is_some_and(|at| at.elapsed() < AVOIDED_AFTER_FAILURE)
+    }
+
+    /// Why the last request or check failed; nothing if it succeeded.
+    pub fn outage(&self) -> Option<Outage> {
+        self.outage.lock().clone()
+    }
+
+    /// Takes note of the result of a check that did not ask the model. It ends only the outage of an endpoint that was down.
+    pub fn checked(&self, outage: Option<Outage>) {
+        let mut known = self.outage.lock();
+        if outage.is_some() || known.as_ref().is_some_and(Outage::is_down) {
+            *known = outage;
+        }
+    }
+
+    /// What was asked since the start, and what it cost.
+    pub fn totals(&self) -> EndpointTotals {
+        self.account.totals()
+    }
+
+    /// Asks and waits for the answer. Its text is also handed to `on_text` piece by piece, as it comes. If the answer
+    /// [began with thoughts](ChatReply::began_with_thoughts), the pieces may contain them.
+    ///
+    /// Overload, server faults and lost connections are tried again within the deadline, after the time that the endpoint
+    /// names or a growing pause; not once some text has been handed on. What the endpoint refuses of the request is rewritten
+    /// or left out.
+    ///
+    /// # Errors
+    /// When there is no usable answer in time.
+    pub async fn complete(
+        &self,
+        request: &ChatRequest,
+        on_text: &mut (dyn FnMut(&str) + Send),
+        deadline: Deadline,
+    ) -> Result<ChatReply, EndpointError> {
+        self.complete_with_retries(request, false, on_text, deadline)
+            .await
+    }
+
+    /// As [`Self::complete`], for a single call of a function. With Chat Completions the temperature is 0, which small models need.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn complete_exactly(
+        &self,
+        request: &ChatRequest,
+        deadline: Deadline,
+    ) -> Result<ChatReply, EndpointError> {
+        self.complete_with_retries(request, true, &mut |_| (), deadline)
+            .await
+    }
+
+    async fn complete_with_retries(
+        &self,
+        request: &ChatRequest,
+        is_exact: bool,
+        on_text: &mut (dyn FnMut(&str) + Send),
+        deadline: Deadline,
+    ) -> Result<ChatReply, EndpointError> {
+        let (began, api) = (Instant::now(), self.settings.service().api);
+        let (mut retries, mut changes, mut has_told) = (0, 0, false);
+        let mut attempt = self.adaptation.lock().first_attempt(request);
+        let error = loop {
+            if attempt.offered.is_empty() && !request.tools.is_empty() {
+                break EndpointError::NoFunction;
+            }
+            let asked = Asked {
+                request,
+                dialogue: Dialogue::of(request, &self.origin, &attempt),
+                habits: attempt.habits,
+                is_exact,
+            };
+            let mut tell = |text: &str| {
+                has_told = true;
+                on_text(text);
+            };
+            let answer = timeout_at(deadline.instant(), self.ask(&asked, &mut tell)).await;
+            let text_bytes = asked.dialogue.text_bytes();
+            let error = match answer.unwrap_or(Err(EndpointError::Late)) {
+                Ok(reply) => {
+                    self.adaptation.lock().succeeded(request, attempt);
+                    return Ok(self.answered(request, reply, text_bytes));
+                }
+                Err(error) if has_told => break error,
+                Err(error) => error,
+            };
+            if let Some(limit) = error.context_limit(text_bytes) {
+                break self.too_long(limit);
+            }
+            if changes < CHANGES_MAX && self.adaptation.lock().learn(&error, request, api, &mut attempt) {
+                changes += 1;
+                continue;
+            }
+            if error.status() == Some(413) {
+                break self.too_long(Limit::below(text_bytes));
+            }
+            let pause = error.pause_before_retry(retries, began.elapsed(), fastrand::f64());
+            match pause.filter(|pause| *pause < deadline.remaining()) {
+                Some(pause) => sleep(pause).await,
+                None => break error,
+            }
+            retries += 1;
+            self.account.retried();
+        };
+        Err(self.failed(request, error, began.elapsed()))
+    }
+
+    async fn ask(
+        &self,
+        asked: &Asked<'_>,
+        tell: &mut (dyn FnMut(&str) + Send),
+    ) -> Result<ChatReply, EndpointError> {
+        let spoken = Spoken::after(self.began_with_thoughts.load(Ordering::Relaxed));
+        let listener = Listener::new(spoken, tell);
+        // Boxed, because callers would otherwise have room for both in their futures.
+        match self.settings.service().api {
+            ModelApi::ChatCompletions => {
+                Box::pin(completions::ask(&self.client, &self.settings, asked, listener)).await
+            }
+            _ => Box::pin(own_apis::ask(&self.own_apis, &self.settings, asked, listener)).await,
+        }
+    }
+
+    fn too_long(&self, limit: Limit) -> EndpointError {
+        self.context.lock().learn(limit, Instant::now());
+        let tokens_max = limit.tokens();
+        EndpointError::TooLong { tokens_max }
+    }
+
+    /// Takes note of a request that failed after this time. Returns the error for the caller.
+    fn failed(&self, request: &ChatRequest, error: EndpointError, took: Duration) -> EndpointError {
+        let key = self.settings.api_key.as_ref();
+        let mut error = error.without_key(key.map_or("", |key| key.expose_secret()));
+        match &mut error {
+            EndpointError::Arguments { function, .. } => {
+                if let Some(tool) = request.function(function) {
+                    function.clone_from(&tool.name);
+                }
+            }
+            EndpointError::TooLong { .. } | EndpointError::NoFunction => {}
+            _ => *self.failed_at.lock() = Some(Instant::now()),
+        }
+        let outage = error.outage(request);
+        if outage != Some(Outage::Late) || took >= SILENCE_MIN.min(self.settings.timeout) {
+            *self.outage.lock() = outage;
+        }
+        self.account.failed();
+        error
+    }
+
+    fn answered(&self, request: &ChatRequest, mut reply: ChatReply, text_bytes: usize) -> ChatReply {
+        *self.outage.lock() = None;
+        // Only local servers drop a part without a word.
+        let may_cut = self.settings.service().api == ModelApi::ChatCompletions;
+        if let Some(tokens) = context::cut_at(reply.usage, text_bytes).filter(|_| may_cut) {
+            let model = self.model();
+            tracing::warn!(
+                model,
+                tokens,
+                "the language model read only a part of a request, because its context length is too small. \
+                 Configure a larger context length at the model server"
+            );
+            self.context.lock().learn(Limit::Guessed(tokens), Instant::now());
+        }
+        if reply.began_with_thoughts || !(reply.text.is_empty() || reply.is_cut_off) {
+            self.began_with_thoughts
+                .store(reply.began_with_thoughts, Ordering::Relaxed);
+        }
+        reply.usage = reply.usage.or_estimated(text_bytes, reply.bytes());
+        self.account.add(reply.usage, self.settings.prices);
+        if let Some(native) = &mut reply.native {
+            native.origin.clone_from(&self.origin);
+        }
+        reply.calls = reply
+            .calls
+            .into_iter()
+            .map(|call| request.restored(call))
+            .collect();
+        reply
+    }
+}
+
+#[cfg(test)]
+pub(crate) use parameters::tests::rules;
+#[cfg(test)]
+pub(crate) mod tests;

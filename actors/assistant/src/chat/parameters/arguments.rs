@@ -1,0 +1,122 @@
+//! The arguments of a call as the tool's own schema has them. Pure.
+//!
+//! Models see rewritten schemas, and many are careless about types: they send numbers as text, and `null` for what they have no
+//! value for.
+
+use serde_json::{Map, Value};
+
+use super::reading::{Kind, Members, Reader, merge, merge_alternatives};
+use super::{names, whole};
+use crate::tools::Arguments;
+
+const DEPTH_MAX: usize = 32;
+
+/// The arguments with the tool's own names and types, and without those that have no value.
+pub(in crate::chat) fn restored(arguments: Arguments, schema: &Value) -> Arguments {
+    let reader = Reader { root: schema };
+    object(arguments, &whole(reader), reader, 0)
+}
+
+fn object(given: Arguments, members: &Members, reader: Reader<'_>, depth: usize) -> Arguments {
+    let Some(properties) = members.get("properties").and_then(Value::as_object) else {
+        return given;
+    };
+    let required = members.get("required").and_then(Value::as_array);
+    let is_required = |name: &str| required.is_some_and(|names| names.iter().any(|other| other == name));
+    let names = names::of_properties(members);
+    let mut restored = Map::with_capacity(given.len());
+    for (name, given) in given {
+        let own = match properties.contains_key(&name) {
+            true => Some(name.as_str()),
+            false => names
+                .iter()
+                .find(|(accepted, _)| *accepted == name)
+                .map(|(_, own)| *own),
+        };
+        let Some(own) = own else {
+            restored.insert(name, given);
+            continue;
+        };
+        let schema = &properties[own];
+        let given = value(given, schema, reader, depth);
+        if !given.is_null() || is_required(own) || reader.accepts_null(schema) {
+            restored.insert(own.to_owned(), given);
+        }
+    }
+    restored
+}
+
+fn value(given: Value, schema: &Value, reader: Reader<'_>, depth: usize) -> Value {
+    let mut members = reader.members(schema, &mut Vec::new());
+    let alternatives = reader.take_alternatives(&mut members);
+    let mut alternatives: Vec<Members> = alternatives.into_iter().map(|one| one.members).collect();
+    if alternatives.is_empty() {
+        alternatives.push(members);
+    } else {
+        for alternative in &mut alternatives {
+            merge(alternative, members.clone());
+        }
+    }
+    let Some(kinds) = alternatives.iter().map(Kind::of).collect::<Option<Vec<Kind>>>() else {
+        return given;
+    };
+    let given = match given {
+        Value::String(text) if !kinds.contains(&Kind::Text) => read(text, &kinds),
+        Value::Number(number) if kinds.contains(&Kind::Integer) && !kinds.contains(&Kind::Number) => {
+            let whole = number
+                .as_f64()
+                .filter(|value| value.fract() == 0.0 && value.abs() < 9e15);
+            match whole.filter(|_| number.is_f64()) {
+                Some(whole) => Value::from(whole as i64),
+                None => Value::Number(number),
+            }
+        }
+        given => given,
+    };
+    if depth >= DEPTH_MAX {
+        return given;
+    }
+    let of_kind = |kind: Kind| {
+        alternatives
+            .iter()
+            .filter(move |members| Kind::of(members) == Some(kind))
+            .cloned()
+    };
+    match given {
+        Value::Object(given) => {
+            let mut members = Members::new();
+            merge_alternatives(&mut members, of_kind(Kind::Object).collect());
+            Value::Object(object(given, &members, reader, depth + 1))
+        }
+        Value::Array(given) => {
+            let items = of_kind(Kind::Array)
+                .find_map(|members| members.get("items").filter(|items| items.is_object()).cloned());
+            match items {
+                Some(items) => given
+                    .into_iter()
+                    .map(|one| value(one, &items, reader, depth + 1))
+                    .collect(),
+                None => Value::Array(given),
+            }
+        }
+        given => given,
+    }
+}
+
+/// The value that a text stands for where no text is accepted; the text itself if it stands for none.
+fn read(text: String, kinds: &[Kind]) -> Value {
+    let trimmed = text.trim();
+    if trimmed.is_empty() {
+        return Value::Null;
+    }
+    let read = serde_json::from_str(trimmed).or_else(|_| serde_json::from_str(&trimmed.to_lowercase()));
+    let fits = |value: &Value| match Kind::of_value(value) {
+        Some(Kind::Integer) => kinds.contains(&Kind::Integer) || kinds.contains(&Kind::Number),
+        Some(kind) => kinds.contains(&kind),
+        None => true,
+    };
+    match read {
+        Ok(value) if fits(&value) => value,
+        _ => Value::String(text),
+    }
+}

@@ -1,0 +1,213 @@
+//! The tools of a turn, as the person may use them.
+
+use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+use troupe_protocol::access::Principal;
+use troupe_protocol::approval::Approval;
+use troupe_protocol::error::{Code, Problem};
+
+use super::approval::ApprovalPolicy;
+use super::caller::ToolCaller;
+use crate::responder::{Read, Toolbox};
+use crate::router::RouterHandle;
+use crate::router::selection::Ranked;
+use crate::tools::effect::may_change_something;
+use crate::tools::{Arguments, SERVER_NAME, ToolDocument};
+use troupe_models::reranking::Reranker;
+use troupe_runtime::Deadline;
+
+/// Calls that read for one step, how many of them run at once, and the size of their results as JSON.
+const READS_MAX: usize = 400;
+const READS_AT_ONCE: usize = 10;
+const READ_BYTES_MAX: usize = 32 * 1024 * 1024;
+/// Timeout for such a call to a registered server. Built-in tools may wait for a document.
+const READ_WITHIN: Duration = Duration::from_secs(10);
+const RERANK_WITHIN: Duration = Duration::from_secs(8);
+
+/// Whether a person can see a document with this name, or any at all.
+pub type DocumentLookup = Arc<dyn Fn(&Principal, Option<&str>) -> bool + Send + Sync>;
+/// The result of `troupe/calculate` for an expression.
+pub type Calculation = Arc<dyn Fn(String) -> BoxFuture<'static, serde_json::Value> + Send + Sync>;
+
+/// What a responder may use beside tools.
+#[derive(Clone)]
+pub struct ToolboxServices {
+    pub documents: DocumentLookup,
+    pub reranker: Reranker,
+    pub calculation: Calculation,
+}
+
+pub(super) struct TurnTools {
+    pub router: RouterHandle,
+    pub policy: ApprovalPolicy,
+    pub principal: Principal,
+    caller: Arc<dyn ToolCaller>,
+    services: ToolboxServices,
+    deadline: Deadline,
+    all: OnceLock<Vec<Arc<ToolDocument>>>,
+    reads: Mutex<Reads>,
+    running: Semaphore,
+    /// Whether a read has counted for limits. How many files are searched must not decide how many questions a person can ask.
+    has_counted: tokio::sync::Mutex<bool>,
+}
+
+#[derive(Default)]
+struct Reads {
+    begun: usize,
+    bytes: usize,
+    by_call: HashMap<String, Result<Read, Problem>>,
+}
+
+impl TurnTools {
+    pub async fn new(
+        (router, caller): (RouterHandle, Arc<dyn ToolCaller>),
+        policy: ApprovalPolicy,
+        principal: Principal,
+        services: ToolboxServices,
+        deadline: Deadline,
+    ) -> Self {
+        Self {
+            router: router.with_accounts_of(&principal).await,
+            policy,
+            principal,
+            caller,
+            services,
+            deadline,
+            all: OnceLock::new(),
+            reads: Mutex::default(),
+            running: Semaphore::new(READS_AT_ONCE),
+            has_counted: tokio::sync::Mutex::new(false),
+        }
+    }
+
+    /// The same for a request that has counted for limits already.
+    pub fn counted(mut self) -> Self {
+        *self.has_counted.get_mut() = true;
+        self
+    }
+
+    async fn call(&self, tool: &ToolDocument, arguments: Arguments) -> Result<Read, Problem> {
+        let _permit = self.running.acquire().await;
+        // The others wait for the first call, which a limit can refuse.
+        let mut has_counted = self.has_counted.lock().await;
+        let deadline = match &*tool.server {
+            SERVER_NAME => self.deadline,
+            _ => self.deadline.earlier(Deadline::within(READ_WITHIN)),
+        };
+        let (began, sent) = (Instant::now(), arguments.clone());
+        let outcome = if *has_counted {
+            drop(has_counted);
+            self.caller
+                .search_further(&tool.server, &tool.name, sent, &self.principal, deadline)
+                .await
+        } else {
+            let outcome = self
+                .caller
+                .call(&tool.server, &tool.name, sent, &self.principal, deadline)
+                .await;
+            *has_counted = outcome.is_ok();
+            outcome
+        };
+        Ok(Read {
+            server: tool.server.to_string(),
+            tool: tool.name.clone(),
+            arguments,
+            result: Arc::new(outcome.map_err(|failure| failure.problem)?),
+            duration_ms: began.elapsed().as_millis() as u64,
+        })
+    }
+}
+
+impl Toolbox for TurnTools {
+    fn tools(&self) -> &[Arc<ToolDocument>] {
+        self.all.get_or_init(|| self.router.tools(&self.principal))
+    }
+
+    fn tool(&self, server: &str, name: &str) -> Option<Arc<ToolDocument>> {
+        self.router.tool(server, name, &self.principal)
+    }
+
+    fn rank<'a>(
+        &'a self,
+        text: &'a str,
+        is_left_out: fn(&ToolDocument) -> bool,
+    ) -> BoxFuture<'a, Vec<Ranked>> {
+        let router = self.router.without(is_left_out);
+        Box::pin(async move { router.choices(text, &self.principal, self.deadline).await })
+    }
+
+    fn knows(&self, word: &str) -> bool {
+        self.router.knows(word)
+    }
+
+    fn repository(&self, server: &str) -> Option<String> {
+        self.router.repository(server, &self.principal)
+    }
+
+    fn has_document(&self, name: Option<&str>) -> bool {
+        (self.services.documents)(&self.principal, name)
+    }
+
+    fn read<'a>(
+        &'a self,
+        tool: &'a ToolDocument,
+        arguments: Arguments,
+    ) -> BoxFuture<'a, Result<Read, Problem>> {
+        Box::pin(async move {
+            if may_change_something(tool) || self.policy.of(tool) != Approval::Auto {
+                return Err(Problem::new(
+                    Code::CallForbidden,
+                    "the tool may not be called without an approval",
+                ));
+            }
+            let key = serde_json::json!([&*tool.server, tool.name, arguments]).to_string();
+            {
+                let mut reads = self.reads.lock();
+                if let Some(known) = reads.by_call.get(&key) {
+                    return known.clone();
+                }
+                reads.begun += 1;
+                if reads.begun > READS_MAX || reads.bytes > READ_BYTES_MAX {
+                    let detail = format!(
+                        "one question may read {READS_MAX} results or {} MB",
+                        READ_BYTES_MAX >> 20
+                    );
+                    return Err(Problem::new(Code::CallForbidden, detail));
+                }
+            }
+            let read = self.call(tool, arguments).await;
+            let bytes = read.as_ref().map_or(0, |read| read.result.to_string().len());
+            let mut reads = self.reads.lock();
+            reads.bytes += bytes;
+            reads.by_call.insert(key, read.clone());
+            read
+        })
+    }
+
+    fn calculate<'a>(&'a self, expression: &'a str) -> BoxFuture<'a, Read> {
+        Box::pin(async move {
+            let began = Instant::now();
+            Read {
+                server: SERVER_NAME.to_owned(),
+                tool: "calculate".to_owned(),
+                arguments: Arguments::from_iter([("expression".to_owned(), expression.into())]),
+                result: Arc::new((self.services.calculation)(expression.to_owned()).await),
+                duration_ms: began.elapsed().as_millis() as u64,
+            }
+        })
+    }
+
+    fn rerank<'a>(&'a self, question: &'a str, texts: Vec<String>) -> BoxFuture<'a, Option<Vec<f32>>> {
+        Box::pin(async move {
+            let judged = self.services.reranker.judge(question, texts, RERANK_WITHIN).await;
+            judged
+                .inspect_err(|error| tracing::warn!(%error, "reranking failed"))
+                .ok()?
+        })
+    }
+}

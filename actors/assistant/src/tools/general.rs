@@ -1,0 +1,116 @@
+//! The general tools, for language models and MCP clients. Pure.
+//!
+//! They are not in the tool index: no schema says how to write their arguments, and their words would change the ranking of
+//! all other tools. The router returns them by name only. Their descriptions are part of every request to a model, so they are short.
+
+use std::sync::{Arc, LazyLock};
+
+use serde_json::{Value, json};
+
+use super::builtin::tool_document;
+use crate::tools::document::ToolDocument;
+
+/// Characters that are read when no length is named.
+pub(crate) const READ_CHARS_DEFAULT: usize = 20_000;
+const READ_CHARS_MAX: usize = 100_000;
+/// Turns that are found when no limit is named.
+pub(crate) const TURNS_DEFAULT: usize = 5;
+
+static TOOLS: LazyLock<Vec<Arc<ToolDocument>>> =
+    LazyLock::new(|| descriptions().iter().map(tool_document).collect());
+
+/// The general tools, always in the same order.
+pub fn tools<'a>() -> &'a [Arc<ToolDocument>] {
+    &TOOLS
+}
+
+/// The general tool with these names.
+pub fn tool<'a>(server: &str, name: &str) -> Option<&'a Arc<ToolDocument>> {
+    tools()
+        .iter()
+        .find(|tool| &*tool.server == server && tool.name == name)
+}
+
+pub(super) fn descriptions() -> Vec<Value> {
+    let tool = |name: &str, title: &str, description: &str, properties: Value, required: &[&str]| {
+        let mut schema = json!({ "type": "object", "properties": properties, "additionalProperties": false });
+        if !required.is_empty() {
+            schema["required"] = json!(required);
+        }
+        let annotations = json!({
+            "readOnlyHint": true, "destructiveHint": false, "idempotentHint": true, "openWorldHint": false
+        });
+        json!({ "name": name, "title": title, "description": description, "inputSchema": schema, "annotations": annotations })
+    };
+    let document =
+        json!({"type": "string", "minLength": 1, "maxLength": 255, "description": "File name or ID"});
+    let offset = json!({"type": "integer", "minimum": 0, "description": "Characters to skip"});
+    let length =
+        json!({"type": "integer", "minimum": 1, "maximum": READ_CHARS_MAX, "default": READ_CHARS_DEFAULT});
+    vec![
+        tool(
+            "calculate",
+            "Calculate",
+            "Calculate exactly, with units. Examples: 1299.50 * 1.19; 15% of 80; 80 * (1 - 15%); 2/3 to 2 dp; 5 ft + 3 inches to cm; \
+             @2026-03-01 + 45 days. % only means /100. No currencies.",
+            json!({ "expression": {"type": "string", "minLength": 1, "maxLength": 4000} }),
+            &["expression"],
+        ),
+        tool(
+            "query_tables",
+            "Query tables",
+            "Run one SQLite SELECT over all rows of the tables in the user's documents (CSV, sheets, others): sums, counts, \
+             filters, joins. Omit sql to list the tables and their columns. _row is the row number. \
+             Multiply by 1.0 before you divide integers.",
+            json!({
+                "sql": {"type": "string", "maxLength": 20000},
+                "documents": {"type": "array", "items": document, "maxItems": 64, "description": "Only these documents"},
+            }),
+            &[],
+        ),
+        tool(
+            "read_document",
+            "Read a document",
+            "Read the text of an uploaded or attached document in order, part by part.",
+            json!({
+                "document": document, "offset": offset, "length": length,
+                "page": {"type": "integer", "minimum": 1, "description": "Page to begin at, instead of offset"},
+            }),
+            &["document"],
+        ),
+        tool(
+            "read_result",
+            "Read a large result",
+            "Read more of a tool result that was shortened.",
+            json!({
+                "result": {"type": "string", "minLength": 1, "maxLength": 500, "description": "ID or link from the shortened result"},
+                "offset": offset, "length": length,
+            }),
+            &["result"],
+        ),
+        tool(
+            "look_at_picture",
+            "Look at an image",
+            "See an uploaded or attached image, and the text in it.",
+            json!({ "document": document }),
+            &["document"],
+        ),
+        tool(
+            "look_at_screen",
+            "Look at the screen",
+            "See what is on the user's screen now: the open page or window, or the screenshot that the user shared.",
+            json!({}),
+            &[],
+        ),
+        tool(
+            "search_chats",
+            "Search chats",
+            "Search the user's earlier chats by keywords. Returns questions and answers with their dates.",
+            json!({
+                "query": {"type": "string", "minLength": 1, "maxLength": 500},
+                "limit": {"type": "integer", "minimum": 1, "maximum": 20, "default": TURNS_DEFAULT},
+            }),
+            &["query"],
+        ),
+    ]
+}

@@ -1,0 +1,286 @@
+//! Text → terms: split at everything that is no letter or digit and inside `camelCase`, lower-cased, without stop
+//! words, stemmed by Snowball's English stemmer.
+//!
+//! Names of tools and questions go through the same steps, so that `listResourceGroups` and "list my resource groups"
+//! meet in the terms `list`, `resourc` and `group`. What is indexed has more: a word that was split is there as a whole
+//! too (`GitHub`: `git`, `hub` and `github`), and Chinese, Japanese and Korean text, which is written without blanks, is
+//! there as its pairs of characters.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+use std::sync::LazyLock;
+
+use rust_stemmers::{Algorithm, Stemmer};
+
+/// Words that say nothing about which tool is meant: function words, and the ways people ask for something.
+const STOP_WORDS: &[&str] = &[
+    "a", "an", "and", "are", "as", "at", "be", "by", "can", "could", "do", "does", "for", "from", "give",
+    "has", "have", "how", "i", "in", "into", "is", "it", "its", "let", "me", "my", "need", "now", "of", "on",
+    "or", "our", "please", "right", "s", "show", "so", "tell", "that", "the", "their", "them", "then",
+    "there", "these", "they", "this", "to", "us", "use", "using", "via", "want", "was", "we", "were", "what",
+    "when", "where", "which", "who", "will", "with", "would", "you", "your",
+];
+
+/// Words that the stemmer takes for forms of others, each line with the stem of its own first: an accountant is no account. The terms of the index keep
+/// the common stem, so that what was indexed before is found.
+const OWN_STEMS: &[&str] = &[
+    "accountant accountants accounting accountancy",
+    "customs",
+    "engineer engineers engineering",
+    "gardener gardeners gardening",
+    "officer officers",
+];
+
+/// Longest text that is analysed, in bytes: what follows is ignored. Bounds the work that a hostile description costs.
+const TEXT_BYTES_MAX: usize = 16 * 1024;
+
+static STOP_WORD_SET: LazyLock<HashSet<&'static str>> =
+    LazyLock::new(|| STOP_WORDS.iter().copied().collect());
+
+/// The terms of a text, in order, with repetitions.
+pub fn terms(text: &str) -> Vec<String> {
+    let stemmer = Stemmer::create(Algorithm::English);
+    words(prefix(text))
+        .map(str::to_lowercase)
+        .filter(|word| !is_stop_word(word))
+        .map(|word| stemmer.stem(&word).into_owned())
+        .collect()
+}
+
+/// The terms under which a text is indexed, in order, with repetitions.
+pub fn index_terms(text: &str) -> Vec<String> {
+    let analyser = Analyser::default();
+    runs(prefix(text))
+        .flat_map(|(_, run)| analyser.terms_of_run(run))
+        .collect()
+}
+
+/// The stems of all words of a text, stop words included, each with its place in the text.
+pub fn stems(text: &str) -> Vec<(Range<usize>, String)> {
+    let analyser = Analyser::default();
+    let runs = runs(prefix(text));
+    runs.map(|(begin, run)| (begin..begin + run.len(), analyser.stem(run)))
+        .collect()
+}
+
+/// The stem of a lower-case word that the stemmer takes for a form of another one; nothing for all other words.
+pub fn own_stem(word: &str) -> Option<&'static str> {
+    let mut lines = OWN_STEMS.iter().map(|line| line.split(' '));
+    lines
+        .find(|words| words.clone().any(|known| known == word))?
+        .next()
+}
+
+/// A name as words: `git_diff-staged` and `gitDiffStaged` both give `git diff staged`.
+pub fn spaced(name: &str) -> String {
+    words(prefix(name)).collect::<Vec<_>>().join(" ")
+}
+
+/// Whether a lower-case word says nothing about which tool is meant.
+fn is_stop_word(word: &str) -> bool {
+    STOP_WORD_SET.contains(word)
+}
+
+/// Turns runs of letters and digits into the terms of the index.
+pub(crate) struct Analyser(Stemmer);
+
+impl Default for Analyser {
+    fn default() -> Self {
+        Self(Stemmer::create(Algorithm::English))
+    }
+}
+
+impl Analyser {
+    /// The terms of one run: its pieces without stop words, and the whole where it has several pieces.
+    pub fn terms_of_run(&self, run: &str) -> Vec<String> {
+        let (ideographic, alphabetic): (Vec<&str>, Vec<&str>) = split_run(run)
+            .into_iter()
+            .filter(|piece| !piece.is_empty())
+            .partition(|piece| piece.starts_with(is_ideographic));
+        let mut found: Vec<String> = ideographic.into_iter().flat_map(character_pairs).collect();
+        if alphabetic.len() > 1 {
+            found.push(self.stem(&alphabetic.concat()));
+        }
+        let words = alphabetic.into_iter().map(str::to_lowercase);
+        found.extend(
+            words
+                .filter(|word| !is_stop_word(word))
+                .map(|word| self.0.stem(&word).into_owned()),
+        );
+        found
+    }
+
+    /// The term of a word.
+    pub fn stem(&self, word: &str) -> String {
+        self.0.stem(&word.to_lowercase()).into_owned()
+    }
+}
+
+/// Reads texts of one origin as [`index_terms`] does. The same words return in them, and looking up what became of a word
+/// is faster than splitting and stemming it again.
+pub struct RepeatedWords<Term> {
+    analyser: Analyser,
+    of_runs: HashMap<Box<str>, Box<[Term]>>,
+}
+
+impl<Term> Default for RepeatedWords<Term> {
+    fn default() -> Self {
+        Self {
+            analyser: Analyser::default(),
+            of_runs: HashMap::new(),
+        }
+    }
+}
+
+impl<Term: Copy> RepeatedWords<Term> {
+    /// The terms under which a text is indexed, written by `write` when they are met first.
+    pub fn index_terms(&mut self, text: &str, mut write: impl FnMut(&str) -> Term) -> Vec<Term> {
+        let mut found = Vec::new();
+        for (_, run) in runs(prefix(text)) {
+            if let Some(terms) = self.of_runs.get(run) {
+                found.extend_from_slice(terms);
+                continue;
+            }
+            let terms = self.analyser.terms_of_run(run);
+            let terms: Box<[Term]> = terms.iter().map(|term| write(term)).collect();
+            found.extend_from_slice(&terms);
+            self.of_runs.insert(run.into(), terms);
+        }
+        found
+    }
+}
+
+/// Each two neighbours of a text without blanks; a single character alone.
+fn character_pairs(text: &str) -> Vec<String> {
+    let characters: Vec<char> = text.chars().collect();
+    if characters.len() < 2 {
+        return vec![text.to_owned()];
+    }
+    characters.windows(2).map(|pair| pair.iter().collect()).collect()
+}
+
+/// Hiragana, Katakana, Hangul, and Chinese characters.
+fn is_ideographic(c: char) -> bool {
+    matches!(c, '\u{3040}'..='\u{30ff}' | '\u{3400}'..='\u{4dbf}' | '\u{4e00}'..='\u{9fff}' | '\u{ac00}'..='\u{d7af}')
+}
+
+/// Runs of letters and digits, with where they begin.
+pub(crate) fn runs(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let begin_of = move |run: &str| run.as_ptr() as usize - text.as_ptr() as usize;
+    text.split(|c: char| !c.is_alphanumeric())
+        .filter(|run| !run.is_empty())
+        .map(move |run| (begin_of(run), run))
+}
+
+/// Runs of letters or of digits; a run of letters is split where lower case meets upper case, and before the last
+/// capital of an abbreviation (`HTTPServer` → `HTTP`, `Server`).
+pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric())
+        .flat_map(split_run)
+        .filter(|word| !word.is_empty())
+}
+
+fn split_run(run: &str) -> Vec<&str> {
+    let chars: Vec<(usize, char)> = run.char_indices().collect();
+    let mut pieces = Vec::new();
+    let mut begin = 0;
+    for pair in 1..chars.len() {
+        let (_, before) = chars[pair - 1];
+        let (at, here) = chars[pair];
+        let after_is_lower = chars.get(pair + 1).is_some_and(|(_, next)| next.is_lowercase());
+        let digits_meet_letters = before.is_numeric() != here.is_numeric();
+        let camel = before.is_lowercase() && here.is_uppercase();
+        let abbreviation_ends = before.is_uppercase() && here.is_uppercase() && after_is_lower;
+        let scripts_meet = is_ideographic(before) != is_ideographic(here);
+        if digits_meet_letters || camel || abbreviation_ends || scripts_meet {
+            pieces.push(&run[begin..at]);
+            begin = at;
+        }
+    }
+    pieces.push(&run[begin..]);
+    pieces
+}
+
+pub(crate) fn prefix(text: &str) -> &str {
+    if text.len() <= TEXT_BYTES_MAX {
+        return text;
+    }
+    let end = (0..=TEXT_BYTES_MAX)
+        .rev()
+        .find(|&at| text.is_char_boundary(at))
+        .unwrap_or(0);
+    &text[..end]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_and_questions_meet_in_the_same_terms() {
+        assert_eq!(terms("listResourceGroups"), terms("list my resource groups"));
+        assert_eq!(terms("git_diff-staged"), ["git", "diff", "stage"]);
+        assert_eq!(spaced("HTTPServerV2"), "HTTP Server V 2");
+    }
+
+    #[test]
+    fn accountant_is_no_account() {
+        assert_eq!(terms("accountant"), terms("account"));
+        let stems = ["accountants", "accounting", "account", "customs", "customer"].map(own_stem);
+        assert_eq!(
+            stems,
+            [
+                Some("accountant"),
+                Some("accountant"),
+                None,
+                Some("customs"),
+                None
+            ]
+        );
+    }
+
+    #[test]
+    fn stems_have_their_places_and_stop_words_stay() {
+        let stems = stems("to the tyres");
+        assert_eq!(
+            stems,
+            [
+                (0..2, "to".to_owned()),
+                (3..6, "the".to_owned()),
+                (7..12, "tyre".to_owned())
+            ]
+        );
+    }
+
+    #[test]
+    fn what_is_split_is_indexed_as_a_whole_too() {
+        assert_eq!(index_terms("GitHub issues"), ["github", "git", "hub", "issu"]);
+        assert_eq!(index_terms("MySQL"), ["mysql", "sql"]);
+        assert_eq!(index_terms("list_files"), ["list", "file"]);
+    }
+
+    #[test]
+    fn repeated_words_give_the_same_terms() {
+        let text = "GitHub issues: lists the issues of a GitHub repository";
+        let mut written = Vec::new();
+        let mut words = RepeatedWords::default();
+        let numbers = words.index_terms(text, |term| {
+            written.push(term.to_owned());
+            written.len() - 1
+        });
+        let read: Vec<&str> = numbers.iter().map(|number| written[*number].as_str()).collect();
+        assert_eq!(read, index_terms(text));
+        assert!(written.len() < read.len());
+    }
+
+    #[test]
+    fn text_without_blanks_is_indexed_as_pairs() {
+        assert_eq!(index_terms("天气预报API"), ["天气", "气预", "预报", "api"]);
+        assert_eq!(index_terms("查 weather"), ["查", "weather"]);
+    }
+
+    #[test]
+    fn a_long_text_is_cut_between_characters() {
+        assert!(prefix(&"ä".repeat(TEXT_BYTES_MAX)).len() <= TEXT_BYTES_MAX);
+    }
+}

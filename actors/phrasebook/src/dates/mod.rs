@@ -1,0 +1,7 @@
+//! Dates, ages and times.
+
+use crate::asking::{Ask, Outcome};
+
+pub async fn answer(_ask: &Ask<'_>) -> Option<Outcome> {
+    None
+}

@@ -1,0 +1,7 @@
+//! Files, lists and settings.
+
+use crate::asking::{Ask, Outcome};
+
+pub async fn answer(_ask: &Ask<'_>) -> Option<Outcome> {
+    None
+}

@@ -1,0 +1,7 @@
+//! Quotations from documents, files and notes.
+
+use crate::asking::{Ask, Outcome};
+
+pub async fn answer(_ask: &Ask<'_>) -> Option<Outcome> {
+    None
+}
