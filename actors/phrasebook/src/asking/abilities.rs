@@ -8,7 +8,7 @@ use troupe_assistant::tools::{Arguments, schema};
 use troupe_assistant::words::analysis;
 
 /// What a tool does.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize)]
 pub enum Ability {
     SearchNotes,
     ReadNotes,

@@ -57,7 +57,7 @@ pub struct Found<'a, Recipe> {
     clippy::expect_used,
     reason = "the file is part of the program, and tests read it"
 )]
-fn parsed<T: DeserializeOwned>(file: &'static str) -> T {
+pub fn parsed<T: DeserializeOwned>(file: &'static str) -> T {
     toml::from_str(file).expect("a file of sentences is well formed")
 }
 
@@ -72,8 +72,17 @@ impl<Recipe: DeserializeOwned> Forms<Recipe> {
 
     /// All ways in which forms cover the whole sentence: in the order of the file, and with short first slots first.
     pub fn matching<'a>(&'a self, sentence: &'a Sentence) -> Vec<Found<'a, Recipe>> {
+        self.matching_if(sentence, |_| true)
+    }
+
+    /// The same for the forms with some recipes.
+    pub fn matching_if<'a>(
+        &'a self,
+        sentence: &'a Sentence,
+        is_wanted: impl Fn(&Recipe) -> bool,
+    ) -> Vec<Found<'a, Recipe>> {
         let mut found = Vec::new();
-        for Form { says, recipe, .. } in &self.forms {
+        for Form { says, recipe, .. } in self.forms.iter().filter(|form| is_wanted(&form.recipe)) {
             let readings = says.iter().flat_map(|pattern| self.readings(pattern, sentence));
             found.extend(readings.map(|slots| Found {
                 recipe,

@@ -1,17 +1,77 @@
 //! Greetings, thanks, and what Troupe can do.
+//!
+//! # Layout
+//! - here: messages that consist of set phrases; `suggesting`: what the servers can do
+//! - `languages`: which language a message is in; `abroad`: the time, the date and sums in other languages
+
+mod abroad;
+mod languages;
+mod suggesting;
+
+use troupe_assistant::words::letters::unaccented;
+use troupe_protocol::conversation::TurnStatus;
+use troupe_protocol::text::escape_markdown;
 
 use crate::asking::{Ask, Outcome};
+use crate::matcher::Sentence;
+use languages::KNOWN;
+pub use languages::{FORMS, in_other_language};
+pub use suggesting::suggestions;
 
-pub async fn answer(_ask: &Ask<'_>) -> Option<Outcome> {
-    None
+/// Kinds of small talk. Of several in a message, the first is answered.
+const KINDS: [&str; 8] = [
+    "abilities",
+    "identity",
+    "how_are_you",
+    "complaint",
+    "farewell",
+    "thanks",
+    "greeting",
+    "remark",
+];
+const MESSAGE_BYTES_MAX: usize = 200;
+const GREETING_EXAMPLES_MAX: usize = 2;
+
+pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
+    // The sentence lacks its polite words.
+    let Sentence { text, now, .. } = &ask.sentence;
+    (text.len() <= MESSAGE_BYTES_MAX).then_some(())?;
+    let plain = Sentence::exact(&unaccented(text), now);
+    let mut languages = KNOWN.languages.iter();
+    let Some((language, kind)) =
+        languages.find_map(|language| Some((language, kind(&plain, &language.code)?)))
+    else {
+        return abroad::answer(ask, &plain, &Sentence::exact(text, now)).await;
+    };
+    let is_open = ask
+        .previous()
+        .is_some_and(|turn| turn.status == TurnStatus::ArgumentNeeded || !turn.offers.is_empty());
+    let mut reply = match kind {
+        "abilities" => suggesting::introduction(ask).await,
+        // "Yes" and "no" reply to a question or an offer.
+        "remark" if is_open => return None,
+        _ => language.replies.get(kind)?.clone(),
+    };
+    if kind == "greeting" && language.code == "en" {
+        let examples = suggesting::examples(ask, GREETING_EXAMPLES_MAX).await;
+        let examples = escape_markdown(&examples.join("” or “"));
+        reply.extend((!examples.is_empty()).then(|| format!(" For example, ask “{examples}”")));
+    }
+    Some(Outcome::aside(reply))
 }
 
-/// Questions that work with the tools, and that may follow those asked so far.
-pub async fn suggestions(_ask: &Ask<'_>, _asked: &[String]) -> Vec<String> {
-    Vec::new()
-}
-
-/// The reason for declining a message in another language, in that language.
-pub fn in_other_language(_ask: &Ask<'_>) -> Option<String> {
-    None
+/// The kind of a message that consists of the phrases of a language.
+fn kind(sentence: &Sentence, language: &str) -> Option<&'static str> {
+    let (mut said, mut at) = (Vec::new(), 0);
+    while let Some(word) = sentence.words.get(at) {
+        let is_sign = !word.lower.contains(char::is_alphanumeric);
+        let (kind, end) = if is_sign {
+            ("", at + 1)
+        } else {
+            FORMS.entry(language, sentence, at)?
+        };
+        said.push(kind);
+        at = end;
+    }
+    KINDS.into_iter().find(|kind| said.contains(kind))
 }

@@ -87,6 +87,28 @@ impl Moment {
         self.period.map_or_else(|| self.at.date(), |[first, _]| first)
     }
 
+    /// Its day. If the year or the week is open, that is the nearest one from `start` on, or back.
+    pub fn nearest(&self, start: Date, looks_back: bool) -> Option<Date> {
+        let (date, step) = (self.at.date(), if looks_back { -1 } else { 1_i8 });
+        match self.open {
+            Open::Nothing => Some(date),
+            Open::Week => start.nth_weekday(step.into(), date.weekday()).ok(),
+            Open::Year => {
+                let in_year = |year| Date::new(year, date.month(), date.day()).ok();
+                let is_there = |date: &Date| {
+                    if looks_back {
+                        *date <= start
+                    } else {
+                        *date >= start
+                    }
+                };
+                in_year(start.year())
+                    .filter(is_there)
+                    .or_else(|| in_year(start.year() + i16::from(step)))
+            }
+        }
+    }
+
     /// The last day that is meant.
     pub fn last_day(&self) -> Date {
         self.period.map_or_else(|| self.at.date(), |[_, last]| last)
