@@ -245,16 +245,19 @@ async fn the_text_of_a_file_is_replaced_only_on_request() {
     for request in [
         r#"write "three" to log.txt without deleting anything"#,
         r#"write "three" in log.txt"#,
+        r#"also write "three" at the end of log.txt"#,
     ] {
         let said = node.cli(&["ask", "--yes", request]).await.ok();
-        assert!(said.contains(NOTE), "{request}: {said}");
-        assert_eq!(text(), TEXT, "{request}");
+        assert!(!said.contains(NOTE), "{request}: {said}");
+        assert_eq!(text(), format!("{TEXT}three\n"), "{request}");
+        std::fs::write(&log, TEXT).unwrap();
     }
 
-    // The tool is chosen from an offer.
-    node.cli(&["ask", r#"also write "three" at the end of log.txt"#])
-        .await
-        .ok();
+    // The request does not say that text is lost.
+    let request = r#"set the text of log.txt to "three""#;
+    let said = node.cli(&["ask", "--yes", request]).await.ok();
+    assert!(said.contains(NOTE), "{said}");
+    assert_eq!(text(), TEXT);
     let said = node.cli(&["ask", "--yes", "--continue", "yes"]).await.ok();
     assert!(said.contains(NOTE), "{said}");
     assert_eq!(text(), TEXT);

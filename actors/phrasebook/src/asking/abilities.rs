@@ -25,6 +25,7 @@ pub enum Ability {
     CreateFolder,
     DescribeFile,
     EditFile,
+    MoveFile,
     WriteFile,
     ReadFile,
     ListTables,
@@ -49,17 +50,8 @@ pub enum Ability {
 }
 
 // Names of arguments with the same meaning.
-pub const PATH: &[&str] = &[
-    "path",
-    "file_path",
-    "filePath",
-    "filepath",
-    "filename",
-    "file",
-    "directory",
-    "dir",
-    "folder",
-];
+#[rustfmt::skip]
+pub const PATH: &[&str] = &["path", "file_path", "filePath", "filepath", "filename", "file", "directory", "dir", "folder"];
 pub const SOURCE: &[&str] = &["source", "source_path", "old_path"];
 pub const DESTINATION: &[&str] = &["destination", "destination_path", "new_path"];
 pub const PATTERN: &[&str] = &["pattern", "glob", "name_pattern"];
@@ -89,223 +81,80 @@ pub const TITLE: &[&str] = &["title", "name", "text", "task", "todo", "content",
 pub const STATE: &[&str] = &["status", "state", "completed", "done"];
 pub const TASK: &[&str] = &["id", "task_id", "taskId", "todo_id", "todoId"];
 
-/// How tools with an ability look.
-struct Shape {
-    ability: Ability,
-    /// The name of the tool has one word of each group …
-    has: &'static [&'static str],
-    /// … and none of these.
-    lacks: &'static str,
-    /// The tool takes one argument of each group, and requires no other.
-    takes: &'static [&'static [&'static str]],
-}
-
-const fn shape(
-    ability: Ability,
-    has: &'static [&'static str],
-    lacks: &'static str,
-    takes: &'static [&'static [&'static str]],
-) -> Shape {
-    Shape {
-        ability,
-        has,
-        lacks,
-        takes,
-    }
-}
+/// A tool has the ability if its name has one word of each group and none of the other words, and if it takes one argument of each
+/// group and requires no other.
+type Shape = (
+    Ability,
+    &'static str,
+    &'static str,
+    &'static [&'static [&'static str]],
+);
 
 /// The first shape that fits counts.
+#[rustfmt::skip]
 const SHAPES: &[Shape] = &[
-    shape(
-        Ability::SearchNotes,
-        &["search find recall", "node nodes note notes memory memories"],
-        "",
-        &[QUERY],
-    ),
-    shape(
-        Ability::ReadNotes,
-        &["read list get show", "graph notes memory memories"],
-        "search",
-        &[],
-    ),
-    shape(Ability::SaveNotes, &["create add", "entities"], "", &[ENTITIES]),
-    shape(
-        Ability::DeleteNotes,
-        &["delete remove", "entities"],
-        "",
-        &[ENTITY_NAMES],
-    ),
-    shape(
-        Ability::AddObservations,
-        &["add create", "observations"],
-        "",
-        &[OBSERVATIONS],
-    ),
-    shape(
-        Ability::DeleteObservations,
-        &["delete remove", "observations"],
-        "",
-        &[DELETIONS],
-    ),
-    shape(
-        Ability::ListRoots,
-        &["list get", "allowed", "directories folders roots"],
-        "",
-        &[],
-    ),
-    shape(
-        Ability::SearchText,
-        &["find grep search", "code content contents grep in text within"],
-        "edit replace write",
-        &[PATH, TEXT],
-    ),
-    shape(
-        Ability::SearchFiles,
-        &["search find glob", "file files"],
-        "content contents text",
-        &[PATH, PATTERN],
-    ),
-    shape(Ability::ListTree, &["directory dir folder", "tree"], "", &[PATH]),
-    shape(Ability::ListSizes, &["list", "sizes"], "", &[PATH]),
-    shape(
-        Ability::ListFolder,
-        &["list ls", "directory dir folder files"],
-        "allowed tree",
-        &[PATH],
-    ),
-    shape(
-        Ability::CreateFolder,
-        &["create make", "directory dir folder"],
-        "",
-        &[PATH],
-    ),
-    shape(
-        Ability::DescribeFile,
-        &["file", "info stat stats metadata"],
-        "",
-        &[PATH],
-    ),
-    shape(Ability::EditFile, &["edit", "file"], "", &[PATH, EDITS]),
-    shape(
-        Ability::WriteFile,
-        &["create save write", "file"],
-        "",
-        &[PATH, CONTENT],
-    ),
-    shape(
-        Ability::ReadFile,
-        &["read get view open", "file"],
-        "media binary lines",
-        &[PATH],
-    ),
-    shape(Ability::ListTables, &["list show get", "tables"], "", &[]),
-    shape(
-        Ability::DescribeTable,
-        &["describe get show", "table"],
-        "",
-        &[TABLE],
-    ),
-    shape(
-        Ability::ChangeRows,
-        &["write insert update modify", "query sql"],
-        "read",
-        &[SQL],
-    ),
-    shape(
-        Ability::SelectRows,
-        &["query select sql"],
-        "write insert update modify search explain",
-        &[SQL],
-    ),
-    shape(Ability::ListCommits, &["log commits history"], "", &[REPOSITORY]),
-    shape(Ability::ShowStatus, &["status"], "", &[REPOSITORY]),
-    shape(
-        Ability::Compare,
-        &["diff compare"],
-        "staged unstaged",
-        &[REPOSITORY, TARGET],
-    ),
-    shape(
-        Ability::CompareUnstaged,
-        &["diff compare", "unstaged"],
-        "",
-        &[REPOSITORY],
-    ),
-    shape(Ability::StageFiles, &["add stage"], "", &[REPOSITORY, FILES]),
-    shape(
-        Ability::CommitChanges,
-        &["commit"],
-        "get list log search show",
-        &[REPOSITORY, MESSAGE],
-    ),
-    shape(Ability::ShowCommit, &["show"], "", &[REPOSITORY, REVISION]),
-    shape(
-        Ability::ListBranches,
-        &["branch branches"],
-        "create delete checkout switch rename",
-        &[REPOSITORY],
-    ),
-    shape(
-        Ability::SwitchBranch,
-        &["checkout switch"],
-        "",
-        &[REPOSITORY, BRANCH],
-    ),
-    shape(
-        Ability::FinishTask,
-        &["complete finish done", "task todo"],
-        "",
-        &[TASK],
-    ),
-    shape(
-        Ability::UpdateTask,
-        &["update edit", "task todo"],
-        "",
-        &[TASK, STATE],
-    ),
-    shape(Ability::DeleteTask, &["delete remove", "task todo"], "", &[TASK]),
-    shape(Ability::CreateTask, &["create add", "task todo"], "", &[TITLE]),
-    shape(
-        Ability::ListTasks,
-        &["list get show", "task tasks todo todos"],
-        "create add delete update",
-        &[],
-    ),
-    shape(Ability::FetchPage, &["fetch scrape browse"], "", &[URL]),
+    (Ability::SearchNotes, "search find recall, node nodes note notes memory memories", "", &[QUERY]),
+    (Ability::ReadNotes, "read list get show, graph notes memory memories", "search", &[]),
+    (Ability::SaveNotes, "create add, entities", "", &[ENTITIES]),
+    (Ability::DeleteNotes, "delete remove, entities", "", &[ENTITY_NAMES]),
+    (Ability::AddObservations, "add create, observations", "", &[OBSERVATIONS]),
+    (Ability::DeleteObservations, "delete remove, observations", "", &[DELETIONS]),
+    (Ability::ListRoots, "list get, allowed, directories folders roots", "", &[]),
+    (Ability::SearchText, "find grep search, code content contents grep in text within", "edit replace write", &[PATH, TEXT]),
+    (Ability::SearchFiles, "search find glob, file files", "content contents text", &[PATH, PATTERN]),
+    (Ability::ListTree, "directory dir folder, tree", "", &[PATH]),
+    (Ability::ListSizes, "list, sizes", "", &[PATH]),
+    (Ability::ListFolder, "list ls, directory dir folder files", "allowed tree", &[PATH]),
+    (Ability::CreateFolder, "create make, directory dir folder", "", &[PATH]),
+    (Ability::DescribeFile, "file, info stat stats metadata", "", &[PATH]),
+    (Ability::EditFile, "edit, file", "", &[PATH, EDITS]),
+    (Ability::MoveFile, "move rename, file", "", &[SOURCE, DESTINATION]),
+    (Ability::WriteFile, "create save write, file", "", &[PATH, CONTENT]),
+    (Ability::ReadFile, "read get view open, file", "media binary lines", &[PATH]),
+    (Ability::ListTables, "list show get, tables", "", &[]),
+    (Ability::DescribeTable, "describe get show, table", "", &[TABLE]),
+    (Ability::ChangeRows, "write insert update modify, query sql", "read", &[SQL]),
+    (Ability::SelectRows, "query select sql", "write insert update modify search explain", &[SQL]),
+    (Ability::ListCommits, "log commits history", "", &[REPOSITORY]),
+    (Ability::ShowStatus, "status", "", &[REPOSITORY]),
+    (Ability::Compare, "diff compare", "staged unstaged", &[REPOSITORY, TARGET]),
+    (Ability::CompareUnstaged, "diff compare, unstaged", "", &[REPOSITORY]),
+    (Ability::StageFiles, "add stage", "", &[REPOSITORY, FILES]),
+    (Ability::CommitChanges, "commit", "get list log search show", &[REPOSITORY, MESSAGE]),
+    (Ability::ShowCommit, "show", "", &[REPOSITORY, REVISION]),
+    (Ability::ListBranches, "branch branches", "create delete checkout switch rename", &[REPOSITORY]),
+    (Ability::SwitchBranch, "checkout switch", "", &[REPOSITORY, BRANCH]),
+    (Ability::FinishTask, "complete finish done, task todo", "", &[TASK]),
+    (Ability::UpdateTask, "update edit, task todo", "", &[TASK, STATE]),
+    (Ability::DeleteTask, "delete remove, task todo", "", &[TASK]),
+    (Ability::CreateTask, "create add, task todo", "", &[TITLE]),
+    (Ability::ListTasks, "list get show, task tasks todo todos", "create add delete update", &[]),
+    (Ability::FetchPage, "fetch scrape browse", "", &[URL]),
 ];
-
-impl Shape {
-    fn is_named(&self, name: &str) -> bool {
-        let has_one = |words: &str| {
-            name.split(' ')
-                .any(|word| words.split(' ').any(|known| known == word))
-        };
-        self.has.iter().all(|words| has_one(words)) && !has_one(self.lacks)
-    }
-
-    fn fits(&self, input_schema: &Value) -> bool {
-        let parameters = schema::parameters(input_schema);
-        let has_one = |names: &[&str]| parameters.iter().any(|parameter| names.contains(&parameter.name));
-        let is_known = |name: &str| {
-            let mut groups = self.takes.iter().chain([&BRANCH_TYPE]);
-            groups.any(|names| names.contains(&name))
-        };
-        let mut required = parameters.iter().filter(|parameter| parameter.required);
-        self.takes.iter().all(|names| has_one(names)) && required.all(|parameter| is_known(parameter.name))
-    }
-}
 
 /// What a tool does, if it looks like one with a known ability.
 pub fn ability_of(tool: &ToolDocument) -> Option<Ability> {
     let name = analysis::spaced(&tool.name).to_lowercase();
-    let mut named = SHAPES.iter().filter(|shape| shape.is_named(&name)).peekable();
-    if named.peek().is_none() || tool.description.to_lowercase().contains("deprecated") {
-        return None;
-    }
-    let input_schema = tool.input_schema.read();
-    named
-        .find(|shape| shape.fits(&input_schema))
-        .map(|shape| shape.ability)
+    let has_one = |words: &str| {
+        words
+            .split_whitespace()
+            .any(|known| name.split(' ').any(|word| word == known))
+    };
+    let is_named = |(_, has, lacks, _): &&Shape| has.split(',').all(has_one) && !has_one(lacks);
+    let fits = |(.., takes): &&Shape| {
+        let input_schema = tool.input_schema.read();
+        let parameters = schema::parameters(&input_schema);
+        let takes_one = |names: &&[&str]| parameters.iter().any(|one| names.contains(&one.name));
+        let is_known = |name: &str| {
+            takes
+                .iter()
+                .chain([&BRANCH_TYPE])
+                .any(|names| names.contains(&name))
+        };
+        takes.iter().all(takes_one) && parameters.iter().all(|one| !one.required || is_known(one.name))
+    };
+    let (ability, ..) = SHAPES.iter().filter(is_named).find(fits)?;
+    (!tool.description.to_lowercase().contains("deprecated")).then_some(*ability)
 }
 
 /// The name under which a tool takes an argument.

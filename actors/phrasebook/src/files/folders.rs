@@ -14,6 +14,8 @@ use crate::asking::{Ability, Thing, ThingKind, Tools, Unread, call};
 
 /// Files that are read for one message.
 pub const TEXTS_MAX: usize = 60;
+/// Marks the calls of [`change`], which keep the rest of a file even if they have to write all of it.
+pub const WHY_CHANGED: &str = "The request changes lines of a file.";
 const FOLDERS_MAX: usize = 60;
 const ENTRIES_MAX: usize = 5_000;
 /// They hold programs, and so many files that they would hide the person's own.
@@ -322,7 +324,9 @@ pub fn change(tools: &Tools<'_>, old: &Text, new: &str) -> Option<PlannedCall> {
     let edits = difference.map(|(old, new)| json!([{"oldText": old, "newText": new}]));
     let values = edits.map(|edits| [(PATH, json!(old.file.path)), (EDITS, edits)]);
     let edit = values.and_then(|values| planned(tools, &old.file, Ability::EditFile, &values));
-    edit.or_else(|| write(tools, &old.file, new))
+    let mut call = edit.or_else(|| write(tools, &old.file, new))?;
+    WHY_CHANGED.clone_into(&mut call.route.why);
+    Some(call)
 }
 
 /// The lines that differ, with as many neighbours as make the old ones unique.

@@ -190,6 +190,7 @@ pub fn asks_to_replace(request: &str, file: &str, text: &str) -> bool {
     FILES.matching(&sentence).iter().any(|found| {
         let is_clear = |words: Sentence| !contains(&FILES, "unclear", &words);
         found.recipe.does == Action::Overwrite
+            && found.text("implied").is_none()
             && found.text("new").map(folders::own_name) == Some(file)
             && found.text("text").is_none_or(|said| said.trim() == text.trim())
             && found.part("text").is_none_or(is_clear)

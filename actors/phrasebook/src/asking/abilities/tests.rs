@@ -46,7 +46,7 @@ fn tools_of_common_servers_are_known() {
         ("filesystem", "get_file_info", Some(Ability::DescribeFile)),
         ("filesystem", "edit_file", Some(Ability::EditFile)),
         ("filesystem", "write_file", Some(Ability::WriteFile)),
-        ("filesystem", "move_file", None),
+        ("filesystem", "move_file", Some(Ability::MoveFile)),
         ("filesystem", "create_directory", Some(Ability::CreateFolder)),
         ("sqlite", "list_tables", Some(Ability::ListTables)),
         ("sqlite", "describe_table", Some(Ability::DescribeTable)),
