@@ -8,6 +8,7 @@ use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarP
 use super::server::{BuiltinServices, failed, failure, read, said, structured};
 use crate::documents::{DocumentError, DocumentsHandle, Search, SearchResult, quoting};
 use crate::tools::results::{CONFIDENCE, SHORT_ANSWER};
+use crate::words::analysis;
 use troupe_gateway::upstream::BuiltinError;
 use troupe_runtime::Deadline;
 
@@ -15,6 +16,8 @@ use troupe_runtime::Deadline;
 const PASSAGES_DEFAULT: u32 = 5;
 /// Documents that are listed at once.
 const LISTED_MAX: usize = 200;
+/// The confidence in the beginning of a document as the answer to a question about all of it.
+const BEGINNING_CONFIDENCE: f32 = 0.9;
 /// From here on two pictures are the same, or nearly: one was cropped a little, mirrored, or is darker.
 const SAME_LIKENESS_MIN: f32 = 0.85;
 
@@ -77,11 +80,14 @@ pub async fn search(
             let names: Vec<&str> = read.iter().map(|document| document.name.as_str()).collect();
             return Ok(Err(format!("no text was found in {}", names.join(", "))));
         }
-        let SearchResult { passages } = documents.search(&search, principal).await?;
+        if !read.is_empty() && search.collection.is_none() && analysis::index_terms(&search.text).is_empty() {
+            return Ok(Ok(beginnings(documents, &search, principal).await?));
+        }
+        let SearchResult { passages, quoted } = documents.search(&search, principal).await?;
         let (answer, confidence) = match figure(services, &search.text, &passages, principal, deadline).await
         {
             Some(figure) => figure,
-            None => (quoting::answer(&passages), 0.0),
+            None => quoting::answer(&passages, quoted.as_ref()),
         };
         Ok::<_, DocumentError>(Ok((passages, answer, confidence)))
     };
@@ -99,6 +105,26 @@ pub async fn search(
         Ok(Err(unreadable)) => failed(&unreadable),
         Err(error) => failure(&error),
     })
+}
+
+/// The answer to a query of stop words, such as "what is this?": the first passages of the named documents.
+async fn beginnings(
+    documents: &DocumentsHandle,
+    search: &Search,
+    principal: &Principal,
+) -> Result<(Vec<FoundPassage>, String, f32), DocumentError> {
+    let each = search.limit.unwrap_or(PASSAGES_DEFAULT) / search.documents.len().max(1) as u32;
+    let (mut passages, mut answers) = (Vec::new(), Vec::new());
+    for id in &search.documents {
+        let found = documents.beginning(*id, each, principal).await?;
+        answers.extend(
+            found
+                .first()
+                .map(|first| quoting::beginning(passages.len() + 1, first)),
+        );
+        passages.extend(found);
+    }
+    Ok((passages, answers.join("\n\n"), BEGINNING_CONFIDENCE))
 }
 
 /// What the phrasebook computes from the tables among these passages, and its confidence.
@@ -124,7 +150,14 @@ async fn figure(
 
 /// The passages with their sources. A computed figure is left out: a language model would trust it more than its own query.
 fn in_words(passages: &[FoundPassage]) -> String {
-    let text = quoting::whole(passages);
+    if passages.is_empty() {
+        return quoting::NOTHING_FOUND.to_owned();
+    }
+    let whole = |(number, found): (usize, &FoundPassage)| {
+        let source = quoting::source(found, found.passage.heading.as_slice());
+        format!("[{number}] {source}\n{}", found.passage.text)
+    };
+    let text = (1..).zip(passages).map(whole).collect::<Vec<_>>().join("\n\n");
     match passages.iter().any(|found| found.passage.text.starts_with('|')) {
         true => format!(
             "{}\n\nPassages show only some rows of a table. To filter, count or add up all rows, use query_tables.",

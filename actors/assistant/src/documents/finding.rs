@@ -14,7 +14,7 @@ use super::error::DocumentError;
 use super::handle::{DocumentsHandle, FETCH_WITHIN};
 use super::index::{SearchQuery, Segment, whole};
 use super::meaning::Searched;
-use super::quoting;
+use super::quoting::{self, Candidate, SURE_MIN};
 use super::rerank::{self, READ_AGAIN};
 use super::view::Entry;
 use crate::words::analysis;
@@ -26,8 +26,12 @@ use troupe_runtime::Deadline;
 const QUESTION_BYTES_MAX: usize = 32 * 1024;
 /// Timeout for the question's vector; then the search uses words only.
 const VECTOR_WITHIN: Duration = Duration::from_millis(500);
-/// Timeout for all judgements of a search; without the first one, the passages keep their order.
+/// Timeout for reranking; then the passages keep their order.
 const READ_WITHIN: Duration = Duration::from_secs(8);
+/// The last letter of the Latin alphabet and its variants. The reranking model reads no other script.
+const LATIN_LETTER_MAX: char = '\u{24f}';
+/// Search terms for what an abbreviation may mean.
+const WRITTEN_OUT_MAX: usize = 8;
 /// Passages that are shown on each side of one.
 const PASSAGES_AROUND: usize = 3;
 /// Passages that are shown when none is named.
@@ -53,6 +57,8 @@ pub struct Search {
 pub struct SearchResult {
     /// The best first.
     pub passages: Vec<FoundPassage>,
+    /// The statement of the first passage that answers best.
+    pub quoted: Option<Candidate>,
 }
 
 /// A document with its segment, if this node has loaded the segment.
@@ -62,7 +68,7 @@ fn searched(entry: Arc<Entry>) -> Option<(Arc<Entry>, Searched)> {
 }
 
 impl DocumentsHandle {
-    /// The passages that fit a question best, among those that the principal may see. Those that the answer quotes come first.
+    /// The passages that fit a question best, among those that the principal may see. One that has the answer comes first.
     ///
     /// # Errors
     /// When the principal cannot see a named document or collection, or the question is empty or too long.
@@ -125,36 +131,60 @@ impl DocumentsHandle {
                 });
             }
         }
-        if is_read_again {
-            self.read_again(search.text.trim(), &mut passages, read_again)
-                .await;
-            passages.truncate(limit);
-        }
-        Ok(SearchResult { passages })
+        let mut found = self.read_again(search.text.trim(), passages, read_again).await;
+        found.passages.truncate(limit);
+        Ok(found)
     }
 
     /// Reranks the best passages by how well their statements answer; `count` says how many.
-    async fn read_again(&self, question: &str, passages: &mut [FoundPassage], count: usize) {
-        let (best, rest) = passages.split_at_mut(passages.len().min(count));
-        let candidates = quoting::candidates(best.iter().map(|found| found.passage.text.as_str()));
-        let texts = candidates
-            .iter()
-            .map(|candidate| candidate.text.clone())
-            .collect();
-        match self.shared.reranker.judge(question, texts, READ_WITHIN).await {
-            Ok(Some(logits)) => {
-                let scores: Vec<f32> = best.iter().map(|found| found.score).collect();
-                for (found, score) in best.iter_mut().zip(rerank::scores(&scores, &candidates, &logits)) {
-                    found.score = score;
-                }
-                best.sort_by(|one, other| other.score.total_cmp(&one.score));
-                for found in rest {
-                    found.score = rerank::unread(found.score);
-                }
+    async fn read_again(
+        &self,
+        question: &str,
+        mut passages: Vec<FoundPassage>,
+        count: usize,
+    ) -> SearchResult {
+        let count = count.min(passages.len());
+        let mut candidates = quoting::candidates(question, quoting::statements_of(&passages[..count]));
+        if let Some(logits) = self.judge(question, &candidates).await {
+            let found: Vec<f32> = passages.iter().map(|found| found.score).collect();
+            for (found, score) in passages
+                .iter_mut()
+                .zip(rerank::scores(&found, &candidates, &logits))
+            {
+                found.score = score;
             }
-            Ok(None) => {}
-            Err(error) => tracing::warn!(%error, "reranking failed; passages keep their order"),
+            for (candidate, logit) in candidates.iter_mut().zip(logits) {
+                candidate.logit = Some(logit);
+            }
         }
+        let sure = quoting::best(candidates.iter().filter(|one| one.confidence() >= SURE_MIN));
+        let answering = sure.map(|sure| sure.statement.source);
+        let mut numbered: Vec<(usize, FoundPassage)> = passages.into_iter().enumerate().collect();
+        numbered[..count].sort_by(|(_, one), (_, other)| other.score.total_cmp(&one.score));
+        numbered.sort_by_key(|(at, _)| Some(*at) != answering);
+        let first = numbered.first().map(|(at, _)| *at);
+        let closest = quoting::best(
+            candidates
+                .iter()
+                .filter(|one| Some(one.statement.source) == first),
+        );
+        SearchResult {
+            quoted: sure.or(closest).cloned(),
+            passages: numbered.into_iter().map(|(_, found)| found).collect(),
+        }
+    }
+
+    /// How well each candidate answers, if the reranking model can tell.
+    async fn judge(&self, question: &str, candidates: &[Candidate]) -> Option<Vec<f32>> {
+        if question.contains(|letter: char| letter.is_alphabetic() && letter > LATIN_LETTER_MAX) {
+            return None;
+        }
+        let texts = candidates.iter().map(|one| one.statement.to_judge()).collect();
+        let judged = self.shared.reranker.judge(question, texts, READ_WITHIN).await;
+        if let Err(error) = &judged {
+            tracing::warn!(%error, "reranking failed; passages keep their order");
+        }
+        judged.ok()?
     }
 
     /// Passages of a document: one with those around it, or the first ones.
@@ -255,7 +285,14 @@ impl DocumentsHandle {
         let in_english_letters = letters::in_english_letters(text);
         let terms = analysis::terms(text);
         let foreign = terms.iter().flat_map(|term| thesaurus::foreign(term));
+        // The thesaurus takes a word in capitals for a name: "AGM".
+        let words = text.split(|letter: char| !letter.is_alphanumeric());
+        let capitals =
+            words.filter(|word| word.len() > 2 && word.bytes().all(|byte| byte.is_ascii_uppercase()));
+        let written_out = |word: &str| thesaurus::search_terms(&word.to_lowercase(), WRITTEN_OUT_MAX);
+        let written_out: Vec<String> = capitals.take(WRITTEN_OUT_MAX).flat_map(written_out).collect();
         SearchQuery::new(text, vector.as_deref())
+            .or_nouns(written_out.iter().map(String::as_str))
             .or_nouns(foreign.copied())
             .or_nouns(in_english_letters.iter().map(String::as_str))
     }

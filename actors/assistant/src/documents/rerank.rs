@@ -25,7 +25,7 @@ pub fn unread(found: f32) -> f32 {
 pub fn scores(found: &[f32], candidates: &[Candidate], logits: &[f32]) -> Vec<f32> {
     let mut best: Vec<Option<f32>> = vec![None; found.len()];
     for (candidate, logit) in candidates.iter().zip(logits) {
-        if let Some(best) = best.get_mut(candidate.passage) {
+        if let Some(best) = best.get_mut(candidate.statement.source) {
             *best = Some(best.map_or(*logit, |best| best.max(*logit)));
         }
     }
@@ -38,15 +38,12 @@ pub fn scores(found: &[f32], candidates: &[Candidate], logits: &[f32]) -> Vec<f3
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::documents::quoting;
 
     #[test]
     fn passage_counts_as_its_best_statement() {
-        let candidate = |passage| Candidate {
-            passage,
-            statement: 0,
-            text: String::new(),
-        };
-        let candidates = [0, 1, 0].map(candidate);
+        let statements = [0, 1, 0].map(|passage| quoting::statements(passage, "", None, "It is red."));
+        let candidates = quoting::weighed(&[], statements.concat());
         let scores = scores(&[0.5, 0.5, 0.5], &candidates, &[-9.0, 1.0, 7.0]);
         assert_eq!(scores, [score(0.5, 7.0), score(0.5, 1.0), unread(0.5)]);
     }

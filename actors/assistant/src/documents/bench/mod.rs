@@ -20,7 +20,7 @@ pub use rows::{RowsError, RowsFile};
 
 use super::index::{PassageMatch, SearchQuery, Segment, Vectors, indexed, search};
 use super::passages::DocumentText;
-use super::quoting::candidates;
+use super::quoting::{candidates, statements};
 use super::reading::Kind;
 use super::rerank::{self, READ_AGAIN};
 use crate::router::bench::{Embed, TimeFigures};
@@ -186,12 +186,11 @@ fn read_again(
 ) -> Result<(), RetrievalError> {
     let count = found.len().min(READ_AGAIN);
     let best = &mut found[..count];
-    let text = |found: &PassageMatch| passages[found.segment][found.passage as usize].as_str();
-    let candidates = candidates(best.iter().map(text));
-    let texts: Vec<String> = candidates
-        .iter()
-        .map(|candidate| candidate.text.clone())
-        .collect();
+    let said = |(at, found): (usize, &PassageMatch)| {
+        statements(at, "", None, &passages[found.segment][found.passage as usize])
+    };
+    let candidates = candidates(question, best.iter().enumerate().flat_map(said).collect());
+    let texts: Vec<String> = candidates.iter().map(|one| one.statement.to_judge()).collect();
     let logits = reader.judge(question, &texts);
     let logits = logits.map_err(|error| RetrievalError::Model(error.to_string()))?;
     let scores: Vec<f32> = best.iter().map(|found| found.score).collect();

@@ -36,7 +36,7 @@ pub use foreign::foreign;
 pub use professions::professions;
 pub use rows::{records, state_phrases, work};
 pub use synonyms::{are_alike_in_notes, are_forms, synonyms};
-pub use translation::{search_terms, translated, translations};
+pub use translation::{other_phrases, search_terms, translated, translations};
 pub use vocabulary::Vocabulary;
 pub use words::knows;
 

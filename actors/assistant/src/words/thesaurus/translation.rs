@@ -112,6 +112,20 @@ pub fn search_terms(question: &str, count_max: usize) -> Vec<String> {
     found
 }
 
+/// The other phrases for those of a question, each with the bytes that it may stand for.
+pub fn other_phrases(question: &str) -> Vec<(Range<usize>, &'static str)> {
+    let mut found = Vec::new();
+    take_phrases(question, |range, phrase| {
+        found.extend(
+            GROUPS
+                .others(phrase)
+                .map(|other| (range.clone(), GROUPS.text(other))),
+        );
+        false
+    });
+    found
+}
+
 /// Goes through the phrases of a question that may be replaced, the longest first. `takes` says whether the words of a phrase are done with;
 /// otherwise shorter phrases may have them.
 fn take_phrases(question: &str, mut takes: impl FnMut(Range<usize>, PhraseId) -> bool) {
