@@ -99,6 +99,14 @@ pub trait Toolbox: Send + Sync {
     /// The result of `troupe/calculate`. It needs no permission, because it reads no data.
     fn calculate<'a>(&'a self, expression: &'a str) -> BoxFuture<'a, Read>;
 
+    /// The result of `troupe/query_tables` for the text of a CSV file with this name. It needs no permission either.
+    fn query_text<'a>(
+        &'a self,
+        name: &'a str,
+        csv: &'a str,
+        sql: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<Value, Problem>>;
+
     /// How well each text answers a question, in logits: above 0 it rather does. Nothing without a reranking model.
     fn rerank<'a>(&'a self, question: &'a str, texts: Vec<String>) -> BoxFuture<'a, Option<Vec<f32>>>;
 }

@@ -16,6 +16,7 @@ use troupe_actors::{
     session::instructions::{ServerInstructions, longer_than_share},
     upstream::UpstreamsHandle,
 };
+use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::server::ServerName;
 
 use super::StartError;
@@ -39,7 +40,15 @@ pub fn calculator() -> Calculator {
 /// What the phrasebook uses of the built-in server without a call.
 pub fn for_tools(documents: &DocumentsHandle, calculator: &Calculator) -> ToolboxServices {
     let (documents, calculator) = (documents.clone(), calculator.clone());
+    let tables = documents.clone();
     ToolboxServices {
+        text_query: Arc::new(move |name, csv, sql| {
+            let tables = tables.clone();
+            Box::pin(async move {
+                let content = tables.query_text(name, csv, sql).await;
+                content.map_err(|error| Problem::new(error.code(), error.to_string()))
+            })
+        }),
         reranker: documents.reranker().clone(),
         documents: Arc::new(move |principal, name| documents.has(principal, name)),
         calculation: Arc::new(move |expression| {

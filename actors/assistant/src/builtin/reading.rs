@@ -52,7 +52,11 @@ pub async fn tables(
         let Some(sql) = arguments.sql.filter(|sql| !sql.trim().is_empty()) else {
             let listed = documents.list_tables(&ids, principal, deadline).await?;
             let none = "No table was found. read_document shows the text of a document.";
-            return Ok(said(listed.as_deref().unwrap_or(none)));
+            let mut result = said(listed.text.as_deref().unwrap_or(none));
+            // As structured content, a language model would get the list twice.
+            result["_meta"] =
+                json!({ "troupe/listing": { "tables": listed.tables, "truncated": listed.is_cut } });
+            return Ok(result);
         };
         let (result, sources) = documents.query(&sql, &ids, principal, deadline).await?;
         let mut text = result.as_markdown();

@@ -33,6 +33,12 @@ const RERANK_WITHIN: Duration = Duration::from_secs(8);
 pub type DocumentLookup = Arc<dyn Fn(&Principal, Option<&str>) -> bool + Send + Sync>;
 /// The result of `troupe/calculate` for an expression.
 pub type Calculation = Arc<dyn Fn(String) -> BoxFuture<'static, serde_json::Value> + Send + Sync>;
+/// The structured content of `troupe/query_tables` for the name and the text of a CSV file, and a statement.
+pub type TextQuery = Arc<
+    dyn Fn(String, String, Option<String>) -> BoxFuture<'static, Result<serde_json::Value, Problem>>
+        + Send
+        + Sync,
+>;
 
 /// What a responder may use beside tools.
 #[derive(Clone)]
@@ -40,6 +46,7 @@ pub struct ToolboxServices {
     pub documents: DocumentLookup,
     pub reranker: Reranker,
     pub calculation: Calculation,
+    pub text_query: TextQuery,
 }
 
 pub(super) struct TurnTools {
@@ -200,6 +207,16 @@ impl Toolbox for TurnTools {
                 duration_ms: began.elapsed().as_millis() as u64,
             }
         })
+    }
+
+    fn query_text<'a>(
+        &'a self,
+        name: &'a str,
+        csv: &'a str,
+        sql: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<serde_json::Value, Problem>> {
+        let content = (self.services.text_query)(name.to_owned(), csv.to_owned(), sql.map(str::to_owned));
+        Box::pin(async { Ok(serde_json::json!({ "structuredContent": content.await? })) })
     }
 
     fn rerank<'a>(&'a self, question: &'a str, texts: Vec<String>) -> BoxFuture<'a, Option<Vec<f32>>> {

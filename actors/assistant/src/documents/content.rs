@@ -161,6 +161,7 @@ impl DocumentsHandle {
             true => {
                 self.describe_tables(&[id], super::sql::named_with_ids, bytes_max, principal, deadline)
                     .await?
+                    .text
             }
             false => None,
         };

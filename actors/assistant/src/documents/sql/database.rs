@@ -54,6 +54,12 @@ pub struct Table {
     pub rows: usize,
     /// How it differs from the table in the document.
     pub notes: Vec<String>,
+    /// The notes about cells that can be read in two ways.
+    pub doubts: Vec<String>,
+    /// Each column with cells of another type, and the column that has their text.
+    pub misfits: Vec<(String, String)>,
+    /// The first rows with totals, with a number or nothing for each column of the document.
+    pub totals: Vec<Vec<Option<f64>>>,
     pub fractions: Vec<Fractions>,
 }
 
@@ -216,6 +222,7 @@ impl Written<'_> {
                 "point"
             };
             let note = format!("Numbers such as {cell} are ambiguous; they were read with a decimal {sign}.");
+            table.doubts.push(note.clone());
             table.notes.push(note);
         }
         table.heading = self.heading.map(str::to_owned);
@@ -236,6 +243,15 @@ impl Written<'_> {
                 if totals.len() < TOTALS_QUOTED_MAX {
                     let cells = shortened(&row.cells.join(" | "), TOTAL_CHARS_MAX);
                     totals.push(format!("row {}: {cells}", row.at));
+                    let number = |((column, _), cell): (&(ColumnType, usize), &Cow<'_, str>)| match column
+                        .value(cell, notation)?
+                    {
+                        Value::Integer(number) => Some(number as f64),
+                        Value::Real(number) => Some(number),
+                        _ => None,
+                    };
+                    let numbers = types.iter().zip(&row.cells).map(number);
+                    table.totals.push(std::iter::once(None).chain(numbers).collect());
                 }
                 continue;
             }
@@ -296,6 +312,7 @@ impl Table {
                     counted(misfits, "cell"),
                     quoted(&other)
                 ));
+                table.misfits.push((name, other.clone()));
                 table.columns.push((other, ColumnType::Text));
             }
         }
@@ -306,6 +323,7 @@ impl Table {
                 "month/day"
             };
             let note = format!("The order in dates with slashes is ambiguous; they were read as {order}.");
+            table.doubts.push(note.clone());
             table.notes.push(note);
         }
         if header.len() > COLUMNS_MAX {

@@ -3,12 +3,13 @@
 //! # Layout
 //! - `columns`: types and values of cells; `names`: of tables and columns
 //! - `database`: the tables of one text in SQLite; `cache`: the databases that are kept
-//! - `query`: one statement, within limits
+//! - `query`: one statement, within limits; `listing`: tables as structured content
 //! - here: which documents a statement needs, and tables in words
 
 mod cache;
 mod columns;
 mod database;
+mod listing;
 mod names;
 mod query;
 
@@ -32,6 +33,7 @@ use super::record::Stage;
 use super::view::Entry;
 use columns::ColumnType;
 use database::Database;
+use listing::Listing;
 use names::quoted;
 use query::{Bound, QUERY_WITHIN};
 use troupe_runtime::Deadline;
@@ -195,7 +197,7 @@ impl DocumentsHandle {
         Err(QueryError::Invalid(format!("{reason}. {help}")).into())
     }
 
-    /// The tables of these documents, or of all that the principal may search, in words; nothing if there are none.
+    /// The tables of these documents, or of all that the principal may search.
     ///
     /// # Errors
     /// When a document cannot be read.
@@ -204,7 +206,7 @@ impl DocumentsHandle {
         documents: &[DocumentId],
         principal: &Principal,
         deadline: Deadline,
-    ) -> Result<Option<String>, DocumentError> {
+    ) -> Result<Listing, DocumentError> {
         self.describe_tables(documents, named, LIST_BYTES_MAX, principal, deadline)
             .await
     }
@@ -217,7 +219,7 @@ impl DocumentsHandle {
         bytes_max: usize,
         principal: &Principal,
         deadline: Deadline,
-    ) -> Result<Option<String>, DocumentError> {
+    ) -> Result<Listing, DocumentError> {
         for id in documents {
             self.text_of(*id, principal, deadline).await?;
         }
@@ -228,6 +230,7 @@ impl DocumentsHandle {
         });
         let (mut text, mut file_bytes) = (String::new(), 0);
         let (mut other_tables, mut other_files) = (Vec::new(), Vec::new());
+        let mut listing = Listing::default();
         for file in &files {
             let record = &file.1.record;
             let is_cheap =
@@ -238,6 +241,8 @@ impl DocumentsHandle {
             }
             file_bytes += record.size_bytes;
             for (table, source) in self.tables_of(file, principal, deadline).await? {
+                self.add_to_listing(&mut listing, &file.1, table.table(), &source)
+                    .await?;
                 if text.len() >= bytes_max {
                     other_tables.push(quoted(&table.name));
                     continue;
@@ -254,11 +259,13 @@ impl DocumentsHandle {
                 "Further tables, whose columns `SELECT * … LIMIT 3` shows: {names}"
             );
         }
-        if !other_files.is_empty() {
+        listing.is_cut = !other_files.is_empty();
+        if listing.is_cut {
             let names = listed(other_files.into_iter());
             let _ = writeln!(text, "Name these in `documents` to see their tables: {names}");
         }
-        Ok(Some(text.trim_end().to_owned()).filter(|text| !text.is_empty()))
+        listing.text = Some(text.trim_end().to_owned()).filter(|text| !text.is_empty());
+        Ok(listing)
     }
 
     /// The documents that may have tables, in the order in which they get their names.

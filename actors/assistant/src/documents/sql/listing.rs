@@ -1,0 +1,108 @@
+//! Tables as structured content, and the tables of a text that is no document.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use troupe_runtime::store::BlobId;
+
+use super::columns::ColumnType;
+use super::database::{Database, Table};
+use super::query::{self, Bound, QUERY_WITHIN, QueryError};
+use super::{TableSource, names};
+use crate::documents::error::DocumentError;
+use crate::documents::handle::DocumentsHandle;
+use crate::documents::reading::as_markdown;
+use crate::documents::view::Entry;
+
+/// Tables of a list that come with the passage in which they begin.
+const PASSAGES_MAX: usize = 64;
+
+/// The tables of some documents.
+#[derive(Debug, Default)]
+pub struct Listing {
+    /// In words; nothing if there are none.
+    pub text: Option<String>,
+    /// All tables of each document that was loaded.
+    pub tables: Vec<Value>,
+    /// Whether further documents may have tables.
+    pub is_cut: bool,
+}
+
+/// `source`: the names of the table and its file.
+fn described(table: &Table, mut source: Value) -> Value {
+    let column = |(name, column): &(String, ColumnType)| {
+        let (kind, unit) = match column {
+            ColumnType::Text => ("text", ""),
+            ColumnType::Date => ("date", ""),
+            ColumnType::Number { unit, .. } => ("number", unit.as_str()),
+        };
+        let misfits = table.misfits.iter().find(|(own, _)| own == name);
+        json!({ "name": name, "kind": kind, "unit": unit, "misfits": misfits.map(|(_, other)| other) })
+    };
+    source["columns"] = table.columns.iter().map(column).collect();
+    source["heading"] = json!(table.heading);
+    source["rows"] = json!(table.rows);
+    source["doubts"] = json!(table.doubts);
+    source["totals"] = json!(table.totals);
+    source
+}
+
+impl DocumentsHandle {
+    pub(super) async fn add_to_listing(
+        &self,
+        listing: &mut Listing,
+        entry: &Entry,
+        table: &Table,
+        source: &TableSource,
+    ) -> Result<(), DocumentError> {
+        let mut described = described(table, json!(source));
+        if let Some(segment) = entry
+            .segment
+            .as_ref()
+            .filter(|_| listing.tables.len() < PASSAGES_MAX)
+        {
+            let number = segment.passage_at(table.at as u32);
+            described["passage"] = json!(self.passage(entry, segment, number).await?);
+        }
+        listing.tables.push(described);
+        Ok(())
+    }
+
+    /// The structured content of `query_tables` for the text of a CSV file with this name.
+    ///
+    /// # Errors
+    /// When the text has no records, or the statement is refused or invalid.
+    pub async fn query_text(
+        &self,
+        name: String,
+        csv: String,
+        sql: Option<String>,
+    ) -> Result<Value, DocumentError> {
+        let shared = Arc::clone(&self.shared);
+        let job = move || {
+            let text = as_markdown(csv.trim_start_matches('\u{feff}'));
+            let text = text.map_err(|error| QueryError::Invalid(error.to_string()))?;
+            let id = BlobId::of(text.as_bytes());
+            let database = match shared.databases.get(&id) {
+                Some(database) => database,
+                None => Arc::new(Database::of(&text)?),
+            };
+            shared.databases.put(id, Arc::clone(&database));
+            let names = names::of_tables(&names::of_file(&name), &vec![None; database.tables.len()]);
+            let bound = |(number, name)| Bound {
+                name,
+                database: Arc::clone(&database),
+                number,
+            };
+            let tables: Vec<Bound> = names.into_iter().enumerate().map(bound).collect();
+            let Some(sql) = sql else {
+                let listed =
+                    |bound: &Bound| described(bound.table(), json!({ "table": bound.name, "name": name }));
+                return Ok(json!({ "tables": tables.iter().map(listed).collect::<Value>() }));
+            };
+            let result = query::run(&sql, &tables, QUERY_WITHIN)?;
+            Ok(json!({ "columns": result.columns, "rows": result.rows, "truncated": result.is_cut }))
+        };
+        Ok(self.shared.databases.run(job).await?)
+    }
+}

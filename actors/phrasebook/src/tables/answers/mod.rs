@@ -1,0 +1,314 @@
+//! Results in words: with their conditions, the number of their rows and their source.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use troupe_assistant::responder::Read;
+use troupe_protocol::text::{counted, escape_markdown, shortened};
+
+use crate::asking::{Memo, Outcome, Thing, ThingKind};
+use crate::tables::conditions::{Condition, Selection};
+use crate::tables::schema::{Column, Kind, Miss, Rows, Table, day, names, plain, quoted};
+
+/// The key of [`Last`] in the memo.
+pub const SUBJECT: &str = "tables";
+/// Rows and columns that an answer shows, and the length of a cell.
+pub const ROWS_MAX: usize = 50;
+const COLUMNS_MAX: usize = 20;
+const CELL_CHARS_MAX: usize = 300;
+/// The confidence in an answer in which each word has a place.
+const CONFIDENCE: f32 = 0.9;
+
+pub type Attempt = Result<Finding, Miss>;
+
+/// What one table says.
+#[derive(Debug, Clone, Default)]
+pub struct Finding {
+    /// Its first line is the result.
+    pub text: String,
+    pub memo: Memo,
+    pub reads: Vec<Read>,
+    /// The highest wins among tables.
+    pub fit: i32,
+}
+
+/// The rows of the last answer, for "which ones?"
+#[derive(Serialize, Deserialize)]
+pub struct Last {
+    /// The question with which the table is found again.
+    #[serde(default)]
+    pub question: String,
+    pub from: String,
+    pub columns: Vec<Column>,
+    pub conditions: Vec<Condition>,
+    #[serde(default)]
+    pub origin: String,
+}
+
+impl Finding {
+    /// The text with the notes of the table. Follow-ups are about the selected rows.
+    pub fn new(table: &Table<'_>, selection: &Selection, text: String, rows: &Rows) -> Self {
+        let mut memo = Memo::default();
+        let (from, columns, conditions) = (
+            table.from.clone(),
+            table.columns.clone(),
+            selection.conditions.clone(),
+        );
+        memo.keep(
+            SUBJECT,
+            &Last {
+                question: String::new(),
+                origin: table.origin.clone(),
+                from,
+                columns,
+                conditions,
+            },
+        );
+        let text = table
+            .notes
+            .iter()
+            .fold(text, |text, note| format!("{text}\n\n{}", escape_markdown(note)));
+        Self {
+            text,
+            memo,
+            reads: rows.read.iter().cloned().collect(),
+            fit: selection.fit,
+        }
+    }
+
+    /// With the figure for "half of that".
+    #[must_use]
+    pub fn with_amount(mut self, column: &Column, value: &Value) -> Self {
+        self.memo.amount = value
+            .is_number()
+            .then(|| format!("{} {}", plain(value), column.unit).trim_end().to_owned());
+        self
+    }
+
+    /// The answer with its source, and with what other tables say.
+    pub fn cited(self, origin: &str, others: &[(&str, &Self)]) -> Outcome {
+        let (first, rest) = self
+            .text
+            .split_at(self.text.find('\n').unwrap_or(self.text.len()));
+        let (mut text, mut sources, mut reads) = (
+            format!("{first} [1]{rest}"),
+            format!("[1] {}", escape_markdown(origin)),
+            self.reads,
+        );
+        for (number, (origin, other)) in (2..).zip(others) {
+            let result: Vec<_> = other
+                .text
+                .split("\n\n")
+                .take(if other.text.contains("\n|") { 2 } else { 1 })
+                .collect();
+            let origin = escape_markdown(origin);
+            text += &format!(
+                "\n\nAnother result is in {origin} [{number}]: {}",
+                result.join("\n\n")
+            );
+            sources += &format!("\n[{number}] {origin}");
+            reads.extend(other.reads.iter().cloned());
+        }
+        let outcome = Outcome::said(format!("{text}\n\n{sources}")).from_sources(reads, CONFIDENCE);
+        outcome.noting(|memo| *memo = self.memo)
+    }
+}
+
+/// A value with its unit, escaped.
+pub fn shown(column: &Column, value: &Value) -> String {
+    let Some(number) = value.as_f64() else {
+        return escape_markdown(&shortened(&plain(value), CELL_CHARS_MAX));
+    };
+    let is_money = names::is_currency(&column.unit) || names::is(column, "amount");
+    let digits = match format!("{number:.6}").trim_end_matches('0').trim_end_matches('.') {
+        _ if !value.is_f64() => plain(value),
+        digits if is_money && digits.split_once('.').is_some_and(|(_, cents)| cents.len() == 1) => {
+            format!("{digits}0")
+        }
+        digits => digits.to_owned(),
+    };
+    format!("{digits} {}", escape_markdown(&column.unit))
+        .trim_end()
+        .to_owned()
+}
+
+/// A table in Markdown. Its cells are escaped already.
+pub fn grid(header: &[String], rows: &[Vec<String>]) -> String {
+    let line = |cells: &[String]| {
+        let cells: Vec<_> = cells
+            .iter()
+            .map(|cell| cell.replace("\\|", "|").replace('|', "\\|").replace('\n', " "))
+            .collect();
+        format!("| {} |", cells.join(" | "))
+    };
+    let lines = [line(header), line(&vec!["---".to_owned(); header.len()])].into_iter();
+    lines
+        .chain(rows.iter().map(|row| line(row)))
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+/// "2 of 8 rows (Customer: Miller)"
+pub fn scope(table: &Table<'_>, selection: &Selection, count: usize) -> String {
+    match selection.said() {
+        said if said.is_empty() => counted(count, "row"),
+        said => format!("{count} of {} ({said})", counted(table.rows, "row")),
+    }
+}
+
+/// Runs `SELECT figures` over the selected rows.
+///
+/// # Errors
+/// When the source cannot be read.
+pub async fn select(
+    table: &Table<'_>,
+    selection: &Selection,
+    figures: &str,
+    end: &str,
+) -> Result<Rows, Miss> {
+    let sql = format!(
+        "SELECT {figures} FROM {} WHERE {} {end}",
+        table.from,
+        selection.sql()
+    );
+    Ok(table.source.select(sql.trim_end()).await?)
+}
+
+/// A result with the rows that it comes from.
+///
+/// # Errors
+/// When the source cannot be read.
+pub async fn stated(table: &Table<'_>, selection: &Selection, headline: String, rows: &Rows) -> Attempt {
+    let count = select(table, selection, "count(*) AS n", "").await?.count(0);
+    Ok(Finding::new(
+        table,
+        selection,
+        format!("{headline}\n\nBased on {}.", scope(table, selection, count)),
+        rows,
+    ))
+}
+
+/// The selected rows, with the columns that are asked for first. `order` is empty, or has `ORDER BY` and perhaps `LIMIT`.
+///
+/// # Errors
+/// When the source cannot be read.
+pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], order: &str) -> Attempt {
+    let mut places: Vec<usize> = table.visible().map(|(at, _)| at).collect();
+    places.sort_by_key(|at| {
+        (
+            !asked.contains(at),
+            !selection.selects_by(*at) && *at >= COLUMNS_MAX,
+        )
+    });
+    let columns: Vec<&Column> = places
+        .iter()
+        .take(COLUMNS_MAX)
+        .map(|at| &table.columns[*at])
+        .collect();
+    let cell = |column: &&Column| match &column.misfits {
+        Some(misfits) => format!("coalesce({0}, {1}) AS {0}", column.sql(), quoted(misfits)),
+        None => column.sql(),
+    };
+    let limit = if order.contains("LIMIT") {
+        String::new()
+    } else {
+        format!("LIMIT {ROWS_MAX}")
+    };
+    let found = select(
+        table,
+        selection,
+        &columns.iter().map(cell).collect::<Vec<_>>().join(", "),
+        &format!("{order} {limit}"),
+    )
+    .await?;
+    let is_all = !found.is_cut && found.rows.len() < ROWS_MAX && !limit.is_empty();
+    let count = if is_all {
+        found.rows.len()
+    } else {
+        select(table, selection, "count(*) AS n", "").await?.count(0)
+    };
+    let scope = scope(table, selection, count);
+    let cells = |row: &Vec<Value>| {
+        columns
+            .iter()
+            .zip(row)
+            .map(|(column, value)| shown(column, value))
+            .collect::<Vec<_>>()
+    };
+    let text = match found.rows.as_slice() {
+        [] if count == 0 => format!("There are none: {scope}."),
+        [row] => {
+            let fields = columns.iter().zip(cells(row)).enumerate();
+            let is_asked = |at: usize| asked.contains(&places[at]);
+            let fields = fields.filter(|(at, (_, cell))| is_asked(*at) || !cell.is_empty());
+            let field = |(at, (column, cell)): (usize, (&&Column, String))| {
+                (
+                    at,
+                    format!(
+                        "{}: {}",
+                        column.said(),
+                        if cell.is_empty() { "empty" } else { &cell }
+                    ),
+                )
+            };
+            let (first, others): (Vec<_>, Vec<_>) = fields
+                .map(field)
+                .partition(|(at, _)| is_asked(*at) || asked.is_empty());
+            let joined = |fields: Vec<(usize, String)>| {
+                fields
+                    .into_iter()
+                    .map(|(_, field)| field)
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            };
+            let others = if others.is_empty() {
+                String::new()
+            } else {
+                format!(" ({})", joined(others))
+            };
+            format!("{}{others}\n\nBased on {scope}.", joined(first))
+        }
+        rows => {
+            let header: Vec<_> = columns.iter().map(|column| column.said()).collect();
+            let cut = if rows.len() < count {
+                format!(", the first {}", rows.len())
+            } else {
+                String::new()
+            };
+            format!(
+                "{scope}{cut}:\n\n{}",
+                grid(&header, &rows.iter().map(cells).collect::<Vec<_>>())
+            )
+        }
+    };
+    let mut finding = Finding::new(table, selection, text, &found);
+    let (person, label) = (table.person(), table.label());
+    let label = places.iter().position(|at| Some(*at) == label);
+    let kind = if person.is_some() && person == table.label() {
+        ThingKind::Person
+    } else {
+        ThingKind::Entry
+    };
+    let thing = |row: &Vec<Value>| {
+        Some(Thing {
+            kind,
+            name: plain(row.get(label?)?),
+            server: String::new(),
+            id: String::new(),
+        })
+    };
+    finding.memo.things = found.rows.iter().filter_map(thing).collect();
+    if let [row] = found.rows.as_slice() {
+        let fields = || columns.iter().zip(row);
+        finding.memo.fields = fields()
+            .filter(|(_, value)| !value.is_null())
+            .map(|(column, value)| (column.name.clone(), plain(value)))
+            .collect();
+        finding.memo.date = fields()
+            .filter(|(column, _)| column.kind == Kind::Date)
+            .find_map(|(_, value)| day(value));
+        if let Some((column, value)) = fields().take(asked.len()).find(|(column, _)| column.is_measure()) {
+            finding = finding.with_amount(column, value);
+        }
+    }
+    Ok(finding)
+}

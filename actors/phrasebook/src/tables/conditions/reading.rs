@@ -1,0 +1,472 @@
+//! Tokens as conditions, from left to right.
+
+use troupe_protocol::text::escape_markdown;
+
+use super::tokens::{Rank, Token, with_unit};
+use super::{Condition, Hints, Selection, among, one_of};
+use crate::matcher::Sentence;
+use crate::tables::schema::{Column, Kind, Miss, Table, literal, names};
+
+/// Words that may stand between a column and its value, or between "not" and a condition.
+const LINKS: &str = "be do we that by verb";
+
+struct Reader<'a> {
+    table: &'a Table<'a>,
+    sentence: &'a Sentence,
+    hints: &'a Hints,
+    found: Selection,
+}
+
+pub fn conditions(
+    table: &Table<'_>,
+    sentence: &Sentence,
+    hints: &Hints,
+    found: Selection,
+) -> Result<Selection, Miss> {
+    let mut reader = Reader {
+        table,
+        sentence,
+        hints,
+        found,
+    };
+    reader.join_values();
+    // Columns come last, because a value or a time may need them.
+    for tags in ["value time number", "column"] {
+        for at in 0..reader.found.tokens.len() {
+            let token = reader.found.tokens[at].clone();
+            let conditions = match token.tag {
+                _ if token.is_used || !token.is(tags) => continue,
+                "value" => vec![reader.value(at, &token)?],
+                "time" if !reader.is_number(at, &token) => reader.time(at, &token)?,
+                "column" => match reader.flag(at, &token) {
+                    Some(condition) => vec![condition],
+                    None => continue,
+                },
+                _ => vec![reader.number(at, &token)?],
+            };
+            reader.add(at, conditions)?;
+        }
+    }
+    Ok(reader.found)
+}
+
+impl Reader<'_> {
+    fn written(&self, token: &Token) -> &str {
+        self.sentence.written(token.words.clone())
+    }
+
+    /// The nearest token before this one that is no link.
+    fn before(&self, at: usize, also: &str) -> Option<usize> {
+        self.found.tokens[..at]
+            .iter()
+            .rposition(|token| !token.is(LINKS) && !token.is(also))
+    }
+
+    /// The token that follows without a word between.
+    fn behind(&self, at: usize) -> Option<usize> {
+        let tokens = &self.found.tokens;
+        (tokens.get(at + 1)?.words.start == tokens[at].words.end).then_some(at + 1)
+    }
+
+    /// The columns of this kind that a token names.
+    fn named(&self, at: Option<usize>, fits: impl Fn(usize, &Column) -> bool) -> Option<(usize, Vec<usize>)> {
+        let token = self.found.tokens.get(at?).filter(|token| token.is("column"))?;
+        let columns: Vec<_> = token
+            .columns
+            .iter()
+            .copied()
+            .filter(|at| fits(*at, &self.table.columns[*at]))
+            .collect();
+        (!columns.is_empty()).then_some((at?, columns))
+    }
+
+    fn take(&mut self, (at, columns): (usize, Vec<usize>)) -> Vec<usize> {
+        self.found.tokens[at].is_used = true;
+        columns
+    }
+
+    fn add(&mut self, at: usize, mut conditions: Vec<Condition>) -> Result<(), Miss> {
+        let tokens = &mut self.found.tokens;
+        tokens[at].is_used = true;
+        let before = tokens[..at]
+            .iter()
+            .rposition(|token| !token.is(LINKS) && (!token.is_used || token.is("value time number")));
+        if let Some(not) = before.filter(|before| tokens[*before].is("not none")) {
+            let [condition] = conditions.as_mut_slice() else {
+                return Err(Miss::Unfit);
+            };
+            tokens[not].is_used = true;
+            condition.sql = format!("NOT coalesce({}, 0)", condition.sql);
+            condition.said = match condition.said.split_once(": ") {
+                Some((name, "yes")) => format!("{name}: no"),
+                Some((name, value)) => format!("{name}: not {value}"),
+                None => format!("not {}", condition.said),
+            };
+        } else if tokens[at].is("value time") {
+            // No row has two values in one column.
+            let is_rival = |known: &Condition| {
+                !known.sql.starts_with("NOT") && conditions.iter().any(|new| new.column == known.column)
+            };
+            if self.found.conditions[self.hints.conditions.len()..]
+                .iter()
+                .any(is_rival)
+            {
+                return Err(Miss::Unfit);
+            }
+        }
+        self.found
+            .places
+            .extend(conditions.iter().map(|_| tokens[at].words.start));
+        self.found.conditions.extend(conditions);
+        Ok(())
+    }
+
+    /// "Kiel and Riga" are two values of one column, and "Lund Ada" is one.
+    fn join_values(&mut self) {
+        for at in (1..self.found.tokens.len()).rev() {
+            let Some(first) = self.before(at, "and or") else {
+                continue;
+            };
+            let is_one_name = self.behind(first) == Some(at);
+            let tokens = &mut self.found.tokens;
+            let is_list = tokens[first + 1..at].iter().any(|token| token.is("and or"))
+                || self
+                    .sentence
+                    .written(tokens[first].words.end..tokens[at].words.start)
+                    == ",";
+            let mut joined = Vec::new();
+            for (column, values) in tokens[first].columns.iter().zip(&tokens[first].values) {
+                let others = tokens[at]
+                    .columns
+                    .iter()
+                    .zip(&tokens[at].values)
+                    .find(|(other, _)| *other == column);
+                let Some((_, others)) = others else { continue };
+                let both = values
+                    .iter()
+                    .filter(|value| is_list || (is_one_name && others.contains(value)));
+                let both: Vec<_> = both.chain(others.iter().filter(|_| is_list)).cloned().collect();
+                joined.extend((!both.is_empty()).then_some((*column, both)));
+            }
+            if !joined.is_empty() {
+                (tokens[first].columns, tokens[first].values) = joined.into_iter().unzip();
+                tokens[first].words.end = tokens[at].words.end;
+                tokens.drain(first + 1..=at);
+            }
+        }
+    }
+
+    fn value(&mut self, at: usize, token: &Token) -> Result<Condition, Miss> {
+        let has_it = |column: usize, _: &Column| token.columns.contains(&column);
+        let named = self
+            .named(self.before(at, "not"), has_it)
+            .or_else(|| self.named(self.behind(at), has_it));
+        let mut columns = named.map_or_else(|| token.columns.clone(), |named| self.take(named));
+        // "from Kiel" is about the column "From", if there is one.
+        let preposition = token
+            .words
+            .start
+            .checked_sub(1)
+            .map_or("", |at| self.sentence.words[at].lower.as_str());
+        let mut own = self.table.called(&[preposition]);
+        own.retain(|at| {
+            matches!(preposition, "from" | "to" | "for" | "by") && self.table.columns[*at].kind == Kind::Text
+        });
+        let is_direction = matches!(preposition, "from" | "to");
+        if columns.iter().any(|at| own.contains(at)) || (is_direction && !own.is_empty()) {
+            columns.retain(|at| own.contains(at));
+        }
+        if is_direction || columns.is_empty() {
+            one_of(self.table, &columns)?;
+        }
+        let found = token
+            .columns
+            .iter()
+            .zip(&token.values)
+            .filter(|(column, _)| columns.contains(column));
+        let condition = |(at, values): (&usize, &Vec<String>)| {
+            let (mut condition, column) = (among(self.table, *at, values), &self.table.columns[*at]);
+            // The survey has not read all values that may have these words.
+            if column.values.len() < column.distinct && token.rank < Rank::Value {
+                let words = literal(&format!(" {} ", self.written(token).to_lowercase()));
+                condition.sql += &format!(" OR instr(' ' || lower({}) || ' ', {words})", column.sql());
+            }
+            condition
+        };
+        let either = |one: Condition, other: Condition| Condition {
+            sql: format!("{} OR {}", one.sql, other.sql),
+            said: format!("{} or {}", one.said, other.said),
+            ..one
+        };
+        found.map(condition).reduce(either).ok_or(Miss::Unfit)
+    }
+
+    /// Whether what looks like a year is compared, counts something or identifies a row: "over 2000", "2000 points", "invoice 2001".
+    fn is_number(&self, at: usize, token: &Token) -> bool {
+        let Ok(number) = token.number.parse::<f64>() else {
+            return false;
+        };
+        let fits = |_, column: &Column| !names::is_year(column) && is_in_range(column, number);
+        let before = at.checked_sub(1).filter(|before| self.behind(*before).is_some());
+        before.is_some_and(|before| self.found.tokens[before].is("compare"))
+            || self
+                .named(before, fits)
+                .or(self.named(self.behind(at), fits))
+                .is_some()
+    }
+
+    fn time(&mut self, at: usize, token: &Token) -> Result<Vec<Condition>, Miss> {
+        let time = token.time.as_ref().ok_or(Miss::Unfit)?;
+        let is_time = |_, column: &Column| column.kind == Kind::Date || names::is_year(column);
+        let named = (0..at)
+            .rev()
+            .chain(self.behind(at))
+            .find_map(|at| self.named(Some(at), is_time));
+        let named = named
+            .map(|named| one_of(self.table, &self.take(named)))
+            .transpose()?;
+        let mut dates: Vec<_> = self
+            .table
+            .visible()
+            .filter(|(_, column)| column.kind == Kind::Date)
+            .collect();
+        // "In May" is about birthdays only if the question says so.
+        dates.retain(|(_, column)| !names::is(column, "birth"));
+        let date = named
+            .filter(|_| self.hints.until.is_none())
+            .or(self.hints.date)
+            .or(dates.first().map(|(at, _)| *at));
+        let said = self.sentence.written(token.words.clone());
+        match date.filter(|at| self.table.columns[*at].kind == Kind::Date) {
+            Some(date) => {
+                let period = time.settled(self.table, date, self.hints, self.sentence, said)?;
+                let is_readable =
+                    !self.table.columns[date].is_mixed && self.found.period.replace(period).is_none();
+                let condition =
+                    (!self.hints.keeps_period).then(|| period.condition(self.table, date, self.hints.until));
+                is_readable
+                    .then(|| condition.into_iter().collect())
+                    .ok_or(Miss::Unfit)
+            }
+            None => {
+                self.found.period = time.by_tense(self.sentence);
+                if self.hints.keeps_period {
+                    Ok(Vec::new())
+                } else {
+                    time.without_dates(self.table, named, self.sentence, said)
+                }
+            }
+        }
+    }
+
+    fn number(&mut self, at: usize, token: &Token) -> Result<Condition, Miss> {
+        let tokens = &self.found.tokens;
+        let (mut first, mut last, mut unit, mut implied) = (at, at, token.unit, Vec::new());
+        let operator = at.checked_sub(1).map(|before| &tokens[before]);
+        let mut test = None;
+        match (operator, &tokens[at + 1..]) {
+            (Some(operator), [and, upper, ..])
+                if self.written(operator).eq_ignore_ascii_case("between")
+                    && and.is("and")
+                    && !upper.number.is_empty() =>
+            {
+                (first, last, unit) = (at - 1, at + 2, unit.or(upper.unit));
+                test = Some(format!("between {} and {}", token.number, upper.number));
+            }
+            (Some(operator), _) if operator.is("compare") => {
+                (first, implied) = (at - 1, operator.names[1..].to_vec());
+                test = Some(format!("{} {}", operator.names[0], token.number));
+            }
+            (_, [bound, ..]) if bound.is("bound") => {
+                (last, test) = (at + 1, Some(format!("{} {}", bound.names[0], token.number)))
+            }
+            _ => {}
+        }
+        self.found.tokens[first..=last]
+            .iter_mut()
+            .for_each(|token| token.is_used = true);
+        let Some(test) = test else {
+            return self.equal(at, token);
+        };
+        let is_number =
+            |_, column: &Column| column.is_measure() || (column.kind == Kind::Number && !column.is_unique());
+        let is_measure = |_, column: &Column| column.is_measure();
+        let behind = self
+            .behind(last)
+            .filter(|at| self.found.tokens[*at].is("column title rows people value"));
+        let is_ordinal = |_, column: &Column| {
+            column.kind == Kind::Number && (names::is(column, "rank") || names::is_year(column))
+        };
+        let before = self.before(first, "not");
+        let named = match behind {
+            // "more than 2 orders" counts rows.
+            Some(_) => Some(self.named(behind, is_measure).ok_or(Miss::Unfit)?),
+            None => self
+                .named(before, is_number)
+                .or(self.named(before, is_ordinal))
+                .or(self.named(Some(last + 1), is_measure)),
+        };
+        let has_unit = |at: &usize| unit.is_none_or(|unit| with_unit(self.table, unit).contains(at));
+        let named = named.filter(|(_, columns)| {
+            behind.is_some()
+                || columns
+                    .iter()
+                    .any(|at| has_unit(at) || self.table.columns[*at].unit.is_empty())
+        });
+        let is_other = self.named(before, |_, column| {
+            column.kind == Kind::Text
+                && column
+                    .values
+                    .iter()
+                    .all(|value| value.starts_with(char::is_numeric))
+        });
+        let mut columns = match (named, unit.map(|unit| with_unit(self.table, unit))) {
+            (Some(named), _) => self.take(named),
+            _ if is_other.is_some() => return Err(Miss::Unfit),
+            (None, Some(columns)) if !columns.is_empty() => columns,
+            _ if !implied.is_empty() => names::first_called(self.table, &implied, Column::is_measure),
+            _ if unit.is_some_and(|unit| !names::is_currency(unit)) => Vec::new(),
+            _ => self
+                .hints
+                .amount
+                .map_or_else(|| names::amounts(self.table), |amount| vec![amount]),
+        };
+        if let Some(amount) = self
+            .hints
+            .amount
+            .or(self.table.amount())
+            .filter(|amount| unit.is_some() && columns.contains(amount))
+        {
+            columns = vec![amount];
+        }
+        let at = one_of(self.table, &columns)?;
+        let column = &self.table.columns[at];
+        if !has_unit(&at) && !column.unit.is_empty() {
+            let (words, own) = (
+                escape_markdown(
+                    self.sentence
+                        .written(token.words.start..self.found.tokens[last].words.end),
+                ),
+                escape_markdown(&column.unit),
+            );
+            return Err(Miss::Unclear(format!(
+                "I cannot compare “{words}” with “{}”, which is in {own}.",
+                column.said()
+            )));
+        }
+        let condition = Condition {
+            sql: format!("nullif({}, '') {test}", column.sql()),
+            said: format!("{}: {}", column.said(), escape_markdown(&test)),
+            column: Some(at),
+        };
+        (!column.is_mixed).then_some(condition).ok_or(Miss::Unfit)
+    }
+
+    /// "room 8", "3 bedrooms", "invoice 1001"
+    fn equal(&mut self, at: usize, token: &Token) -> Result<Condition, Miss> {
+        let number: f64 = token.number.parse().map_err(|_| Miss::Unfit)?;
+        let values = |column: &Column| -> Vec<String> {
+            let ends_with_it = |value: &&String| {
+                names::keys(value).last() == Some(&token.number) && value.split_whitespace().count() == 1
+            };
+            column.values.iter().filter(ends_with_it).cloned().collect()
+        };
+        let fits = |_, column: &Column| {
+            let has_unit = token
+                .unit
+                .is_none_or(|unit| names::unit(&column.unit).or(names::unit(&column.name)) == Some(unit));
+            has_unit && (is_in_range(column, number) || !values(column).is_empty())
+        };
+        let before = self.before(at, "not");
+        let behind = self.named(self.behind(at), |at, column| {
+            column.is_measure() && fits(at, column)
+        });
+        let joined = self.named(before.filter(|before| self.behind(*before) == Some(at)), fits);
+        let columns = match joined.or(behind).or(self.named(before, fits)) {
+            Some(named) => self.take(named),
+            None if token.unit.is_some() => self
+                .table
+                .visible()
+                .filter(|(at, column)| fits(*at, column))
+                .map(|(at, _)| at)
+                .collect(),
+            None if before.is_some_and(|before| {
+                self.found.tokens[before].is_title && self.behind(before) == Some(at)
+            }) =>
+            {
+                let first = self
+                    .table
+                    .visible()
+                    .next()
+                    .filter(|(at, column)| !column.is_measure() && fits(*at, column));
+                first.into_iter().map(|(at, _)| at).collect()
+            }
+            None => Vec::new(),
+        };
+        let at = one_of(self.table, &columns)?;
+        let column = &self.table.columns[at];
+        Ok(match column.kind {
+            Kind::Number => Condition {
+                sql: format!("{} = {}", column.sql(), token.number),
+                said: format!("{}: {}", column.said(), token.number),
+                column: Some(at),
+            },
+            _ => among(self.table, at, &values(column)),
+        })
+    }
+
+    /// A column as a condition: "paid orders", "no days left", "without a phone".
+    fn flag(&self, at: usize, token: &Token) -> Option<Condition> {
+        let index = names::only(&token.columns)?;
+        let (column, tokens) = (&self.table.columns[index], &self.found.tokens);
+        let (yes, no) = (names::list("yes"), names::list("no"));
+        let is_in = |list: &[&str], value: &String| list.contains(&value.to_lowercase().as_str());
+        let has_marks = !column.values.is_empty()
+            && column
+                .values
+                .iter()
+                .all(|value| is_in(&yes, value) || is_in(&no, value));
+        let word = self.sentence.words[token.words.start].lower.as_str();
+        let is_participle = word.ends_with("ed")
+            || matches!(
+                word.trim_start_matches("un"),
+                "paid" | "done" | "sent" | "sold" | "active" | "available"
+            );
+        let is_bit = column.range.iter().all(|end| matches!(end.as_i64(), Some(0 | 1)));
+        let is_bit = is_bit && (is_participle || !word.ends_with('s')) && !names::is(column, "quantity");
+        let is_absent = self
+            .before(at, "")
+            .is_some_and(|before| tokens[before].is("none"));
+        let asks_for_time = tokens
+            .iter()
+            .any(|token| token.is("when first last next per calendar"));
+        let sql = match column.kind {
+            Kind::Text if has_marks && !tokens.iter().any(|token| token.is("per")) => {
+                let values: Vec<_> = column
+                    .values
+                    .iter()
+                    .filter(|value| is_in(&yes, value))
+                    .cloned()
+                    .collect();
+                among(self.table, index, &values).sql
+            }
+            Kind::Number if is_bit || is_absent => format!("{} <> 0", column.sql()),
+            _ if is_absent || (column.kind == Kind::Date && is_participle && !asks_for_time) => {
+                format!("{} <> ''", column.sql())
+            }
+            _ => return None,
+        };
+        Some(Condition {
+            sql,
+            said: format!("{}: yes", column.said()),
+            column: Some(index),
+        })
+    }
+}
+
+fn is_in_range(column: &Column, number: f64) -> bool {
+    column.range[0]
+        .as_f64()
+        .zip(column.range[1].as_f64())
+        .is_some_and(|(min, max)| (min..=max).contains(&number))
+}

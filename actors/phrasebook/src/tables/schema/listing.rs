@@ -1,0 +1,122 @@
+//! Tables from the result of `query_tables`.
+
+use std::sync::Arc;
+
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{Column, Kind, Source, Table, literal, quoted};
+
+/// The column with the number of each row.
+const ROW: &str = "_row";
+/// The column with the title of each part of a table.
+const PART: &str = "Table title";
+/// Parts of one table; SQLite allows 500 in a statement.
+const PARTS_MAX: usize = 400;
+
+#[derive(Deserialize)]
+struct Listed {
+    table: String,
+    name: String,
+    #[serde(default)]
+    document_id: String,
+    heading: Option<String>,
+    sheet: Option<String>,
+    page: Option<u32>,
+    columns: Vec<ListedColumn>,
+    doubts: Vec<String>,
+    totals: Vec<Vec<Value>>,
+}
+
+#[derive(Deserialize)]
+struct ListedColumn {
+    name: String,
+    kind: Kind,
+    unit: String,
+    misfits: Option<String>,
+}
+
+impl Listed {
+    /// The columns of the document, without those that hold misfits.
+    fn own(&self) -> impl Iterator<Item = &ListedColumn> {
+        let holds_misfits = |name: &str| {
+            self.columns
+                .iter()
+                .any(|other| other.misfits.as_deref() == Some(name))
+        };
+        self.columns
+            .iter()
+            .filter(move |column| !holds_misfits(&column.name))
+    }
+
+    fn continues(&self, other: &Self) -> bool {
+        let shape = |column: &ListedColumn| (column.name.clone(), column.kind, column.unit.clone());
+        (&self.document_id, &self.name) == (&other.document_id, &other.name)
+            && self.own().map(shape).eq(other.own().map(shape))
+    }
+}
+
+/// The tables in the structured content of a listing. Those of one document with the same columns are one table.
+pub fn listed<'a>(listing: &Value, source: &Arc<dyn Source + 'a>) -> Vec<Table<'a>> {
+    let listing = listing.get("structuredContent").unwrap_or(listing);
+    let mut wholes: Vec<Vec<Listed>> = Vec::new();
+    for listed in Vec::<Listed>::deserialize(&listing["tables"]).unwrap_or_default() {
+        match wholes.iter_mut().find(|parts| parts[0].continues(&listed)) {
+            Some(parts) => parts.push(listed),
+            None => wholes.push(vec![listed]),
+        }
+    }
+    wholes.retain(|parts| parts.len() <= PARTS_MAX);
+    wholes
+        .iter()
+        .map(|parts| whole(parts, Arc::clone(source)))
+        .collect()
+}
+
+fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
+    let first = &parts[0];
+    let column = |listed: &ListedColumn| Column {
+        unit: listed.unit.clone(),
+        is_hidden: listed.name == ROW,
+        misfits: listed.misfits.clone().filter(|_| parts.len() == 1),
+        ..Column::new(&listed.name, listed.kind)
+    };
+    let mut table = Table::new(
+        source,
+        quoted(&first.table),
+        first.name.clone(),
+        first.name.clone(),
+        first.own().map(column).collect(),
+    );
+    table.notes.clone_from(&first.doubts);
+    if parts.len() == 1 {
+        table.totals.clone_from(&first.totals);
+        table.title += &format!(" {}", first.heading.as_deref().unwrap_or_default());
+        table.origin += &match (&first.sheet, first.page) {
+            (Some(sheet), _) => format!(", sheet {sheet}"),
+            (None, Some(page)) => format!(", page {page}"),
+            (None, None) => String::new(),
+        };
+        return table;
+    }
+    let names = table
+        .columns
+        .iter()
+        .map(Column::sql)
+        .collect::<Vec<_>>()
+        .join(", ");
+    let select = |part: &Listed| {
+        let title = literal(part.heading.as_deref().unwrap_or_default());
+        format!(
+            "SELECT {names}, {title} AS {} FROM {}",
+            quoted(PART),
+            quoted(&part.table)
+        )
+    };
+    table.from = format!(
+        "({})",
+        parts.iter().map(select).collect::<Vec<_>>().join(" UNION ALL ")
+    );
+    table.columns.push(Column::new(PART, Kind::Text));
+    table
+}
