@@ -10,7 +10,7 @@ use crate::scene::Stage;
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Case {
-    /// The messages of a new conversation. "yes" approves a change.
+    /// The messages of a new conversation. "yes" approves a change. `{folder}` is the path of the files.
     pub say: Vec<String>,
     /// Documents that are attached to the first message.
     #[serde(default)]
@@ -52,7 +52,7 @@ impl Case {
         let attachments: Vec<_> = self.attach.iter().map(|name| &stage.documents[name]).collect();
         let (mut body, mut turn) = (json!({ "attachments": attachments }), Value::Null);
         for text in &self.say {
-            body["text"] = json!(text);
+            body["text"] = json!(text.replace("{folder}", &stage.folder.to_string_lossy()));
             turn = stage.node.api.post("/api/v1/ask", &body).await.ok();
             body = json!({ "conversation_id": turn["conversation_id"] });
         }

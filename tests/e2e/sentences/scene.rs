@@ -23,7 +23,7 @@ const READ_WITHIN: Duration = Duration::from_secs(180);
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scene {
-    /// `files`, `memory`, `sqlite`, `git`, `time`, or the name of a script in `tests/servers` without `.mjs`.
+    /// `files`, `memory`, `sqlite`, `git`, `any_git`, `time`, or the name of a script in `tests/servers` without `.mjs`.
     #[serde(default)]
     servers: Vec<String>,
     /// Whether the node has the embedding and the reranking model.
@@ -103,6 +103,8 @@ impl Scene {
                 "memory" => parts::memory()?,
                 "sqlite" => parts::sqlite(&database)?,
                 "git" => parts::git(&folder)?,
+                // Without `--repository PATH`.
+                "any_git" => parts::git(&folder)?[..1].to_vec(),
                 "time" => parts::time()?,
                 script => parts::script(script)?,
             };
