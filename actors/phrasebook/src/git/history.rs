@@ -37,7 +37,11 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
         return None;
     }
     let [first, last] = match found.text("day") {
-        Some(day) => values::moment(day, now)?.looking_back(now.date())?,
+        Some(day) => {
+            let day = values::moment(day, now)?;
+            let days = day.period.unwrap_or([day.nearest(now.date(), true)?; 2]);
+            (days[0] <= now.date()).then_some(days)?
+        }
         None => [jiff::civil::Date::MIN, jiff::civil::Date::MAX],
     };
     // Without a commit, other sources may know who added something.

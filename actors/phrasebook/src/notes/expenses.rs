@@ -31,8 +31,8 @@ fn day(found: &Found<'_>, now: &Zoned) -> Option<Date> {
     let Some(day) = found.text("day") else {
         return Some(now.date());
     };
-    let [first, last] = values::moment(day, now)?.looking_back(now.date())?;
-    (first == last).then_some(first)
+    let day = values::moment(day, now).filter(|day| day.period.is_none())?;
+    day.nearest(now.date(), true).filter(|day| *day <= now.date())
 }
 
 pub async fn record(ask: &Ask<'_>, found: &Found<'_>) -> Result<Option<Outcome>, Unread> {

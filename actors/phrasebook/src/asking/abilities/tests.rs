@@ -62,7 +62,7 @@ fn tools_of_common_servers_are_known() {
         ("git", "git_commit", Some(Ability::CommitChanges)),
         ("git", "git_show", Some(Ability::ShowCommit)),
         ("git", "git_branch", Some(Ability::ListBranches)),
-        ("git", "git_create_branch", None),
+        ("git", "git_create_branch", Some(Ability::CreateBranch)),
         ("time", "get_current_time", None),
     ] {
         assert_eq!(ability(server, name), known, "{server}/{name}");
