@@ -77,37 +77,35 @@ pub fn difference(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
     }))
 }
 
-/// The next change of the clocks, or the last one.
-pub fn change(found: &Found<'_, Recipe>, there: &Zoned, looks_back: bool) -> Option<Outcome> {
-    let (zone, now) = (there.time_zone(), there.timestamp());
-    let transitions: Vec<_> = match looks_back {
-        true => zone.preceding(now).take(TRANSITIONS_MAX).collect(),
-        false => zone.following(now).take(TRANSITIONS_MAX).collect(),
-    };
-    let next = transitions.iter().find_map(|transition| {
-        let before = zone.to_offset(
-            transition
-                .timestamp()
-                .checked_sub(jiff::SignedDuration::from_secs(1))
-                .ok()?,
-        );
-        let minutes = transition.offset().duration_since(before).as_mins();
-        let way = if minutes > 0 { "forward" } else { "back" };
-        let is_meant = minutes != 0 && found.value("way").is_none_or(|wanted| wanted == way);
-        is_meant.then(|| {
-            (
-                way,
-                hours_and_minutes(minutes.abs()),
-                before.to_datetime(transition.timestamp()).date(),
-            )
-        })
-    });
+/// The next change of the clocks.
+pub fn change(found: &Found<'_, Recipe>, there: &Zoned) -> Option<Outcome> {
+    let zone = there.time_zone();
+    let next = zone
+        .following(there.timestamp())
+        .take(TRANSITIONS_MAX)
+        .find_map(|transition| {
+            let before = zone.to_offset(
+                transition
+                    .timestamp()
+                    .checked_sub(jiff::SignedDuration::from_secs(1))
+                    .ok()?,
+            );
+            let minutes = transition.offset().duration_since(before).as_mins();
+            let way = if minutes > 0 { "forward" } else { "back" };
+            let is_meant = minutes != 0 && found.value("way").is_none_or(|wanted| wanted == way);
+            is_meant.then(|| {
+                (
+                    way,
+                    hours_and_minutes(minutes.abs()),
+                    before.to_datetime(transition.timestamp()).date(),
+                )
+            })
+        });
     let place = name(found, "place").or_else(|| zone.iana_name().map(escape_markdown))?;
     let Some((way, by, date)) = next else {
         return Some(Outcome::said(format!("The clocks in {place} do not change.")));
     };
-    let go = if looks_back { "went" } else { "go" };
-    let text = format!("The clocks in {place} {go} {way} by {by} on {}.", in_words(date));
+    let text = format!("The clocks in {place} go {way} by {by} on {}.", in_words(date));
     Some(Outcome::said(text).noting(|memo| memo.date = Some(date)))
 }
 
@@ -135,7 +133,7 @@ pub fn unknown_zone(found: &Found<'_, Recipe>, now: &Zoned) -> Option<Outcome> {
     Some(Outcome::declined(match name(found, "name") {
         Some(name) => format!("I do not know the time zone of {name}. Ask for a large city nearby."),
         None => format!(
-            "I do not know where you are. Troupe's clock is set to {}.",
+            "I need a city to name a time zone. Troupe's clock is set to {}.",
             now.strftime("%:Q")
         ),
     }))

@@ -37,7 +37,7 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
                 Asks::Age => question.age(),
                 Asks::Hours => clocks::hours(found),
                 Asks::Difference => clocks::difference(found, &now),
-                Asks::Change => clocks::change(found, &now, looks_back),
+                Asks::Change => clocks::change(found, &now),
                 Asks::Zone => clocks::zone(found, &now),
                 Asks::UnknownZone => clocks::unknown_zone(found, &now),
                 Asks::ShiftedDay | Asks::NamedDay => None,

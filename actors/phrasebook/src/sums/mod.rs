@@ -127,7 +127,7 @@ async fn told(ask: &Ask<'_>, mut sum: Sum) -> Outcome {
     let is_money = conversion.is_none() && (*is_money || is_currency);
     let shown = match is_money {
         true => figure.in_cents(),
-        false if figure.is_exact && conversion.is_none() => figure.number.clone(),
+        false if conversion.is_none() && unit.as_deref() != Some("%") => figure.number.clone(),
         false => figure.shortened(),
     };
     let sign = if figure.is_exact && shown.starts_with(&figure.number) {

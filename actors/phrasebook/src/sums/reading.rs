@@ -49,8 +49,8 @@ pub struct Recipe {
 #[derive(Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reads {
-    #[default]
     Question,
+    #[default]
     Amount,
     Measure,
 }

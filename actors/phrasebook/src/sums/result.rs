@@ -19,7 +19,7 @@ const SIGNS: [(&str, &str); 8] = [
     ("US ", ""),
 ];
 const CENT_DECIMALS: usize = 2;
-/// Digits of a converted or inexact result.
+/// Digits of a converted amount or a percentage.
 const SIGNIFICANT_DIGITS: usize = 5;
 
 pub struct Figure {

@@ -11,10 +11,8 @@ use crate::sums;
 /// `typed` has the words of `plain` with their accents.
 pub async fn answer(ask: &Ask<'_>, plain: &Sentence, typed: &Sentence) -> Option<Outcome> {
     let found = FORMS.matching(plain).into_iter().next()?;
-    let language = KNOWN
-        .languages
-        .iter()
-        .find(|language| language.code == found.recipe.language)?;
+    let code = found.value("language")?;
+    let language = KNOWN.languages.iter().find(|language| language.code == code)?;
     let now = &plain.now;
     match found.recipe.asks {
         Asks::Sum => sums::answer(&ask.with(&in_english(&found.part("sum")?, language))).await,

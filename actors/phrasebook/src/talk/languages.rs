@@ -17,7 +17,6 @@ pub static KNOWN: LazyLock<Known> = LazyLock::new(|| matcher::parsed(FILE));
 
 #[derive(Deserialize)]
 pub struct Recipe {
-    pub language: String,
     pub asks: Asks,
 }
 

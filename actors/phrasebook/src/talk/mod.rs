@@ -10,7 +10,6 @@ mod suggesting;
 
 use troupe_assistant::words::letters::unaccented;
 use troupe_protocol::conversation::TurnStatus;
-use troupe_protocol::text::escape_markdown;
 
 use crate::asking::{Ask, Outcome};
 use crate::matcher::Sentence;
@@ -30,7 +29,6 @@ const KINDS: [&str; 8] = [
     "remark",
 ];
 const MESSAGE_BYTES_MAX: usize = 200;
-const GREETING_EXAMPLES_MAX: usize = 2;
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     // The sentence lacks its polite words.
@@ -46,17 +44,12 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let is_open = ask
         .previous()
         .is_some_and(|turn| turn.status == TurnStatus::ArgumentNeeded || !turn.offers.is_empty());
-    let mut reply = match kind {
-        "abilities" => suggesting::introduction(ask).await,
+    let reply = match kind {
+        "abilities" => suggesting::introduction(ask),
         // "Yes" and "no" reply to a question or an offer.
         "remark" if is_open => return None,
         _ => language.replies.get(kind)?.clone(),
     };
-    if kind == "greeting" && language.code == "en" {
-        let examples = suggesting::examples(ask, GREETING_EXAMPLES_MAX).await;
-        let examples = escape_markdown(&examples.join("” or “"));
-        reply.extend((!examples.is_empty()).then(|| format!(" For example, ask “{examples}”")));
-    }
     Some(Outcome::aside(reply))
 }
 
