@@ -26,7 +26,13 @@ pub async fn show(request: &Request<'_>) -> Tried {
         "" => format!("{file} is empty."),
         _ => format!("{file}:\n\n{fence}\n{text}\n{fence}"),
     };
-    Ok(answered(answer, &file, &read))
+    // "The second one" may follow "the first one".
+    Ok(answered(answer, &file, &read).noting(|memo| {
+        if request.has("ordinal") {
+            memo.things.clone_from(&request.ask.memo.things);
+            memo.keep(LISTED, &file.thing());
+        }
+    }))
 }
 
 async fn show_folder(request: &Request<'_>, folder: &File) -> Tried {

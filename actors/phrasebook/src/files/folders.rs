@@ -196,12 +196,12 @@ pub fn own_name(path: &str) -> &str {
     path.rsplit(['/', '\\']).next().unwrap_or(path)
 }
 
-/// The stems by which words and names are compared. "List" and "file" do not count.
+/// The stems by which words and names are compared. "List", "file" and "doing" do not count.
 pub fn name_terms(text: &str) -> Vec<String> {
     let text = letters::without_accents(&analysis::spaced(text)).to_lowercase();
     let text = text.replace(['-', '_'], " ").replace("list", " list");
     let mut terms = analysis::terms(&text.replace("to do", "todo").replace("wi fi", "wifi"));
-    terms.retain(|term| term != "list" && term != "file");
+    terms.retain(|term| !["list", "file", "do"].contains(&&**term));
     terms
 }
 

@@ -17,7 +17,7 @@ mod values;
 pub use request::{FILES, LISTS, asks_to_replace};
 
 use crate::asking::{Ask, Outcome};
-use request::{Action, Request, Stop};
+use request::{Action, Request, Stop, unchanged};
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let mut readings = FILES.matching(&ask.sentence);
@@ -39,6 +39,9 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
             Action::ChangeValue => settings::change(request).await,
             Action::Rename | Action::Move => placing::relocate(request).await,
             Action::Create | Action::Write | Action::Overwrite => placing::create(request).await,
+            Action::Refuse => request
+                .file()
+                .and(Err(unchanged(found.recipe.reason.clone().unwrap_or_default()))),
             _ => lists::answer(request).await,
         };
         match tried {

@@ -17,13 +17,14 @@ pub static LISTS: Book = LazyLock::new(|| Forms::of(include_str!("../../sentence
 
 /// Lines of an answer that lists files or entries.
 pub const LINES_MAX: usize = 200;
-/// The key in the memo of the folder whose files an answer lists.
+/// The key in the memo of what "it" means, if the answer names several files.
 pub const LISTED: &str = "folder";
 
 #[derive(Deserialize)]
 pub struct Recipe {
     pub does: Action,
     pub list: Option<String>,
+    pub reason: Option<String>,
     #[serde(default)]
     pub loose: bool,
 }
@@ -49,6 +50,7 @@ pub enum Action {
     Remove,
     Tick,
     Swap,
+    Refuse,
 }
 
 pub enum Stop {
@@ -100,7 +102,7 @@ impl Request<'_> {
 
     /// The text of a slot, if it is the text to write and no description of it.
     pub fn dictated(&self, slot: &str) -> Tried<&str> {
-        fits(FILES.longest("described", &self.literal(slot)?, 0).is_none())?;
+        fits(self.has("says") || FILES.longest("described", &self.literal(slot)?, 0).is_none())?;
         self.found.text(slot).ok_or(Stop::Unfit)
     }
 
