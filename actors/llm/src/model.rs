@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 use troupe_actors::chat::ChatMessage;
 use troupe_actors::pipeline::onnx::ModelError;
 use troupe_actors::pipeline::worker::{IDLE_MAX, Priority, Worker};
-use troupe_phrasebook::routing::planner::embedded::{LocalModel, file};
+use troupe_phrasebook::routing::planner::{embedded::LocalModel, file};
 
 use crate::engine::{Engine, EngineError, Speaker};
 

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use troupe_actors::router::bench::parse_lines;
 use troupe_llm::LanguageModel;
 use troupe_llm::engine::{Engine, EngineError, Speaker};
-use troupe_phrasebook::routing::arguments::RulesPlanner;
+use troupe_phrasebook::routing::planner::RulesPlanner;
 use troupe_phrasebook::routing::planner::bench::{self, PairSet, ToolLine};
-use troupe_phrasebook::routing::planner::embedded::{EmbeddedPlanner, file};
+use troupe_phrasebook::routing::planner::{embedded::EmbeddedPlanner, file};
 
 /// Tools of the file whose questions are put: all of them take minutes.
 const TOOLS: usize = 12;

@@ -108,7 +108,7 @@ impl Responder for Phrasebook {
     }
 
     fn judge<'a>(&'a self, message: &'a str) -> BoxFuture<'a, Response> {
-        Box::pin(async { Response::Judged(routing::choice::consent(message)) })
+        Box::pin(async { Response::Judged(routing::consent(message)) })
     }
 
     fn replaced<'a>(

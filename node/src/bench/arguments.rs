@@ -5,9 +5,8 @@ use std::{fmt::Write as _, path::PathBuf, process::ExitCode, sync::Arc, time::Du
 use clap::Args;
 use troupe_actors::chat::{ChatClient, EndpointSettings};
 use troupe_actors::router::bench::parse_lines;
-use troupe_phrasebook::routing::arguments::RulesPlanner;
-use troupe_phrasebook::routing::planner::Planner;
 use troupe_phrasebook::routing::planner::bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine};
+use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
 use url::Url;
 
 use super::endpoint_planner::EndpointPlanner;

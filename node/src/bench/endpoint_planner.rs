@@ -15,9 +15,9 @@ use troupe_actors::chat::{
 };
 use troupe_actors::runtime::Deadline;
 use troupe_actors::tools::schema;
-use troupe_phrasebook::routing::arguments as rules;
-use troupe_phrasebook::routing::planner::source::ValueSource;
-use troupe_phrasebook::routing::planner::{Filled, Plan, PlanRequest, Planner, repair};
+use troupe_phrasebook::routing::planner::{
+    Filled, Plan, PlanRequest, Planner, RulesPlanner, ValueSource, repair,
+};
 
 /// Fills through the endpoint.
 pub struct EndpointPlanner {
@@ -170,7 +170,7 @@ fn called(reply: ChatReply) -> Result<FunctionCall, String> {
 
 /// The endpoint asked back. What it can be held to is the schema: the required arguments that rules do not find either.
 fn declined(request: PlanRequest<'_>, words: String) -> Plan {
-    match rules::plan(request) {
+    match RulesPlanner::plan(request) {
         Plan::Missing {
             filled,
             names,

@@ -6,6 +6,7 @@
 //! - `documents`: speed of document search; `retrieval`: its accuracy
 
 mod arguments;
+mod calls;
 mod documents;
 mod endpoint_planner;
 mod retrieval;

@@ -1,6 +1,7 @@
 //! `troupe bench routing`: how well and how fast tools are found, on files with known answers.
 
 use std::{
+    collections::HashMap,
     fmt::Write as _,
     path::{Path, PathBuf},
     process::ExitCode,
@@ -21,6 +22,7 @@ use troupe_actors::{
 use troupe_protocol::routing::ModelState;
 use url::Url;
 
+use super::calls::{self, Remembering};
 use super::model_folders;
 use crate::cli::{error::CliError, output::Output};
 use troupe_config::{EmbeddingConfig, read_key_file};
@@ -83,18 +85,26 @@ pub async fn run(args: RoutingArgs, output: Output) -> Result<ExitCode, CliError
 }
 
 fn measure(args: &RoutingArgs) -> Result<RoutingReport, CliError> {
-    let mut catalog: Vec<CatalogLine> = lines(&args.catalog)?;
-    let queries: Vec<QueryLine> = lines(&args.queries)?;
-    if let Some(distractors) = &args.distractors {
-        catalog.extend(lines(distractors)?);
+    let (mut catalog, mut tools): (Vec<CatalogLine>, Vec<serde_json::Value>) = Default::default();
+    for file in [&args.catalog].into_iter().chain(&args.distractors) {
+        catalog.extend(lines::<CatalogLine>(file)?);
+        tools.extend(lines::<serde_json::Value>(file)?);
     }
-    let mut model: Option<Box<dyn Embed>> = match (args.lexical, &args.url) {
+    let queries: Vec<QueryLine> = lines(&args.queries)?;
+    let model: Option<Box<dyn Embed>> = match (args.lexical, &args.url) {
         (true, _) => None,
         (false, Some(url)) => Some(Box::new(EndpointModel::new(url, args)?)),
         (false, None) => Some(Box::new(model(args.model.as_deref(), args.models.as_deref())?)),
     };
-    let embed = model.as_deref_mut().map(|model| model as &mut dyn Embed);
-    bench::run(catalog, &queries, embed).map_err(|error| CliError::Failed(error.to_string()))
+    let mut model = model.map(|model| Remembering {
+        model,
+        vectors: HashMap::new(),
+    });
+    let failed = |error: bench::BenchError| CliError::Failed(error.to_string());
+    let embed = model.as_mut().map(|model| model as &mut dyn Embed);
+    let mut report = bench::run(catalog, &queries, embed).map_err(failed)?;
+    calls::measure(&mut report, &tools, &queries, model).map_err(failed)?;
+    Ok(report)
 }
 
 /// An endpoint, for callers outside of the runtime's threads.
@@ -175,12 +185,13 @@ fn in_words(report: &RoutingReport) -> String {
     }
     let _ = write!(
         text,
-        "share of queries that lead to a tool call {:.3}, to the right tool {:.3} of these calls; calibration error {:.3}; \
+        "share of queries that lead to a tool call {:.3}, to the right tool {:.3} of these {:.0} calls; calibration error {:.3}; \
          of {} queries without a matching tool, refused {:.3}\n\
          time to index: lexical {:.0} ms, embeddings {:.0} ms\n\
          time of a query: {}; embedding {}, search {}",
         report.called,
         report.called_right,
+        report.called * *queries as f64,
         report.confidence.calibration_error,
         report.confidence.unanswerable,
         report.confidence.refused,

@@ -18,7 +18,7 @@ use troupe_actors::{
     store::{Store, StoreError},
     upstream::programs::install_hint,
 };
-use troupe_phrasebook::routing::planner::embedded::file;
+use troupe_phrasebook::routing::planner::file;
 use troupe_protocol::routing::ModelState;
 
 use super::{

@@ -11,7 +11,7 @@ pub const HAS_ENGINE: bool = cfg!(feature = "embedded-llm");
 #[cfg(feature = "embedded-llm")]
 pub fn embedded_planner(folders: &[PathBuf]) -> Option<Arc<dyn Planner>> {
     use troupe_llm::LanguageModel;
-    use troupe_phrasebook::routing::planner::embedded::{EmbeddedPlanner, file};
+    use troupe_phrasebook::routing::planner::{embedded::EmbeddedPlanner, file};
 
     let file = file::find(folders)?;
     Some(EmbeddedPlanner::new(LanguageModel::new(file)))

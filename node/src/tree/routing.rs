@@ -18,7 +18,7 @@ use troupe_actors::{
     upstream::UpstreamsHandle,
 };
 
-use troupe_phrasebook::routing::{arguments::RulesPlanner, planner::Planner};
+use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
 use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
 
 use super::{StartError, embedded_model::embedded_planner, media};

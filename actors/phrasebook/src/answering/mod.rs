@@ -5,7 +5,7 @@ use crate::routing::planner::Planner;
 use crate::{databases, dates, files, git, notes, quotes, routing, sums, tables, talk};
 
 pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Outcome {
-    let outcome = match by_form(ask, planner).await {
+    let outcome = match by_form(ask).await {
         Some(outcome) => Some(outcome),
         None => by_search(ask, planner).await,
     };
@@ -17,7 +17,7 @@ pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Outcome {
 }
 
 /// The subjects whose sentences have fixed forms. They read with tools only after a pattern has matched.
-async fn by_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+async fn by_form(ask: &Ask<'_>) -> Option<Outcome> {
     macro_rules! first_of {
         ($($subject:expr),*) => {$(
             if let Some(outcome) = Box::pin($subject).await {
@@ -25,12 +25,9 @@ async fn by_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
             }
         )*};
     }
-    first_of!(
-        talk::answer(ask),
-        sums::answer(ask),
-        dates::answer(ask),
-        routing::reply(ask, planner)
-    );
+    first_of!(talk::answer(ask), sums::answer(ask), dates::answer(ask), async {
+        routing::reply(ask)
+    });
     first_of!(
         git::answer(ask),
         files::answer(ask),

@@ -9,8 +9,6 @@ pub mod contractions;
 pub mod holidays;
 pub mod moment;
 pub mod names;
-mod paraphrases;
-mod phone_numbers;
 pub mod phrases;
 pub mod question_form;
 pub mod request;

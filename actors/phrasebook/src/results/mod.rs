@@ -13,6 +13,9 @@ use troupe_assistant::tools::results;
 
 use crate::asking::{Ask, Outcome, Told};
 
+/// In the memo: the request for which calls were made after a reply to a form.
+pub const SUBJECT: &str = "results";
+
 /// The answer after the calls of the running turn, which have succeeded.
 pub fn of_calls(ask: &Ask<'_>) -> Outcome {
     let made = ask.turns.last().into_iter().flat_map(|turn| &turn.calls);
@@ -27,7 +30,8 @@ pub fn of_calls(ask: &Ask<'_>) -> Outcome {
         return Outcome::aside(&told.text);
     }
     // After "yes" or "and in Paris?", the memo has the question.
-    let whole = format!("{} {}", ask.memo.question, ask.sentence.text);
+    let request = ask.memo.own(SUBJECT).unwrap_or_else(|| ask.memo.question.clone());
+    let whole = format!("{request} {}", ask.sentence.text);
     let mut parts = Vec::new();
     for (call, result) in &made {
         let question = call.question.as_deref().unwrap_or(&whole);

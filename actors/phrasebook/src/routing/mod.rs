@@ -1,157 +1,179 @@
-//! Any tool, chosen by its description and filled by its schema.
+//! Any tool, chosen by its description and filled by its schema. It is called only if every word that carries meaning has a place in
+//! the tool or its arguments; otherwise its form is offered with the values that are certain.
+//!
+//! # Layout
+//! - `arguments`: a message as the arguments of one tool; [`planner`]: language models that fill them instead
+//! - `choosing`: which tool is meant; `offers`: calls and forms; `replies`: replies to forms and to requests for approval
 
-pub mod arguments;
-pub(crate) mod choice;
-mod fill;
-pub(crate) mod offers;
-mod other_time;
+mod arguments;
+mod choosing;
+mod offers;
 pub mod planner;
-mod preserving;
-mod removal;
 mod replies;
-mod route;
-mod search_text;
-mod synonyms;
 
 use std::time::Duration;
 
-use troupe_assistant::responder::Ending;
-use troupe_assistant::tools::{SERVER_NAME, ToolDocument};
-use troupe_protocol::conversation::TurnStatus;
-use troupe_protocol::error::{Code, Problem};
-use troupe_protocol::routing::Decision;
+use serde_json::Value;
+use troupe_assistant::router::selection::Ranked;
+use troupe_assistant::tools::{SERVER_NAME, ToolDocument, results};
+use troupe_assistant::words::analysis;
+use troupe_protocol::routing::{Decision, PlannerKind};
+
+pub(crate) use arguments::FORMS;
+pub use choosing::called;
+pub(crate) use replies::{consent, reply};
 
 use crate::asking::{Ask, Outcome};
-use planner::{PlanContext, Planner};
-use route::RouteRequest;
+use arguments::{Known, Question, Reading, WORDS, is_changing};
+use choosing::{Candidate, Choice};
+use planner::{Plan, PlanContext, PlanRequest, Planner};
 
-/// How long a planner may take.
+/// How long a language model may take to fill arguments.
 const PLANNED_WITHIN: Duration = Duration::from_secs(30);
-/// From this confidence on, a call goes before tables and quotations.
-const CERTAIN_MIN: f32 = 0.7;
 
 pub(crate) struct Routed {
     pub outcome: Outcome,
+    /// Whether it goes before tables and quotations.
     pub is_certain: bool,
-}
-
-fn context(ask: &Ask<'_>) -> PlanContext {
-    let calls = ask.turns.iter().flat_map(|turn| &turn.calls);
-    let mut earlier: planner::Arguments = calls
-        .filter_map(|call| call.arguments.as_object().cloned())
-        .flatten()
-        .collect();
-    earlier.extend(ask.memo.lasting.clone());
-    let page = ask
-        .turns
-        .last()
-        .and_then(|turn| turn.screen.as_ref()?.url.clone());
-    earlier.extend(page.map(|url| ("url".to_owned(), url.into())));
-    PlanContext {
-        earlier,
-        ..PlanContext::default()
-    }
 }
 
 fn is_for_quotes(tool: &ToolDocument) -> bool {
     &*tool.server == SERVER_NAME && ["search_documents", "find_similar_pictures"].contains(&&*tool.name)
 }
 
+/// Calls or forms. Nothing if no tool is near.
 pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Routed> {
-    let (question, now, node) = (&ask.sentence.text, &ask.sentence.now, ask.tools.node);
-    let search_text = search_text::of(question, now, |word| node.knows(word));
-    let ranked = node.rank(&search_text, is_for_quotes).await;
-    let request = RouteRequest {
-        question,
-        search_text: &search_text,
-        context: &context(ask),
-        now,
-        within: PLANNED_WITHIN,
+    let (question, node) = (Question::read(&ask.sentence)?, ask.tools.node);
+    let mut known = Known {
+        earlier: ask.memo.lasting.clone(),
+        ..Known::default()
     };
-    let routed = fill::interpret(route::choose(ranked, request, planner).await);
-    let is_certain = matches!(&routed, fill::Routed::Calls(calls) if calls.iter().all(|call| call.route.confidence >= CERTAIN_MIN));
+    let page = ask
+        .turns
+        .last()
+        .and_then(|turn| turn.screen.as_ref()?.url.clone());
+    known
+        .earlier
+        .extend(page.map(|url| ("url".to_owned(), url.into())));
+    let pointed = pointed_at(ask, &question, &known);
+    let mut text = choosing::search_text(&question, &|word| node.knows(word));
+    text.extend(
+        pointed
+            .iter()
+            .flat_map(|(_, pointed)| &pointed.about)
+            .map(|term| format!(" {term}")),
+    );
+    let read = |ranked: &Ranked| {
+        let pointed = pointed
+            .as_ref()
+            .filter(|(server, _)| **server == *ranked.tool.server);
+        Reading::of(
+            &question,
+            &ranked.tool,
+            pointed.map_or(&known, |(_, pointed)| pointed),
+        )
+    };
+    let ranked = node.rank(&text, is_for_quotes).await;
+    let mut choice = Choice::of(ranked, read);
+    let first = choice.candidates.first_mut()?;
+    let (kind, note) = by_model(ask, planner, first, &known)
+        .await
+        .unwrap_or((PlannerKind::Rules, None));
+    let first = choice.candidates.first()?;
+    if !first.is_evident() {
+        let outcome = offers::choice(&choice, &choice.offered())?;
+        return Some(Routed {
+            outcome,
+            is_certain: false,
+        });
+    }
+    let (tool, reading) = (&first.ranked.tool, &first.reading);
+    let mut route = offers::ranked_route(&choice, first, Decision::Call);
+    route.planner = kind;
+    route.why.extend(note.map(|note| format!(" Note: {note}.")));
+    // A table or a text may have what a tool reads, but it does not do what a tool does.
+    let is_named =
+        reading.unsaid == 0 && (!ask.has_new_attachments() || reading.has_verb || reading.typed > 0);
     Some(Routed {
-        outcome: outcome(routed)?,
-        is_certain,
+        is_certain: (reading.acts && reading.unplaced.is_empty())
+            || (reading.is_complete() && (is_named || reading.typed > 0)),
+        outcome: match reading.is_complete() {
+            true => offers::calls(tool, reading, route),
+            false => offers::form(tool, reading, route),
+        },
     })
 }
 
-/// A reply to a request for arguments, or to a choice of forms.
-pub(crate) async fn reply(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
-    let turn = ask.previous().filter(|turn| !turn.offers.is_empty())?;
-    let (route, reply) = (turn.route.as_ref()?, &ask.sentence.text);
-    let (form, missing) = match route.decision {
-        Decision::Call => (turn.offers.first()?, turn.offers.first()?.missing.clone()),
-        _ => match choice::choice(reply, &route.candidates)? {
-            choice::Choice::Tool(chosen) => (
-                turn.offers
-                    .iter()
-                    .find(|offer| offer.tool == chosen.tool && offer.server == chosen.server)?,
-                Vec::new(),
-            ),
-            choice::Choice::Nothing => {
-                return Some(Outcome::aside("All right. Ask me in other words, if you like."));
-            }
-        },
+/// For "close it": the server of the call before, with that call's arguments and result.
+fn pointed_at<'a>(ask: &Ask<'a>, question: &Question<'_>, known: &Known) -> Option<(&'a str, Known)> {
+    let [call] = ask.previous()?.calls.as_slice() else {
+        return None;
     };
-    let task = fill::FillTask {
-        server: form.server.clone(),
-        tool: form.tool.clone(),
-        question: turn.question.clone(),
-        reply: reply.clone(),
-        arguments: form.arguments.as_object().cloned().unwrap_or_default(),
-        missing,
-        confidence: form.confidence,
-        is_bare: false,
-        context: context(ask),
+    if question.asks || call.failed || !matches!(question.word(question.lead + 1), "it" | "that") {
+        return None;
+    }
+    let result = call
+        .result
+        .as_ref()
+        .and_then(results::only_value)
+        .unwrap_or_default();
+    let fields = [&result, &call.arguments]
+        .into_iter()
+        .filter_map(Value::as_object)
+        .flatten();
+    let name = analysis::spaced(&call.tool).to_lowercase();
+    let nouns = name
+        .split(' ')
+        .filter(|word| !is_changing(word) && !WORDS.looking.has(word));
+    let pointed = Known {
+        earlier: known
+            .earlier
+            .iter()
+            .chain(fields)
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect(),
+        about: nouns.flat_map(analysis::terms).collect(),
+        ..Known::default()
     };
-    let tool = ask.tools.node.tool(&form.server, &form.tool)?;
-    outcome(fill::go_on(&task, &tool, planner, &ask.sentence.now, PLANNED_WITHIN).await?)
+    Some((&call.server, pointed))
 }
 
-fn outcome(routed: fill::Routed) -> Option<Outcome> {
-    let ending = match routed {
-        fill::Routed::Calls(calls) => return Some(Outcome::calls(calls)),
-        fill::Routed::Missing {
-            route,
-            names,
-            question,
-            offer,
-        } => Ending {
-            route: Some(route),
-            missing: names,
-            offers: vec![*offer],
-            ..Ending::new(TurnStatus::ArgumentNeeded, question)
+/// Lets a language model fill the arguments of the best tool. The words that it leaves out stay without a place.
+async fn by_model(
+    ask: &Ask<'_>,
+    planner: &dyn Planner,
+    first: &mut Candidate,
+    known: &Known,
+) -> Option<(PlannerKind, Option<String>)> {
+    if planner.kind() == PlannerKind::Rules
+        || first.reading.subjects == 0
+        || !first.reading.further.is_empty()
+    {
+        return None;
+    }
+    let request = PlanRequest {
+        question: &ask.sentence.text,
+        tool: &first.ranked.tool,
+        context: &PlanContext {
+            earlier: known.earlier.clone(),
         },
-        fill::Routed::Refused { route, reason } => {
-            let text = format!(
-                "The tool {}/{} was not called, because {reason}.",
-                route.server, route.tool
-            );
-            Ending {
-                route: Some(route),
-                problem: Some(Problem::new(Code::ArgumentsInvalid, reason)),
-                ..Ending::new(TurnStatus::Failed, text)
-            }
-        }
-        fill::Routed::NoCall { offered, .. } if offered.is_empty() => return None,
-        fill::Routed::NoCall {
-            route,
-            decision,
-            offered,
-        } => {
-            let status = if decision == Decision::Ask {
-                TurnStatus::ArgumentNeeded
-            } else {
-                TurnStatus::NothingFits
-            };
-            let text = offers::of_no_call(decision, &offered);
-            Ending {
-                route,
-                offers: offered,
-                ..Ending::new(status, text)
-            }
-        }
+        now: &ask.sentence.now,
+        within: PLANNED_WITHIN,
     };
-    Some(ending.into())
+    let (filled, missing) = match planner.fill(request).await {
+        Plan::Filled(filled) => (filled, Vec::new()),
+        Plan::Missing { filled, names, .. } => (filled, names),
+        Plan::Refused { .. } => return None,
+    };
+    if filled.planner != PlannerKind::Rules {
+        let written = analysis::terms(&Value::Object(filled.arguments.clone()).to_string());
+        let reading = &mut first.reading;
+        reading
+            .unplaced
+            .retain(|part| analysis::terms(part).iter().any(|term| !written.contains(term)));
+        reading.unplaced_words = reading.unplaced_words.min(reading.unplaced.len());
+        (reading.arguments, reading.sources, reading.missing) = (filled.arguments, filled.sources, missing);
+        first.estimate();
+    }
+    Some((filled.planner, filled.note))
 }

@@ -1,90 +1,181 @@
-//! Tools that are offered when none is called: by what they do, in words.
+//! A reading as calls, or as forms with a question.
 
-use troupe_protocol::conversation::ToolOffer;
-use troupe_protocol::routing::{Candidate, Decision};
-use troupe_protocol::text::escape_markdown;
+use serde_json::Value;
+use troupe_assistant::responder::{Ending, PlannedCall};
+use troupe_assistant::tools::{ToolDocument, form};
+use troupe_protocol::conversation::{ToolOffer, TurnStatus};
+use troupe_protocol::routing::{Decision, Route};
+use troupe_protocol::text::{escape_markdown, shortened};
 
-use troupe_assistant::router::selection;
+use super::arguments::{Reading, ValueSource, ask_for, explained};
+use super::choosing::{Candidate, Choice};
+use crate::asking::{self, Outcome};
 
-/// The candidates that an answer lists, in their order. A reply with a number chooses one of them.
-pub fn named(candidates: &[Candidate]) -> &[Candidate] {
-    let confidences = candidates.iter().map(|candidate| candidate.confidence);
-    &candidates[..selection::offered(confidences)]
+/// Candidates that a route lists.
+const EXPLAINED_TOOLS_MAX: usize = 5;
+/// Longest quotation of words without a place, in characters.
+const UNPLACED_CHARS_MAX: usize = 160;
+
+/// The route to a tool with the arguments of a reading.
+pub fn route(tool: &ToolDocument, reading: &Reading, why: String, confidence: f32) -> Route {
+    Route {
+        sources: explained(&reading.sources, &reading.arguments),
+        confidence,
+        why,
+        ..asking::route(tool, reading.arguments.clone(), "")
+    }
 }
 
-/// The answer when no tool was called, with the tools that may be meant. Clients that show forms for these tools show only the first
-/// paragraph.
-pub fn of_no_call(decision: Decision, offered: &[ToolOffer]) -> String {
-    let lines = listed(offered);
-    match (lines.as_slice(), decision) {
-        ([], _) => "I have no tool for this. Ask “what can you do?” to see what I can do here.".to_owned(),
-        ([only], _) => {
-            format!("I'm not sure. Do you mean this?\n\n{only}\n\nReply yes, or ask in other words.")
+/// The route to a candidate, with the others that were considered.
+pub fn ranked_route(choice: &Choice, chosen: &Candidate, decision: Decision) -> Route {
+    let ranked = &chosen.ranked;
+    let meaning = ranked
+        .dense
+        .map(|cosine| format!(", semantic score {cosine:.2}"))
+        .unwrap_or_default();
+    let scores = format!(
+        "keyword score {:.2}{meaning}, confidence {:.0} %",
+        ranked.lexical,
+        ranked.confidence * 100.0
+    );
+    let tool = format!("{}/{}", ranked.tool.server, ranked.tool.name);
+    let mut why = match decision {
+        Decision::Call => format!("{tool} is the best match ({scores})."),
+        Decision::Ask => format!("{tool} matches ({scores}), but another tool matches about as well."),
+        _ => {
+            format!("{tool} is the closest match, but not close enough to call it without asking ({scores}).")
         }
-        (several, Decision::Ask) => format!(
-            "More than one tool can do this. Which one do you mean?\n\n{}\n\nReply with a number.",
-            several.join("\n")
-        ),
-        (several, _) => format!(
-            "I'm not sure. Do you mean one of these?\n\n{}\n\nReply with a number, or ask in other words.",
-            several.join("\n")
+    };
+    if !ranked.same_at.is_empty() {
+        why += &format!(" The same tool is available on {}.", ranked.same_at.join(", "));
+    }
+    let others = choice
+        .candidates
+        .iter()
+        .filter(|other| !std::ptr::eq(*other, chosen));
+    let candidates = [chosen].into_iter().chain(others).take(EXPLAINED_TOOLS_MAX);
+    Route {
+        decision,
+        candidates: candidates
+            .map(|candidate| candidate.ranked.to_candidate())
+            .collect(),
+        ..route(&ranked.tool, &chosen.reading, why, ranked.confidence)
+    }
+}
+
+/// The call of a route, and one for each further value.
+pub fn calls(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
+    let mut planned = vec![PlannedCall::new(route.clone(), tool)];
+    for (name, value, words) in &reading.further {
+        let mut other = reading.clone();
+        other.arguments.insert(name.clone(), value.clone());
+        for (_, source) in other.sources.iter_mut().filter(|(argument, _)| argument == name) {
+            if let ValueSource::Said(first) = std::mem::replace(source, ValueSource::Said(words.clone())) {
+                planned[0].question = Some(first);
+            }
+        }
+        let route = Route {
+            sources: explained(&other.sources, &other.arguments),
+            arguments: Value::Object(other.arguments),
+            ..route.clone()
+        };
+        let mut call = PlannedCall::new(route, tool);
+        call.question = Some(words.clone());
+        planned.push(call);
+    }
+    Outcome::calls(planned)
+}
+
+fn offer(tool: &ToolDocument, reading: &Reading, confidence: f32) -> ToolOffer {
+    ToolOffer {
+        missing: reading.missing.clone(),
+        ..form::of(tool, &reading.arguments, confidence)
+    }
+}
+
+/// The sentence on the words without a place, with a space behind it.
+fn ignored(reading: &Reading) -> String {
+    let further = reading.further.iter().map(|(_, _, words)| words);
+    let parts: Vec<&str> = reading
+        .unplaced
+        .iter()
+        .chain(further)
+        .map(String::as_str)
+        .collect();
+    match parts.is_empty() {
+        true => String::new(),
+        false => format!(
+            "I ignored “{}”. ",
+            escape_markdown(&shortened(&parts.join("”, “"), UNPLACED_CHARS_MAX))
         ),
     }
 }
 
-/// Offered tools as the lines of a numbered list.
-pub fn listed(offered: &[ToolOffer]) -> Vec<String> {
+/// The form of the tool that is meant, with the question for what it lacks.
+pub fn form(tool: &ToolDocument, reading: &Reading, route: Route) -> Outcome {
+    let text = match &reading.unknown_place {
+        Some(place) => format!(
+            "I don't know the time zone of {}. Please name a larger city near it, or a time zone such as Europe/Paris.",
+            escape_markdown(&shortened(place, UNPLACED_CHARS_MAX))
+        ),
+        None if reading.missing.is_empty() => format!(
+            "{}Nothing was called. Check the form and run it, or reply yes.",
+            ignored(reading)
+        ),
+        None => ignored(reading) + &ask_for(&tool.input_schema.read(), &reading.missing),
+    };
+    let ending = Ending {
+        offers: vec![offer(tool, reading, route.confidence)],
+        missing: reading.missing.clone(),
+        route: Some(route),
+        ..Ending::new(TurnStatus::ArgumentNeeded, text)
+    };
+    ending.into()
+}
+
+/// The forms of the tools that may be meant. Clients that show forms show only the first paragraph.
+pub fn choice(choice: &Choice, offered: &[&Candidate]) -> Option<Outcome> {
+    let first = offered.first()?;
+    let offers: Vec<ToolOffer> = offered
+        .iter()
+        .map(|one| offer(&one.ranked.tool, &one.reading, one.ranked.confidence))
+        .collect();
     let line = |(place, offer): (usize, &ToolOffer)| {
         format!(
             "{}. {} ({}/{})",
             place + 1,
             escape_markdown(&offer.title),
             offer.server,
-            escape_markdown(&offer.tool),
+            escape_markdown(&offer.tool)
         )
     };
-    offered.iter().enumerate().map(line).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn unlikely_tools_are_not_named() {
-        let candidate = |confidence| Candidate {
-            server: "s".to_owned(),
-            tool: "a".to_owned(),
-            score: 1.0,
-            lexical_score: 1.0,
-            dense_score: None,
-            confidence,
-        };
-        assert_eq!(named(&[0.4, 0.3, 0.1, 0.3].map(candidate)).len(), 2);
-    }
-
-    #[test]
-    fn offered_tools_are_listed() {
-        let offer = |tool: &str, title: &str| ToolOffer {
-            server: "s".to_owned(),
-            tool: tool.to_owned(),
-            title: title.to_owned(),
-            input_schema: json!({}),
-            arguments: json!({}),
-            missing: Vec::new(),
-            confidence: 0.4,
-            may_change: false,
-        };
-        let offers = [offer("a", "Does *one* thing"), offer("b", "Does another")];
-        let text = of_no_call(Decision::OfferNearest, &offers);
-        assert!(
-            text.contains("1. Does \\*one\\* thing (s/a)\n2. Does another (s/b)"),
-            "{text}"
-        );
-        assert!(of_no_call(Decision::OfferNearest, &offers[..1]).contains("Reply yes"));
-        let nothing = of_no_call(Decision::Nothing, &[]);
-        assert!(nothing.starts_with("I have no tool for this."), "{nothing}");
-    }
+    let lines = offers.iter().enumerate().map(line).collect::<Vec<_>>().join("\n");
+    let is_tied = offered.iter().filter(|one| one.reading.is_complete()).count() > 1;
+    let (question, reply) = match offers.len() {
+        1 => (
+            "I'm not sure. Do you mean this?",
+            "Reply yes, or ask in other words.",
+        ),
+        _ if is_tied => (
+            "More than one tool can do this. Which one do you mean?",
+            "Reply with a number.",
+        ),
+        _ => (
+            "I'm not sure. Do you mean one of these?",
+            "Reply with a number, or ask in other words.",
+        ),
+    };
+    let (status, decision) = match is_tied {
+        true => (TurnStatus::ArgumentNeeded, Decision::Ask),
+        false => (TurnStatus::NothingFits, Decision::OfferNearest),
+    };
+    let ending = Ending {
+        route: Some(ranked_route(choice, first, decision)),
+        offers,
+        ..Ending::new(
+            status,
+            format!("{}{question}\n\n{lines}\n\n{reply}", ignored(&first.reading)),
+        )
+    };
+    Some(ending.into())
 }

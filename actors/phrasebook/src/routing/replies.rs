@@ -1,314 +1,205 @@
-//! Reads a reply as the arguments that Troupe asked for. A new request takes precedence. Pure.
+//! Replies in words to what Troupe has asked: yes and no, which of the forms, and missing arguments.
 
-use std::ops::Range;
-
+use jiff::Zoned;
 use serde_json::Value;
+use troupe_assistant::tools::{ToolDocument, schema};
+use troupe_protocol::conversation::{ToolOffer, Turn};
+use troupe_protocol::routing::Decision;
 
-use super::choice;
-use crate::english::request;
-use crate::routing::arguments::role::{self, Role};
-use crate::routing::arguments::usage::Usage;
-use crate::routing::arguments::{self as rules, text};
-use crate::routing::planner::{Arguments, Plan, PlanRequest};
-use crate::routing::route::evidence;
-use troupe_assistant::tools::document::ToolDocument;
-use troupe_assistant::tools::schema::{self, Parameter, ValueKind};
+use super::arguments::{FORMS, Known, Question, Reading, Role, Slot, ValueSource, WORDS, is_changing};
+use super::offers;
+use crate::asking::{Ask, Outcome};
+use crate::matcher::Sentence;
 
-/// From this number of words beside a value on, a reply is a new request: "git log of /srv/app".
-const OTHER_TERMS_MIN: usize = 2;
+/// Longest reply that is a name, or that is asked for again if it is no value, in words.
+const SHORT_WORDS_MAX: usize = 4;
 
-/// What a reply is.
-#[derive(Debug, Clone, PartialEq)]
-pub enum Reply {
-    Values(Arguments),
-    /// A new request.
-    Request,
-    /// A value, but none that fits.
-    Unreadable,
-}
-
-/// Whether free text is asked for, such as a title or a message.
-pub fn asks_for_text(tool: &ToolDocument, missing: &[String]) -> bool {
-    let input_schema = tool.input_schema.read();
-    let parameters = schema::parameters(&input_schema);
-    parameters
-        .iter()
-        .any(|parameter| missing.iter().any(|name| name == parameter.name) && is_text(parameter, tool))
-}
-
-/// Whether a reply says more than a value for the tool: "weather in Oslo" is more than a place.
-pub fn says_more(request: PlanRequest<'_>) -> bool {
-    let (_, usage) = rules::read(request);
-    !evidence::asked_terms(request.question, &usage).is_empty()
-}
-
-fn is_text(parameter: &Parameter<'_>, tool: &ToolDocument) -> bool {
-    parameter.kind == ValueKind::Text
-        && parameter.choices.is_empty()
-        && role::of(parameter, tool) == Role::Text
-}
-
-/// Reads a reply, which is the question of `request`, as these arguments.
-pub fn read(request: PlanRequest<'_>, input_schema: &Value, missing: &[String]) -> Reply {
-    let parameters = schema::parameters(input_schema);
-    let wanted: Vec<&Parameter<'_>> = parameters
-        .iter()
-        .filter(|parameter| missing.iter().any(|name| name == parameter.name))
-        .collect();
-    let Some(first) = wanted.first() else {
-        return Reply::Request;
-    };
-    let reply = request.question;
-    let texts: Vec<&str> = wanted
-        .iter()
-        .filter(|parameter| is_text(parameter, request.tool))
-        .map(|parameter| parameter.name)
-        .collect();
-    let takes_messages = texts.iter().any(|name| text::takes_messages(name));
-    let is_dismissal = false && first.kind != ValueKind::Boolean;
-    let is_question = reply.ends_with('?') && !takes_messages;
-    if is_dismissal || is_question || (request::is_question(reply) && !takes_messages) {
-        return Reply::Request;
-    }
-    // "Yes" answers no question for a name or a path.
-    let takes_yes = |parameter: &&Parameter<'_>| {
-        parameter.kind == ValueKind::Boolean
-            || !parameter.choices.is_empty()
-            || text::takes_messages(parameter.name)
-    };
-    if choice::consent(reply).is_some() && !wanted.iter().any(takes_yes) {
-        return Reply::Unreadable;
-    }
-    let (plan, usage) = rules::read(request);
-    let names_new_path = matches!(missing, [only] if rules::names_new_path(request, only));
-    if texts.is_empty() && !names_new_path && evidence::asked_terms(reply, &usage).len() >= OTHER_TERMS_MIN {
-        return Reply::Request;
-    }
-    if let [only] = missing {
-        return match rules::read_reply(request, only) {
-            Some(value) => Reply::Values([(only.clone(), value)].into_iter().collect()),
-            None if request::is_request(reply) => Reply::Request,
-            None => Reply::Unreadable,
-        };
-    }
-    let mut values = typed_values(plan, &wanted, &texts);
-    let rest = beside_values(reply, &usage);
-    match texts.as_slice() {
-        [] => {}
-        [only] if !rest.is_empty() => {
-            values.insert((*only).to_owned(), rest.into());
+/// Whether a message approves or denies; nothing if it is about something else, or says both.
+pub fn consent(message: &str) -> Option<bool> {
+    let sentence = Sentence::exact(message, &Zoned::default());
+    let (mut said, mut at) = (None, 0);
+    while at < sentence.words.len() {
+        let rules = [("yes", Some(true)), ("no", Some(false)), ("beside_consent", None)];
+        let ends = rules
+            .into_iter()
+            .filter_map(|(rule, says)| Some((FORMS.longest(rule, &sentence, at)?, says)));
+        let (end, says) = ends.max_by_key(|(end, _)| *end)?;
+        if said.zip(says).is_some_and(|(said, says)| said != says) {
+            return None;
         }
-        several if values.is_empty() => {
-            let parts: Vec<&str> = reply.split([';', '\n']).map(str::trim).collect();
-            let parts = if parts.len() == several.len() {
-                parts
+        (said, at) = (says.or(said), end);
+    }
+    said.filter(|_| !message.trim_end().ends_with('?'))
+}
+
+/// A reply to the forms of the turn before. Nothing if the message is a new request.
+pub fn reply(ask: &Ask<'_>) -> Option<Outcome> {
+    let turn = ask.previous().filter(|turn| !turn.offers.is_empty())?;
+    let is_choice = turn
+        .route
+        .as_ref()
+        .is_some_and(|route| route.decision != Decision::Call);
+    let asked = turn
+        .offers
+        .first()
+        .filter(|offer| !is_choice && !offer.missing.is_empty());
+    let offer = match (asked, consent(&ask.sentence.text)) {
+        (Some(offer), _) => offer,
+        (None, Some(false)) => return Some(dismissed()),
+        (None, Some(true)) => turn.offers.first()?,
+        (None, None) => chosen(&ask.sentence, turn)?,
+    };
+    let tool = ask.tools.node.tool(&offer.server, &offer.tool)?;
+    let arguments = offer.arguments.as_object().cloned().unwrap_or_default();
+    let mut reading = Reading {
+        sources: arguments
+            .keys()
+            .map(|name| (name.clone(), ValueSource::Conversation))
+            .collect(),
+        missing: offer.missing.clone(),
+        arguments,
+        ..Reading::default()
+    };
+    let mut why = "You selected this tool.";
+    if asked.is_some() {
+        why = "You supplied the missing arguments.";
+        match supplied(&ask.sentence, &tool, &reading) {
+            Some(supplied) => reading = supplied,
+            None if consent(&ask.sentence.text) == Some(false) => return Some(dismissed()),
+            None => return None,
+        }
+    }
+    let route = offers::route(&tool, &reading, why.to_owned(), offer.confidence);
+    if !reading.is_complete() {
+        return Some(offers::form(&tool, &reading, route));
+    }
+    // The answer is worded for the request, not for the reply.
+    let question = format!("{} {}", turn.question, ask.sentence.text);
+    Some(offers::calls(&tool, &reading, route).noting(|memo| memo.keep(crate::results::SUBJECT, &question)))
+}
+
+fn dismissed() -> Outcome {
+    Outcome::aside("All right. Ask me in other words, if you like.")
+}
+
+/// The form that a reply names by its place in the list or by its tool.
+fn chosen<'a>(reply: &Sentence, turn: &'a Turn) -> Option<&'a ToolOffer> {
+    match FORMS
+        .matching(reply)
+        .first()
+        .and_then(|found| found.value("place"))
+    {
+        Some("last") => turn.offers.last(),
+        Some(place) => turn.offers.get(place.parse::<usize>().ok()?.checked_sub(1)?),
+        None => turn.offers.iter().find(|offer| {
+            let names = [offer.tool.clone(), format!("{}/{}", offer.server, offer.tool)];
+            names.iter().any(|name| name.eq_ignore_ascii_case(reply.whole()))
+        }),
+    }
+}
+
+/// The form with the values of a reply. A short reply that is no value stays without a place, so that the question is asked again.
+fn supplied(reply: &Sentence, tool: &ToolDocument, form: &Reading) -> Option<Reading> {
+    let reply = &reply.part(FORMS.longest("before_value", reply, 0).unwrap_or(0)..reply.words.len());
+    let (question, input_schema) = (Question::read(reply)?, tool.input_schema.read());
+    let mut given = form.arguments.clone();
+    given.retain(|name, _| !form.missing.contains(name));
+    let slots = Slot::all(&input_schema, tool);
+    let slot = slots
+        .iter()
+        .find(|slot| form.missing.iter().any(|name| name == slot.parameter.name))?;
+    let (agrees, is_short) = (consent(&reply.text), question.count() <= SHORT_WORDS_MAX);
+    let is_message = slot.role == Role::Prose && slot.follows("saying");
+    let is_request = (question.asks && !is_message)
+        || (question.count() > 1 && WORDS.requesting.has(question.word(0)))
+        || (question.count() > 1
+            && slot.role != Role::Prose
+            && (is_changing(question.verb) || WORDS.looking.has(question.verb)));
+    if is_request || (agrees == Some(false) && slot.role != Role::Flag) {
+        return None;
+    }
+    let known = Known {
+        given,
+        asked: form.missing.clone(),
+        ..Known::default()
+    };
+    let mut reading = Reading::of(&question, tool, &known);
+    let has_values = reading.missing.len() < form.missing.len();
+    let is_text = matches!(slot.role, Role::Prose | Role::Text | Role::Place);
+    let is_divided = reading
+        .sources
+        .iter()
+        .any(|(name, source)| source.is_said() && name != slot.parameter.name);
+    if has_values
+        && (if is_text {
+            is_divided || question.count() == 1
+        } else {
+            reading.unplaced.is_empty()
+        })
+    {
+        return Some(reading);
+    }
+    let text = reply.written(0..question.count());
+    let value: Option<Value> = match slot.role {
+        Role::Flag => agrees.map(Value::from),
+        _ if is_message => Some(
+            if question.count() == 1 {
+                text
             } else {
-                vec![reply]
-            };
-            values.extend(
-                several
-                    .iter()
-                    .zip(parts)
-                    .map(|(name, part)| ((*name).to_owned(), part.into())),
-            );
+                reply.text.trim()
+            }
+            .into(),
+        ),
+        _ if agrees.is_some() => None,
+        Role::Prose | Role::Sql | Role::DateInWords => Some(text.into()),
+        Role::Text | Role::Place if is_short => Some(text.into()),
+        Role::Code | Role::Path | Role::Channel | Role::Owner | Role::Repository if question.count() == 1 => {
+            Some(text.into())
         }
-        _ => {}
+        _ => None,
+    };
+    let name = slot.parameter.name.to_owned();
+    let items = |text: &str| text.split(',').map(str::trim).collect::<Value>();
+    reading = Reading {
+        arguments: known.given,
+        ..form.clone()
+    };
+    reading
+        .arguments
+        .extend(value.map(|value| (name.clone(), if slot.is_list() { items(text) } else { value })));
+    if reading.arguments.contains_key(&name)
+        && !schema::faulty_arguments(&input_schema, &reading.arguments).contains(&name)
+    {
+        reading.missing.retain(|missing| *missing != name);
+        reading.sources.push((name, ValueSource::Said(text.to_owned())));
+        return Some(reading);
     }
-    match values.is_empty() {
-        true => Reply::Unreadable,
-        false => Reply::Values(values),
-    }
-}
-
-/// Dates, numbers, addresses and the like.
-fn typed_values(plan: Plan, wanted: &[&Parameter<'_>], texts: &[&str]) -> Arguments {
-    let (Plan::Filled(filled) | Plan::Missing { filled, .. }) = plan else {
-        return Arguments::new();
-    };
-    let is_given = |name: &str| {
-        let mut sources = filled.sources.iter();
-        sources.any(|(argument, source)| argument == name && source.is_given())
-    };
-    let is_typed = |name: &String| {
-        wanted.iter().any(|parameter| parameter.name == name)
-            && !texts.contains(&name.as_str())
-            && is_given(name)
-    };
-    let arguments = filled.arguments.clone().into_iter();
-    arguments.filter(|(name, _)| is_typed(name)).collect()
-}
-
-/// What stands beside the values in a reply: "*Li Chen*, from 3 to 5 March".
-fn beside_values(reply: &str, usage: &Usage) -> String {
-    const LITTLE: [&str; 9] = [
-        "from", "on", "at", "for", "to", "until", "and", "between", "starting",
-    ];
-    let mut rest = reply.to_owned();
-    let mut values: Vec<&Range<usize>> = usage.values.iter().collect();
-    values.sort_by_key(|value| std::cmp::Reverse(value.start));
-    for value in values {
-        rest.replace_range((*value).clone(), " ");
-    }
-    let words: Vec<&str> = rest.split_whitespace().collect();
-    let is_little = |word: &&&str| {
-        let word = word.trim_matches(|c: char| !c.is_alphanumeric()).to_lowercase();
-        word.is_empty() || LITTLE.contains(&word.as_str())
-    };
-    let begin = words.iter().take_while(is_little).count();
-    let end = words.len() - words[begin..].iter().rev().take_while(is_little).count();
-    words[begin..end]
-        .join(" ")
-        .trim_matches([',', ';', '.', ' '])
-        .to_owned()
+    is_short.then(|| Reading {
+        unplaced: vec![text.to_owned()],
+        ..form.clone()
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    #![allow(clippy::unwrap_used)]
-    use serde_json::json;
-
     use super::*;
-    use crate::routing::planner::PlanContext;
-    use troupe_assistant::tools::document::ToolHints;
-
-    fn read_as(reply: &str, missing: &[&str]) -> Reply {
-        let input_schema = json!({"type": "object", "properties": {
-            "repo_path": {"type": "string"},
-            "employee": {"type": "string"},
-            "subject": {"type": "string"},
-            "body": {"type": "string"},
-            "start_date": {"type": "string", "format": "date"},
-            "end_date": {"type": "string", "format": "date"},
-        }, "required": missing});
-        let tool = ToolDocument {
-            server: "s".into(),
-            name: "do_it".to_owned(),
-            title: None,
-            description: String::new(),
-            input_schema: input_schema.clone().into(),
-            hints: ToolHints::default(),
-        };
-        let request = PlanRequest {
-            question: reply,
-            tool: &tool,
-            context: &PlanContext::default(),
-            now: &"2026-11-22T12:30:00+00:00[UTC]".parse().unwrap(),
-            within: std::time::Duration::ZERO,
-        };
-        let missing: Vec<String> = missing.iter().map(|name| (*name).to_owned()).collect();
-        read(request, &input_schema, &missing)
-    }
-
-    fn values(values: Value) -> Reply {
-        Reply::Values(values.as_object().unwrap().clone())
-    }
 
     #[test]
-    fn a_reply_is_taken_whole() {
-        assert_eq!(
-            read_as("Li Chen", &["employee"]),
-            values(json!({"employee": "Li Chen"}))
-        );
-        assert_eq!(
-            read_as("it's in /srv/app", &["repo_path"]),
-            values(json!({"repo_path": "/srv/app"}))
-        );
-        assert_eq!(
-            read_as("At noon?", &["body"]),
-            values(json!({"body": "At noon?"}))
-        );
-        assert_eq!(
-            read_as(
-                "Li Chen, from 3 to 5 March",
-                &["employee", "start_date", "end_date"]
-            ),
-            values(json!({"start_date": "2027-03-03", "end_date": "2027-03-05", "employee": "Li Chen"}))
-        );
-        assert_eq!(
-            read_as("Lunch; See you at noon", &["subject", "body"]),
-            values(json!({"subject": "Lunch", "body": "See you at noon"}))
-        );
-    }
-
-    #[test]
-    fn a_value_alone_says_no_more() {
-        let input_schema = json!({"type": "object", "properties": {"repo_path": {"type": "string"}}});
-        let tool = ToolDocument {
-            server: "s".into(),
-            name: "do_it".to_owned(),
-            title: None,
-            description: String::new(),
-            input_schema: input_schema.into(),
-            hints: ToolHints::default(),
-        };
-        let says_more = |question| {
-            says_more(PlanRequest {
-                question,
-                tool: &tool,
-                context: &PlanContext::default(),
-                now: &"2026-11-22T12:30:00+00:00[UTC]".parse().unwrap(),
-                within: std::time::Duration::ZERO,
-            })
-        };
-        assert!(!says_more("/srv/app") && says_more("weather in /srv/app"));
-    }
-
-    #[test]
-    fn a_new_folder_may_have_a_name_with_blanks() {
-        let input_schema =
-            json!({"type": "object", "properties": {"path": {"type": "string"}}, "required": ["path"]});
-        let read_for = |name: &str, reply: &str| {
-            let tool = ToolDocument {
-                server: "s".into(),
-                name: name.to_owned(),
-                title: None,
-                description: String::new(),
-                input_schema: input_schema.clone().into(),
-                hints: ToolHints::default(),
-            };
-            let request = PlanRequest {
-                question: reply,
-                tool: &tool,
-                context: &PlanContext::default(),
-                now: &"2026-11-22T12:30:00+00:00[UTC]".parse().unwrap(),
-                within: std::time::Duration::ZERO,
-            };
-            read(request, &input_schema, &["path".to_owned()])
-        };
-        assert_eq!(
-            read_for("create_directory", "holiday 2027"),
-            values(json!({"path": "holiday 2027"}))
-        );
-        assert_eq!(
-            read_for("create_directory", "summer photos"),
-            values(json!({"path": "summer photos"}))
-        );
-        assert_eq!(read_for("list_directory", "."), values(json!({"path": "."})));
-        assert_eq!(read_for("list_directory", "summer photos"), Reply::Request);
-        assert_eq!(read_for("create_directory", "list my files"), Reply::Request);
-    }
-
-    #[test]
-    fn a_new_request_wins_and_what_does_not_fit_is_asked_for_again() {
-        for (reply, missing) in [
-            ("forget it", "employee"),
-            ("git log of /srv/app", "repo_path"),
-            ("what time is it in Oslo?", "employee"),
-            ("show the open issues", "subject"),
+    fn consent_is_clear_or_none() {
+        for (reply, is_approved) in [
+            ("yeah sure", Some(true)),
+            ("Yes, please go ahead!", Some(true)),
+            ("OK.", Some(true)),
+            ("nah, leave it", Some(false)),
+            ("No.", Some(false)),
+            ("please don't do it", Some(false)),
+            ("not sure", None),
+            ("sure?", None),
+            ("yes and no", None),
+            ("yes, but at 10", None),
+            ("thanks", None),
         ] {
-            assert_eq!(read_as(reply, &[missing]), Reply::Request, "{reply}");
+            assert_eq!(consent(reply), is_approved, "{reply}");
         }
-        for (reply, missing) in [("git status", "repo_path"), ("soon", "start_date")] {
-            assert_ne!(
-                read_as(reply, &[missing]),
-                values(json!({missing: reply})),
-                "{reply}"
-            );
-        }
-        assert_eq!(read_as("soon", &["start_date"]), Reply::Unreadable);
-        for missing in ["repo_path", "employee", "subject"] {
-            assert_eq!(read_as("yes, please", &[missing]), Reply::Unreadable, "{missing}");
-        }
-        assert_eq!(read_as("Yes", &["body"]), values(json!({"body": "Yes"})));
     }
 }

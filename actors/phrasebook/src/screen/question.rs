@@ -1,144 +1,25 @@
 //! What a question wants to know of a screen. Pure.
 
-/// What a question says that cannot be answered without seeing.
-const SIGHT: [&str; 12] = [
-    "my screen",
-    "my browser",
-    "on screen",
-    "on the screen",
-    "on this page",
-    "on the page",
-    "am i looking at",
-    "i'm looking at",
-    "i am looking at",
-    "do you see",
-    "can you see",
-    "does the page say",
-];
-/// Where something is on a screen.
-const PLACES: [&str; 12] = [
-    "at the bottom",
-    "at the top",
-    "on the left",
-    "on the right",
-    "in the middle",
-    "in the corner",
-    "top left",
-    "top right",
-    "bottom left",
-    "bottom right",
-    "of the page",
-    "of the screen",
-];
-/// How a question begins that seeing alone may answer; others want something done.
-const ASKING: [&str; 14] = [
-    "what",
-    "which",
-    "where",
-    "how many",
-    "read",
-    "describe",
-    "is there",
-    "are there",
-    "do you see",
-    "can you see",
-    "who",
-    "when",
-    "how much",
-    "does",
-];
-/// What may stand before that.
-const POLITE: [&str; 8] = [
-    "please ",
-    "hey ",
-    "ok ",
-    "tell me ",
-    "can you tell me ",
-    "could you tell me ",
-    "do you know ",
-    "so ",
-];
-/// Words that say nothing of what is sought.
-const EMPTY: [&str; 78] = [
-    "a",
-    "about",
-    "again",
-    "all",
-    "am",
-    "an",
-    "any",
-    "are",
-    "at",
-    "be",
-    "browser",
-    "by",
-    "can",
-    "contain",
-    "contains",
-    "corner",
-    "current",
-    "currently",
-    "describe",
-    "display",
-    "displayed",
-    "do",
-    "does",
-    "exactly",
-    "for",
-    "from",
-    "have",
-    "here",
-    "how",
-    "i",
-    "i'm",
-    "in",
-    "is",
-    "it",
-    "label",
-    "labelled",
-    "looking",
-    "many",
-    "me",
-    "my",
-    "now",
-    "of",
-    "on",
-    "open",
-    "page",
-    "please",
-    "read",
-    "right",
-    "said",
-    "say",
-    "says",
-    "screen",
-    "see",
-    "shown",
-    "site",
-    "tell",
-    "text",
-    "that",
-    "the",
-    "there",
-    "these",
-    "they",
-    "this",
-    "to",
-    "visible",
-    "website",
-    "what",
-    "what's",
-    "where",
-    "which",
-    "window",
-    "with",
-    "written",
-    "you",
-    "your",
-    "called",
-    "entered",
-    "content",
-];
+use std::sync::LazyLock;
+
+use serde::Deserialize;
+
+#[allow(
+    clippy::expect_used,
+    reason = "the file is part of the program, and tests read it"
+)]
+static PHRASES: LazyLock<Phrases> = LazyLock::new(|| {
+    toml::from_str(include_str!("../../sentences/screen.toml")).expect("screen.toml is well formed")
+});
+
+#[derive(Deserialize)]
+struct Phrases {
+    sight: Vec<String>,
+    places: Vec<String>,
+    asking: Vec<String>,
+    polite: Vec<String>,
+    empty: String,
+}
 
 /// Kinds of elements by what people call them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -244,21 +125,22 @@ pub fn is_about_screen(question: &str) -> bool {
     let has_element = words(&question).any(|word| Kind::called(word).is_some());
     // "Which rooms can you see the sea from?" is about a view.
     let is_view = question.starts_with("from which") || words(&question).last() == Some("from");
-    let mut phrases = SIGHT
+    let mut phrases = PHRASES
+        .sight
         .iter()
         .filter(|phrase| !is_view || **phrase != "can you see");
     phrases.any(|phrase| question.contains(phrase))
-        || (has_element && PLACES.iter().any(|phrase| question.contains(phrase)))
+        || (has_element && PHRASES.places.iter().any(|phrase| question.contains(phrase)))
 }
 
 /// What the question wants to know, if seeing alone may answer it.
 pub fn read(question: &str) -> Option<Wish> {
     let question = plain(question);
     let mut rest = question.trim();
-    while let Some(after) = POLITE.iter().find_map(|polite| rest.strip_prefix(polite)) {
+    while let Some(after) = PHRASES.polite.iter().find_map(|polite| rest.strip_prefix(polite)) {
         rest = after.trim_start();
     }
-    let asks = ASKING.iter().any(|opening| rest.starts_with(opening));
+    let asks = PHRASES.asking.iter().any(|opening| rest.starts_with(opening));
     if !asks || rest.contains(" and then ") || rest.contains("; ") {
         return None;
     }
@@ -296,7 +178,7 @@ pub fn read(question: &str) -> Option<Wish> {
                     wish.kind = Some(kind);
                     wish.is_plural = word.ends_with('s');
                 }
-                _ if EMPTY.contains(&word) => {}
+                _ if PHRASES.empty.split_whitespace().any(|empty| empty == word) => {}
                 _ => wish.about.push(word.to_owned()),
             },
         }

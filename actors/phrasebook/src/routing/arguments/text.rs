@@ -1,411 +1,141 @@
-//! Free text in a question: the word beside a parameter's noun, what follows a colon or the verb.
+//! Text without quotes. It goes to an argument only if no other argument could want a part of it.
 
 use std::ops::Range;
 
-use super::entities::{Entities, Piece};
-use crate::english::contractions;
-use troupe_assistant::tools::document::ToolDocument;
-use troupe_assistant::tools::schema::Parameter;
-use troupe_assistant::words::analysis;
+use super::question::Kind;
+use super::sheet::Sheet;
+use super::vocabulary::{FORMS, Role, WORDS, is_changing};
 
-/// Endings of parameter names that say "what it is called" rather than what it is: `table_name`, `branch_id`.
-const NAME_ENDINGS: &[&str] = &[
-    "name", "names", "id", "ids", "key", "value", "string", "str", "title",
-];
+/// Longest free text, and longest name without capitals, in words.
+const TEXT_WORDS_MAX: usize = 24;
+const NAME_WORDS_MAX: usize = 3;
+/// Two terms that start with the same letters are taken for one: "assign" and `assignees`.
+const PREFIX_BYTES: usize = 5;
 
-/// Words that are never the value of something.
-const NOT_VALUES: &[&str] = &[
-    "a", "an", "the", "this", "that", "these", "those", "my", "our", "your", "its", "all", "any", "some",
-    "each", "every", "of", "in", "on", "at", "to", "for", "from", "with", "by", "and", "or", "is", "are",
-    "was", "be", "it", "do", "does", "has", "have", "called", "named", "which", "what", "where", "who",
-    "how", "there", "exists", "exist", "please", "new", "me", "you", "i", "we", "us", "up", "out", "about",
-    "into", "as", "so", "then", "now", "not", "no", "current", "already", "did", "had", "he", "her", "him",
-    "his", "she", "still", "their", "theirs", "them", "they", "were", "yet",
-];
-
-/// Verbs and openings after which the rest of the question is the text itself.
-const TEXT_OPENINGS: &[&str] = &[
-    "echo",
-    "say",
-    "saying",
-    "repeat",
-    "print",
-    "write",
-    "send",
-    "post",
-    "note",
-    "remember that",
-    "remember",
-    "search for",
-    "search",
-    "look up",
-    "look for",
-    "find",
-    "query",
-    "google",
-    "about",
-    "translate",
-    "summarize",
-    "summarise",
-    "think about",
-    "for",
-];
-
-/// Whether `text` has this word, where `_`, `-` and other signs divide words.
-pub fn has_word(text: &str, word: &str) -> bool {
-    text.split(|c: char| !c.is_alphanumeric())
-        .any(|part| part == word)
-}
-
-/// The word before a place in the text, in lower case; empty at the beginning.
-pub fn word_before(text: &str, at: usize) -> String {
-    let before = text.get(..at).unwrap_or_default();
-    before
-        .split_whitespace()
-        .next_back()
-        .map(clean)
-        .unwrap_or_default()
-}
-
-/// Whether the question says no to what a flag is called: "without comments", "not recursive".
-pub fn is_denied(text: &str, name: &str) -> bool {
-    const DENIALS: [&str; 5] = ["disable", "no", "non", "not", "without"];
-    let words: Vec<String> = text.split_whitespace().map(clean).collect();
-    let first = analysis::terms(name).into_iter().next();
-    words.iter().enumerate().any(|(at, word)| {
-        let is_flag = first.is_some() && analysis::terms(word).into_iter().next() == first;
-        let before = words[at.saturating_sub(2)..at].iter();
-        is_flag
-            && before
-                .into_iter()
-                .any(|word| word.ends_with("n't") || DENIALS.contains(&word.as_str()))
-    })
-}
-
-/// Whether an optional count is meant: "the last 5 commits", "top 10", "first three", where the parameter counts.
-pub fn counts_things(text: &str, span: &Range<usize>, parameter: &Parameter<'_>) -> bool {
-    let name = analysis::spaced(parameter.name).to_lowercase();
-    let about = format!("{name} {}", parameter.description.to_lowercase());
-    let counts = [
-        "count", "limit", "max", "maximum", "number", "top", "size", "head", "tail", "lines", "n",
-    ]
-    .iter()
-    .any(|word| has_word(&about, word));
-    let before = word_before(text, span.start);
-    let is_counted = matches!(
-        before.as_str(),
-        "last"
-            | "first"
-            | "top"
-            | "latest"
-            | "recent"
-            | "limit"
-            | "only"
-            | "past"
-            | "most"
-            | "of"
-            | "to"
-            | "show"
-            | "list"
-            | "get"
-            | "give"
-            | "with"
-            | "for"
-    );
-    let after = words_around(text, span, 0, 1);
-    let is_of_counted_thing = after
-        .iter()
-        .any(|word| analysis::terms(parameter.description).contains(word));
-    counts && (is_counted || is_of_counted_thing)
-}
-
-/// A quoted text that directly follows the parameter's name: `title "Project review"`.
-pub fn quoted_after_name(entities: &Entities<'_>, parameter: &Parameter<'_>) -> Option<Piece> {
-    let wanted = nouns(parameter.name);
-    let found = entities.quoted.iter().find(|piece| {
-        let before = entities.text.get(..piece.span.start).unwrap_or_default();
-        let near: Vec<String> = before
-            .split_whitespace()
-            .rev()
-            .take(2)
-            .flat_map(analysis::terms)
-            .collect();
-        wanted.iter().any(|noun| near.contains(noun))
-    })?;
-    Some(found.clone())
-}
-
-/// The value beside the parameter's noun: `table users`, `the users table`, `branch called main`, `owner: jane`.
-/// One that is taken already is passed over, and so is a word where the name says that it is an identifier.
-pub fn beside_noun(text: &str, parameter: &Parameter<'_>, is_free: impl Fn(&Piece) -> bool) -> Option<Piece> {
-    let wanted = nouns(parameter.name);
-    if wanted.is_empty() {
-        return None;
-    }
-    let words = spans(text);
-    let is_noun = |at: usize| {
-        let word = &text[words[at].clone()];
-        let terms = analysis::terms(word);
-        terms.len() == 1 && wanted.contains(&terms[0]) && !is_verb_of(parameter.name, word)
-    };
-    let takes_words = !names_an_identifier(parameter.name);
-    let fits = |piece: &Piece| is_free(piece) && (takes_words || looks_like_a_name(&piece.text));
-    (0..words.len()).filter(|&at| is_noun(at)).find_map(|noun| {
-        let after = after_noun(text, &words, noun).filter(&fits);
-        after.or_else(|| before_noun(text, &words, noun).filter(&fits))
-    })
-}
-
-/// Whether a parameter takes sentences or several words, not a name: a message, a search.
-pub fn takes_sentences(name: &str) -> bool {
-    const SENTENCES: [&str; 15] = [
-        "text",
-        "message",
-        "content",
-        "body",
-        "query",
-        "q",
-        "question",
-        "prompt",
-        "note",
-        "notes",
-        "description",
-        "issue",
-        "search",
-        "keyword",
-        "keywords",
-    ];
-    let name = analysis::spaced(name).to_lowercase();
-    SENTENCES.iter().any(|word| has_word(&name, word))
-}
-
-/// Whether a parameter takes the text of a message or a file.
-pub fn takes_messages(name: &str) -> bool {
-    let name = analysis::spaced(name).to_lowercase();
-    ["body", "content", "contents", "message", "text"]
-        .iter()
-        .any(|word| has_word(&name, word))
-}
-
-/// Whether a text has a verb that belongs to a question: "days does Anna have" is no name.
-pub fn has_auxiliary(text: &str) -> bool {
-    const AUXILIARIES: &[&str] = &[
-        "am", "are", "can", "could", "did", "do", "does", "had", "has", "have", "is", "should", "was",
-        "were", "what", "which", "will", "would",
-    ];
-    let mut words = text.split_whitespace().map(clean);
-    text.contains(' ') && words.any(|word| AUXILIARIES.contains(&word.as_str()))
-}
-
-/// Whether a parameter takes an identifier: `event_id`, `key`.
-pub fn names_an_identifier(name: &str) -> bool {
-    let name = analysis::spaced(name).to_lowercase();
-    matches!(
-        name.rsplit(' ').next(),
-        Some("id" | "ids" | "key" | "keys" | "hash")
-    )
-}
-
-/// The word after one of these: "from *develop*", "to the *main* branch".
-pub fn word_after(text: &str, before: &[&str]) -> Option<Piece> {
-    let words = spans(text);
-    let word = |at: usize| clean(&text[words[at].clone()]);
-    let at = (1..words.len()).find(|at| before.contains(&word(at - 1).as_str()))?;
-    let is_article = matches!(word(at).as_str(), "the" | "a" | "an");
-    value_at(text, words.get(at + usize::from(is_article))?)
-}
-
-/// A capitalised name after "in", "at", "for" or "of".
-pub fn capitalised_after_preposition(text: &str) -> Option<Piece> {
-    let words = spans(text);
-    let start = (1..words.len()).find(|&at| {
-        let before = clean(&text[words[at - 1].clone()]);
-        matches!(before.as_str(), "in" | "at" | "for" | "of" | "near")
-            && text[words[at].clone()].starts_with(char::is_uppercase)
-    })?;
-    let end = (start..words.len())
-        .take_while(|&at| text[words[at].clone()].starts_with(char::is_uppercase))
-        .last()?;
-    Some(piece(text, words[start].start..words[end].end))
-}
-
-/// What follows a colon, the tool's own verb, or one of the usual openings.
-pub fn remainder(text: &str, parameter: &Parameter<'_>, tool: &ToolDocument) -> Option<Piece> {
-    if let Some(colon) = text.find(": ") {
-        return Some(piece(text, colon + 2..text.len())).filter(|piece| !piece.text.is_empty());
-    }
-    // Positions in it must be positions in the text: only ASCII changes.
-    let lower = text.to_ascii_lowercase();
-    let is_search = ["search", "look", "find"]
-        .iter()
-        .any(|verb| lower.starts_with(verb));
-    if let Some(after) = end_of_word(&lower, "for").filter(|_| is_search) {
-        return Some(piece(text, skip_fillers(text, after)..text.len()))
-            .filter(|piece| !piece.text.is_empty());
-    }
-    let verb = analysis::spaced(&tool.name)
-        .split(' ')
-        .next()
-        .unwrap_or_default()
-        .to_lowercase();
-    let noun = analysis::spaced(parameter.name).to_lowercase();
-    let openings = [noun.as_str()]
-        .into_iter()
-        .chain(TEXT_OPENINGS.iter().copied())
-        .chain([verb.as_str()]);
-    let after = openings
-        .filter(|opening| !opening.is_empty())
-        .find_map(|opening| end_of_word(&lower, opening))?;
-    let rest = skip_fillers(text, after);
-    let found = piece(text, rest..text.len());
-    (!found.text.is_empty()).then_some(found)
-}
-
-/// Whether a parameter's name says what its value is, not only that it is a name or an identifier.
-pub fn has_noun(name: &str) -> bool {
-    !nouns(name).is_empty()
-}
-
-/// `table_name` → `tabl`; `branch` → `branch`; a bare `name` has no noun.
-pub(super) fn nouns(parameter: &str) -> Vec<String> {
-    let words: Vec<String> = analysis::spaced(parameter)
-        .to_lowercase()
-        .split(' ')
-        .map(str::to_owned)
-        .collect();
-    let nouns = words.iter().filter(|word| !NAME_ENDINGS.contains(&word.as_str()));
-    nouns.flat_map(|word| analysis::terms(word)).collect()
-}
-
-/// Whether a word is the verb of a noun in a parameter's name, with the same stem: "collected" beside `collection`.
-fn is_verb_of(parameter: &str, word: &str) -> bool {
-    let is_noun = |word: &str| word.trim_end_matches('s').ends_with("ion");
-    let name = analysis::spaced(parameter).to_lowercase();
-    let mut nouns = name.split(' ').filter(|noun| is_noun(noun));
-    !is_noun(&clean(word)) && nouns.any(|noun| analysis::terms(noun) == analysis::terms(word))
-}
-
-fn after_noun(text: &str, words: &[Range<usize>], noun: usize) -> Option<Piece> {
-    let mut at = noun + 1;
-    let mut was_introduced = text[words[noun].clone()].ends_with([':', '=']);
-    while at < words.len()
-        && matches!(
-            clean(&text[words[at].clone()]).as_str(),
-            "called" | "named" | "is" | "=" | "to" | "of"
-        )
-    {
-        was_introduced = true;
-        at += 1;
-    }
-    let word = words.get(at)?;
-    let is_last = words
-        .get(at + 1)
-        .is_none_or(|next| ends_a_phrase(&clean(&text[next.clone()])));
-    value_at(text, word).filter(|piece| was_introduced || looks_like_a_name(&piece.text) || is_last)
-}
-
-/// Words after which something else is said.
-fn ends_a_phrase(word: &str) -> bool {
-    matches!(
-        word,
-        "in" | "on" | "at" | "of" | "from" | "to" | "with" | "and" | "for" | "by" | "into" | "please"
-    )
-}
-
-fn before_noun(text: &str, words: &[Range<usize>], noun: usize) -> Option<Piece> {
-    let word = words.get(noun.checked_sub(1)?)?;
-    // The first word of a request is its verb.
-    let is_verb = noun == 1;
-    value_at(text, word).filter(|_| !is_verb)
-}
-
-fn value_at(text: &str, span: &Range<usize>) -> Option<Piece> {
-    let found = piece(text, span.clone());
-    let lower = found.text.to_lowercase();
-    let is_value = !found.text.is_empty()
-        && !NOT_VALUES.contains(&lower.as_str())
-        && contractions::first_word(&lower).is_none();
-    is_value.then_some(found)
-}
-
-/// Names are written unlike words: with capitals, digits, dots, underscores, or in quotes.
-fn looks_like_a_name(word: &str) -> bool {
-    word.chars()
-        .any(|c| c.is_uppercase() || c.is_numeric() || matches!(c, '_' | '-' | '.' | '/'))
-}
-
-fn words_around(text: &str, span: &Range<usize>, before: usize, after: usize) -> Vec<String> {
-    let left = text
-        .get(..span.start)
-        .unwrap_or_default()
-        .split_whitespace()
-        .rev()
-        .take(before);
-    let right = text
-        .get(span.end..)
-        .unwrap_or_default()
-        .split_whitespace()
-        .take(after);
-    left.chain(right).flat_map(analysis::terms).collect()
-}
-
-fn end_of_word(text: &str, word: &str) -> Option<usize> {
-    text.match_indices(word)
-        .map(|(at, _)| (at, at + word.len()))
-        .find_map(|(begin, end)| {
-            let free_before = text[..begin]
-                .chars()
-                .next_back()
-                .is_none_or(|c| !c.is_alphanumeric());
-            let free_after = text[end..].chars().next().is_some_and(|c| !c.is_alphanumeric());
-            (free_before && free_after).then_some(end)
-        })
-}
-
-fn skip_fillers(text: &str, from: usize) -> usize {
-    const FILLERS: [&str; 9] = [
-        "of", "for", "the", "that", "me", "this", "message", "text", "about",
-    ];
-    let mut at = from;
-    loop {
-        let rest = &text[at..];
-        let begin = at + (rest.len() - rest.trim_start().len());
-        let word_len = text[begin..]
-            .find(char::is_whitespace)
-            .unwrap_or(text.len() - begin);
-        let word = &text[begin..begin + word_len];
-        let is_last = begin + word_len >= text.len();
-        if is_last || !FILLERS.contains(&word.to_lowercase().as_str()) {
-            return begin;
+impl Sheet<'_> {
+    pub fn free_text(&mut self) -> Option<()> {
+        let mut open = self.open(&[Role::Prose, Role::Text, Role::Place, Role::Code]);
+        open.retain(|slot| self.slots[*slot].parameter.required && self.slots[*slot].default().is_none());
+        let (&[slot], loose) = (open.as_slice(), self.loose()) else {
+            return None;
+        };
+        let words = *loose.first()?..loose.last()? + 1;
+        // Such an argument has a syntax of its own.
+        if self.slots[slot].described.contains("format") || self.profile.overwrites {
+            return None;
         }
-        at = begin + word_len;
+        let pieces = match self.slots[slot].role {
+            Role::Prose => self.prose(slot, words)?,
+            Role::Text if words.len() == loose.len() && self.is_name(&words) => vec![words],
+            _ => return None,
+        };
+        let texts: Vec<&str> = pieces.iter().map(|piece| self.question.text(piece)).collect();
+        for piece in pieces {
+            self.set(slot, texts.join(" ").into(), piece);
+        }
+        Some(())
     }
-}
 
-pub(super) fn spans(text: &str) -> Vec<Range<usize>> {
-    let begin_of = |word: &str| word.as_ptr() as usize - text.as_ptr() as usize;
-    text.split_whitespace()
-        .map(|word| begin_of(word)..begin_of(word) + word.len())
-        .collect()
-}
-
-/// The text of a span without the quotes and punctuation around it.
-pub(super) fn piece(text: &str, span: Range<usize>) -> Piece {
-    let raw = &text[span.clone()];
-    let trimmed = raw
-        .trim()
-        .trim_end_matches(['?', '!', ',', ';', ':'])
-        .trim_matches(['"', '\'', '`', '“', '”']);
-    let trimmed = trimmed.strip_suffix('.').unwrap_or(trimmed);
-    Piece {
-        span,
-        text: trimmed.to_owned(),
+    /// "The definition of *serendipity*"
+    fn is_name(&self, words: &Range<usize>) -> bool {
+        let question = self.question;
+        let is_plain = |at: usize| !question.binds[at] && question.value_at(at).is_none();
+        !self.profile.may_change
+            && words.len() <= NAME_WORDS_MAX
+            && words.end == question.count()
+            && words.clone().all(is_plain)
+            && matches!(question.word(words.start.wrapping_sub(1)), "of" | "for" | "about")
+            && (0..words.start).any(|at| self.is_subject(at) && self.is_in(at, &self.profile.name))
     }
-}
 
-/// A word in lower case without the signs around it, with straight apostrophes.
-pub(super) fn clean(word: &str) -> String {
-    word.trim_matches(|c: char| !c.is_alphanumeric() && c != '\'' && c != '=')
-        .to_lowercase()
-        .replace('’', "'")
+    /// The text around the words that have no place: "new task *cancel the gym*".
+    fn prose(&self, slot: usize, loose: Range<usize>) -> Option<Vec<Range<usize>>> {
+        let question = self.question;
+        if question.asks || !self.has_verb() || loose.start <= question.lead {
+            return None;
+        }
+        let words = self.text_start(slot, loose.start)..self.text_end(loose.end);
+        let is_named =
+            (0..question.count()).any(|at| self.is_subject(at) && (at <= words.start || at >= words.end));
+        if !is_named || words.len() > TEXT_WORDS_MAX || words.clone().any(|at| self.is_foreign(slot, at)) {
+            return None;
+        }
+        // Only "with" and "about" go on after another value: "lunch on Friday with Tom".
+        let mut pieces = Vec::new();
+        for run in words.collect::<Vec<_>>().split(|at| self.taken[*at]) {
+            let (Some(&start), Some(&last)) = (run.first(), run.last()) else {
+                continue;
+            };
+            let is_cut = self.taken.get(last + 1) == Some(&true);
+            let Some(last) = run.iter().rfind(|at| !is_cut || !question.is_filler(**at)) else {
+                continue;
+            };
+            (pieces.is_empty() || matches!(question.word(start), "with" | "about")).then_some(())?;
+            pieces.push(start..last + 1);
+        }
+        Some(pieces)
+    }
+
+    /// The request ends at the first word that is neither a link nor a new word for the tool.
+    fn text_start(&self, slot: usize, first_loose: usize) -> usize {
+        let question = self.question;
+        let is_request = |at: usize| {
+            let (word, is_capital) = (
+                question.word(at),
+                question.text(&(at..at + 1)).starts_with(char::is_uppercase),
+            );
+            let is_repeated =
+                (question.lead..at).any(|earlier| question.terms[earlier] == question.terms[at]);
+            let is_verb = is_changing(word) && word != "new" && !self.is_in(at, &self.profile.name);
+            let is_own = self.is_in(at, &self.profile.head) || self.is_in(at, &self.slots[slot].terms);
+            let is_link = (WORDS.linking.has(word) && !is_capital) || matches!(word, "," | ":" | "-");
+            self.taken[at] || is_link || (is_own && !is_verb && !is_repeated)
+        };
+        let start = (question.lead + 1..first_loose)
+            .find(|at| !is_request(*at))
+            .unwrap_or(first_loose);
+        // "With Bob" is no title; "meeting with Bob" is one.
+        let subject = (question.lead + 1..start).rfind(|at| self.is_subject(*at));
+        subject
+            .filter(|_| self.profile.acts && question.before(start) == "with")
+            .unwrap_or(start)
+    }
+
+    /// The text runs to the end, or to the preposition before a value or before "my list".
+    fn text_end(&self, loose_end: usize) -> usize {
+        let (question, count) = (self.question, self.question.count());
+        let Some(other) = (loose_end..count).find(|at| self.taken[*at] || self.is_subject(*at)) else {
+            return count;
+        };
+        let is_link = |at: &usize| WORDS.prepositions.has(question.word(*at)) || question.word(*at) == ",";
+        let taken = (other..count).find(|at| self.taken[*at]).unwrap_or(count);
+        (loose_end..taken).find(is_link).unwrap_or(taken)
+    }
+
+    /// Whether a word may be meant for another argument, or as a condition.
+    fn is_foreign(&self, slot: usize, at: usize) -> bool {
+        let question = self.question;
+        if self.taken[at] {
+            return false;
+        }
+        let prefix = |term: &String| term[..term.floor_char_boundary(PREFIX_BYTES)].to_owned();
+        let mut others =
+            (0..self.slots.len()).filter(|other| *other != slot && self.values[*other].is_none());
+        let is_said = |term: &String| {
+            !self.profile.name.contains(term)
+                && question.terms[at].iter().any(|said| prefix(said) == prefix(term))
+        };
+        let takes_times =
+            !self.profile.acts || !self.open(&[Role::Date, Role::DateTime, Role::Clock]).is_empty();
+        let is_value = match question.value_at(at).map(|mention| &mention.kind) {
+            Some(Kind::Quoted | Kind::Dictated | Kind::Sql) => true,
+            Some(Kind::Day(_) | Kind::Clock(_)) => takes_times,
+            _ => false,
+        };
+        is_value
+            || matches!(question.word(at), "." | "?" | "!" | ";")
+            || (question.binds[at] && !self.profile.acts)
+            || FORMS.longest("condition", question.sentence, at).is_some()
+            || others.any(|other| self.slots[other].terms.iter().any(is_said))
+    }
 }

@@ -166,8 +166,9 @@ fn document(line: &ToolLine) -> ToolDocument {
 fn judge(pair: &PairLine, plan: &Plan, input_schema: &Value) -> Outcome {
     let found = match plan {
         Plan::Missing { names, .. } => {
-            let asks_for_these =
-                names.len() == pair.missing.len() && names.iter().all(|name| pair.missing.contains(name));
+            let asks_for_these = !names.is_empty()
+                && names.len() == pair.missing.len()
+                && names.iter().all(|name| pair.missing.contains(name));
             return if asks_for_these {
                 Outcome::Right
             } else {
@@ -264,6 +265,7 @@ fn miss(line: &ToolLine, pair: &PairLine, outcome: Outcome, plan: &Plan) -> Miss
         wanted: pair.arguments.as_ref().map_or_else(|| asks(&pair.missing), shown),
         found: match plan {
             Plan::Filled(filled) => shown(&filled.arguments),
+            Plan::Missing { names, question, .. } if names.is_empty() => question.clone(),
             Plan::Missing { names, .. } => asks(names),
             Plan::Refused { reason } => reason.clone(),
         },
@@ -274,7 +276,7 @@ fn miss(line: &ToolLine, pair: &PairLine, outcome: Outcome, plan: &Plan) -> Miss
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::routing::arguments::RulesPlanner;
+    use crate::routing::planner::RulesPlanner;
     use troupe_assistant::router::bench::parse_lines;
 
     /// A little below what was measured: a change that loses more than a question or two says so here.

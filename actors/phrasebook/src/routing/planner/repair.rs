@@ -1,7 +1,8 @@
 //! Arguments that the tool's schema does not accept, from any planner: optional ones are left out,
 //! required ones asked for. Pure.
 
-use super::{Filled, Plan, rules, schema};
+use super::{Filled, Plan, schema};
+use crate::routing::arguments::ask_for;
 use troupe_assistant::tools::document::ToolDocument;
 
 /// The plan with what can be kept of these arguments.
@@ -17,7 +18,7 @@ pub fn without_faults(tool: &ToolDocument, mut filled: Filled) -> Plan {
         .map(|parameter| parameter.name.to_owned())
         .collect();
     if !names.is_empty() {
-        let question = rules::ask_for_names(&input_schema, &names);
+        let question = ask_for(&input_schema, &names);
         return Plan::Missing {
             filled,
             names,

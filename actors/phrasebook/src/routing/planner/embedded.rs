@@ -3,16 +3,6 @@
 //! Such a model writes what the schema allows, always, also where the question tells nothing. So whatever it writes needs
 //! support in the question: an optional argument without it is left out, a required one is asked for. Addresses, paths,
 //! places, dates and times are read by the rules, which do not get them wrong.
-//!
-//! # Layout
-//! - [`file`]: the model's file
-//! - [`prompt`]: what the model is shown, and the schema that it must follow. Pure
-//! - [`support`]: whether a value stands in the question. Pure
-//! - here: the planner
-
-pub mod file;
-pub mod prompt;
-pub mod support;
 
 use std::sync::Arc;
 
@@ -20,11 +10,11 @@ use futures::future::BoxFuture;
 use serde_json::Value;
 use troupe_protocol::routing::PlannerKind;
 
-use super::rules::entities::Entities;
-use super::rules::role::{self, Role};
-use super::schema::{self, Parameter};
-use super::source::ValueSource;
-use super::{Arguments, Filled, Plan, PlanRequest, Planner, repair, rules};
+use super::{
+    Arguments, Filled, Plan, PlanRequest, Planner, RulesPlanner, ValueSource, prompt, repair, schema, support,
+};
+use crate::routing::arguments::{Role, Slot};
+
 use troupe_assistant::chat::ChatMessage;
 
 /// A language model that runs in the node and writes JSON.
@@ -54,9 +44,9 @@ impl EmbeddedPlanner {
     async fn plan(&self, request: PlanRequest<'_>) -> Plan {
         let input_schema = request.tool.input_schema.read();
         let parameters = schema::parameters(&input_schema);
-        let by_rules = rules::plan(request);
-        let is_free = |parameter: &Parameter<'_>| !is_read_by_rules(role::of(parameter, request.tool));
-        if !parameters.iter().any(is_free) {
+        let by_rules = RulesPlanner::plan(request);
+        let slots = Slot::all(&input_schema, request.tool);
+        if slots.iter().all(|slot| is_read_by_rules(slot.role)) {
             return by_rules; // at once: there is nothing that the model would read better
         }
         let chat = prompt::chat(request, &parameters);
@@ -67,7 +57,7 @@ impl EmbeddedPlanner {
                 .map_err(|error| format!("the arguments are not a JSON object: {error}"))
         });
         match read {
-            Ok(written) => self.settled(request, &parameters, written, by_rules),
+            Ok(written) => self.settled(request, &slots, written, by_rules),
             Err(error) => {
                 let note = format!(
                     "the arguments were filled in by the built-in rules, because the node's own language model \
@@ -82,7 +72,7 @@ impl EmbeddedPlanner {
     fn settled(
         &self,
         request: PlanRequest<'_>,
-        parameters: &[Parameter<'_>],
+        slots: &[Slot<'_>],
         mut written: Arguments,
         by_rules: Plan,
     ) -> Plan {
@@ -90,24 +80,23 @@ impl EmbeddedPlanner {
             Plan::Filled(filled) | Plan::Missing { filled, .. } => filled,
             Plan::Refused { .. } => Filled::default(),
         };
-        let entities = Entities::read(request.question, request.now);
         let mut filled = Filled {
             planner: PlannerKind::Embedded,
             ..Filled::default()
         };
-        for parameter in parameters {
+        for Slot { parameter, role, .. } in slots {
             let is_own = |(argument, _): &(String, ValueSource)| argument == parameter.name;
             let source = by_rules.sources.iter().position(is_own);
             let source = source.map(|place| by_rules.sources.swap_remove(place).1);
             let ruled = by_rules.arguments.shift_remove(parameter.name).zip(source);
             let own = written
                 .shift_remove(parameter.name)
-                .filter(|value| support::is_in_question(value, parameter, &entities))
+                .filter(|value| support::is_in_question(value, parameter, request.question))
                 .map(|value| (value, ValueSource::LanguageModel(self.model.name().to_owned())));
-            let chosen = if is_read_by_rules(role::of(parameter, request.tool)) {
+            let chosen = if is_read_by_rules(*role) {
                 ruled.or(own)
             } else {
-                own.or_else(|| ruled.filter(|(value, source)| is_certain(value, source, &entities)))
+                own.or(ruled)
             };
             if let Some((value, source)) = chosen {
                 let argument = parameter.name.to_owned();
@@ -121,18 +110,17 @@ impl EmbeddedPlanner {
 
 /// What has a form of its own, or must be worked out.
 fn is_read_by_rules(role: Role) -> bool {
-    !matches!(role, Role::Text | Role::Place)
-}
-
-/// Whether the rules did not have to guess where a text begins and ends: it is quoted, or not from the question at all.
-fn is_certain(value: &Value, source: &ValueSource, question: &Entities<'_>) -> bool {
-    let is_quoted = || {
-        question
-            .quoted
-            .iter()
-            .any(|piece| Some(piece.text.as_str()) == value.as_str())
-    };
-    !source.is_given() || is_quoted()
+    !matches!(
+        role,
+        Role::Text
+            | Role::Prose
+            | Role::Place
+            | Role::Code
+            | Role::Number
+            | Role::Choice
+            | Role::Flag
+            | Role::Other
+    )
 }
 
 impl Planner for EmbeddedPlanner {

@@ -2,25 +2,26 @@
 
 use serde_json::Value;
 
-use crate::routing::arguments::entities::Entities;
 use troupe_assistant::tools::schema::Parameter;
 use troupe_assistant::words::analysis;
+
+use crate::matcher::values;
 
 /// The share of a text's words that must be in the question.
 const WORDS_SHARE_MIN: f64 = 0.75;
 
 /// Whether the question says this value of this parameter.
-pub fn is_in_question(value: &Value, parameter: &Parameter<'_>, question: &Entities<'_>) -> bool {
+pub fn is_in_question(value: &Value, parameter: &Parameter<'_>, question: &str) -> bool {
     match value {
         Value::Null => false,
         // A flag is set by its name.
         Value::Bool(_) => {
-            let asked = analysis::terms(question.text);
+            let asked = analysis::terms(question);
             let wanted = analysis::terms(parameter.name);
             !wanted.is_empty() && wanted.iter().any(|word| asked.contains(word))
         }
         Value::Number(number) => number.as_f64().is_some_and(|number| is_counted(number, question)),
-        Value::String(text) => is_said(text, question.text),
+        Value::String(text) => is_said(text, question),
         Value::Array(items) => {
             !items.is_empty() && items.iter().all(|item| is_in_question(item, parameter, question))
         }
@@ -34,16 +35,14 @@ pub fn is_in_question(value: &Value, parameter: &Parameter<'_>, question: &Entit
 }
 
 /// Whether the number is there, in digits or as a word; also one that belongs to a date or a time.
-fn is_counted(number: f64, question: &Entities<'_>) -> bool {
+fn is_counted(number: f64, question: &str) -> bool {
     let is_it = |said: f64| said == number || said == -number;
     let digits = question
-        .text
         .split(|c: char| !c.is_ascii_digit() && c != '.')
         .filter_map(|piece| piece.trim_end_matches('.').parse().ok());
-    question
-        .numbers
-        .iter()
-        .map(|said| said.value)
+    let words = question.split(|c: char| !c.is_alphanumeric());
+    words
+        .filter_map(|word| values::number(word)?.parse().ok())
         .chain(digits)
         .any(is_it)
 }
@@ -76,8 +75,7 @@ mod tests {
 
     #[test]
     fn what_is_not_said_has_no_support() {
-        let now = "2026-11-22T12:30:00+00:00[UTC]".parse().unwrap();
-        let question = Entities::read("a report on solar panels for the last 3 days, with sources", &now);
+        let question = "a report on solar panels for the last 3 days, with sources";
         let schema = json!({"properties": {"with_sources": {"type": "boolean"}}});
         let parameter = &schema::parameters(&schema)[0];
         for value in [
@@ -86,7 +84,7 @@ mod tests {
             json!(true),
             json!(["solar", "panels"]),
         ] {
-            assert!(is_in_question(&value, parameter, &question), "{value}");
+            assert!(is_in_question(&value, parameter, question), "{value}");
         }
         for value in [
             json!("wind power"),
@@ -95,7 +93,7 @@ mod tests {
             json!([]),
             json!(["solar", "wind"]),
         ] {
-            assert!(!is_in_question(&value, parameter, &question), "{value}");
+            assert!(!is_in_question(&value, parameter, question), "{value}");
         }
     }
 }

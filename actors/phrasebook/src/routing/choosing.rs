@@ -1,0 +1,208 @@
+//! Which of the tools that a search has found is meant, and whether it is called.
+//!
+//! The weights were fitted on three catalogues and checked on two others; `docs/assistant.md` has the figures.
+
+use std::sync::Arc;
+
+use jiff::Zoned;
+use troupe_assistant::router::selection::{self, Ranked};
+use troupe_assistant::tools::{SERVER_NAME, ToolDocument, effect};
+
+use super::arguments::{Kind, Known, Question, Reading, synonyms};
+use crate::matcher::Sentence;
+
+/// Tools of a ranking that are read.
+const READ_TOOLS_MAX: usize = 12;
+const OFFERED_TOOLS_MAX: usize = 3;
+/// From this confidence on, a tool is called, or its form is the only one.
+const EVIDENT_CONFIDENCE_MIN: f32 = 0.7;
+/// A tool that is further behind the best one is not offered beside it, in points of fit.
+const OFFERED_BEHIND_MAX: f32 = 1.5;
+/// A greater lead makes nothing more certain, in points of fit.
+const LEAD_MAX: f32 = 2.0;
+/// A meaning as near as this is a reason to offer a tool that has no word in common with the message.
+const NEAR_COSINE_MIN: f32 = 0.45;
+
+pub(super) struct Candidate {
+    /// With the fit as its score, and the confidence of this module.
+    pub ranked: Ranked,
+    pub reading: Reading,
+    fit: f32,
+    /// How far it is ahead of its best rival.
+    lead: f32,
+}
+
+/// The tools that may be meant, best first.
+pub(super) struct Choice {
+    pub candidates: Vec<Candidate>,
+}
+
+/// The text with which tools are searched: values give way to their kinds, and unknown words to those that tools use. A file named
+/// `server.log` says nothing about logs.
+pub(super) fn search_text(question: &Question<'_>, knows: &dyn Fn(&str) -> bool) -> String {
+    let mut words: Vec<&str> = Vec::new();
+    for at in 0..question.count() {
+        let mention = question.value_at(at);
+        match mention.map(|mention| (&mention.kind, question.text(&mention.words))) {
+            Some((Kind::Sql, text)) if mention.is_some_and(|mention| mention.words.start == at) => {
+                words.extend(text.split(' ').take(1).chain(["SQL query"]));
+            }
+            Some((Kind::Url, _)) => words.push("url"),
+            Some((Kind::Email, _)) => words.push("email"),
+            Some((Kind::Channel, _)) => words.push("channel"),
+            Some((Kind::Path, text)) if text.contains('.') => words.push("file"),
+            Some((Kind::Clock(_), _)) => words.push("time"),
+            Some((Kind::Code, text)) => words.push(text),
+            Some(_) => {}
+            None => {
+                words.push(if at == question.lead {
+                    question.verb
+                } else {
+                    question.text(&(at..at + 1))
+                });
+                // Two, because some tools "create" and others "add".
+                let terms = question.terms[at]
+                    .iter()
+                    .filter(|_| !knows(question.word(at)) || question.word(at) == "new");
+                let others = terms.flat_map(|term| synonyms(term)).map(String::as_str);
+                words.extend(others.filter(|other| knows(other)).take(2));
+            }
+        }
+    }
+    words.join(" ")
+}
+
+impl Candidate {
+    fn of(ranked: Ranked, best_score: f32, reading: Reading) -> Self {
+        let count = |count: usize, max: usize| count.min(max) as f32;
+        let flag = |flag: bool| f32::from(u8::from(flag));
+        let is_deprecated = ranked.tool.description.to_lowercase().contains("deprecated");
+        let fit = 5.0 * ranked.score / best_score
+            - 0.8 * count(reading.unplaced_words, 8)
+            - 0.7 * count(reading.unsaid, 3)
+            + 0.3 * count(reading.named, 3)
+            + 0.4 * count(reading.typed, 3)
+            - 0.3 * count(reading.missing.len(), 2)
+            - 1.5 * flag(reading.acts && !reading.has_verb)
+            - flag(ranked.yields)
+            - 1.5 * flag(is_deprecated);
+        Self {
+            ranked,
+            reading,
+            fit,
+            lead: 0.0,
+        }
+    }
+
+    /// Works out how likely the tool is meant.
+    pub fn estimate(&mut self) {
+        let (reading, lead) = (&self.reading, self.lead);
+        let known = (reading.subjects + reading.typed).min(3) as f32;
+        let unplaced = reading.unplaced_words.min(4) as f32;
+        let logit = 1.3 * lead.clamp(-LEAD_MAX, LEAD_MAX) + 0.4 * known
+            - 0.5 * reading.unsaid.min(3) as f32
+            - 0.6 * unplaced
+            - 0.4;
+        self.ranked.confidence = selection::logistic(logit);
+    }
+
+    /// Whether the message is about the tool, and does not just share a word with it. `is_alone`: no other tool shares one.
+    fn is_near(&self, is_alone: bool) -> bool {
+        let (reading, ranked) = (&self.reading, &self.ranked);
+        if &*ranked.tool.server == SERVER_NAME {
+            return reading.subjects > 0
+                && (reading.unplaced_words == 0 || (reading.named > 0 && reading.unplaced_words < 3));
+        }
+        let known = reading.subjects + reading.named + reading.typed + usize::from(reading.has_verb);
+        let is_named = is_alone && (reading.subjects > 1 || (reading.named > 0 && reading.unsaid == 0));
+        ranked.dense.is_some_and(|cosine| cosine >= NEAR_COSINE_MIN)
+            || is_named
+            || (known > 0 && known >= reading.unplaced_words)
+    }
+
+    /// Whether nothing but the arguments speaks against a call.
+    pub fn is_evident(&self) -> bool {
+        let reading = &self.reading;
+        let is_named = reading.subjects > 0
+            || (reading.has_verb && reading.sources.iter().any(|(_, source)| source.is_said()));
+        self.ranked.confidence >= EVIDENT_CONFIDENCE_MIN
+            && is_named
+            && (!reading.acts || reading.has_verb)
+            && (reading.unsaid == 0 || !effect::destroys(&self.ranked.tool))
+    }
+}
+
+impl Choice {
+    pub fn of(ranked: Vec<Ranked>, read: impl Fn(&Ranked) -> Reading) -> Self {
+        let best_score = ranked.first().map_or(1.0, |first| first.score);
+        let candidate = |ranked: Ranked| {
+            let reading = Some(read(&ranked)).filter(|reading| !reading.is_opposed)?;
+            Some(Candidate::of(ranked, best_score, reading))
+        };
+        let mut candidates: Vec<Candidate> = ranked
+            .into_iter()
+            .take(READ_TOOLS_MAX)
+            .filter_map(candidate)
+            .collect();
+        candidates.sort_by(|a, b| b.fit.total_cmp(&a.fit));
+        let lead = |one: &Candidate| {
+            // For reading, a tool of the same name on another server will do as well.
+            let is_same = |other: &Candidate| {
+                one.ranked.tool.hints.read_only && other.ranked.tool.name == one.ranked.tool.name
+            };
+            let is_rival = |other: &&Candidate| {
+                !std::ptr::eq(*other, one) && !is_same(other) && (one.ranked.yields || !other.ranked.yields)
+            };
+            candidates
+                .iter()
+                .find(is_rival)
+                .map_or(LEAD_MAX, |rival| one.fit - rival.fit)
+        };
+        let leads: Vec<f32> = candidates.iter().map(lead).collect();
+        for (candidate, lead) in candidates.iter_mut().zip(leads) {
+            candidate.ranked.score = selection::logistic(candidate.fit / 2.0);
+            candidate.lead = lead;
+            candidate.estimate();
+        }
+        Self { candidates }
+    }
+
+    /// The tools whose forms are offered when none is evident.
+    pub fn offered(&self) -> Vec<&Candidate> {
+        let is_known = |other: &&Candidate| other.reading.subjects > 0 && !other.ranked.yields;
+        let is_alone = self.candidates.iter().filter(is_known).count() == 1;
+        let mut near: Vec<&Candidate> = self
+            .candidates
+            .iter()
+            .filter(|one| one.is_near(is_alone))
+            .take(OFFERED_TOOLS_MAX)
+            .collect();
+        let fit_min = near.first().map_or(0.0, |best| best.fit - OFFERED_BEHIND_MAX);
+        near.retain(|one| one.fit >= fit_min);
+        near
+    }
+}
+
+/// The tool that the chat calls or proposes for the first message of a conversation. `rank` searches the tools for a text, and `knows`
+/// tells their words.
+///
+/// # Errors
+/// Those of `rank`.
+pub fn called<Error>(
+    message: &str,
+    knows: &dyn Fn(&str) -> bool,
+    rank: impl FnOnce(&str) -> Result<Vec<Ranked>, Error>,
+) -> Result<Option<Arc<ToolDocument>>, Error> {
+    let sentence = Sentence::read(message, &Zoned::now());
+    let Some(question) = Question::read(&sentence) else {
+        return Ok(None);
+    };
+    let ranked = rank(&search_text(&question, knows))?;
+    let choice = Choice::of(ranked, |ranked| {
+        Reading::of(&question, &ranked.tool, &Known::default())
+    });
+    let first = choice.candidates.into_iter().next();
+    Ok(first
+        .filter(|first| first.is_evident() && first.reading.is_complete())
+        .map(|first| first.ranked.tool))
+}
