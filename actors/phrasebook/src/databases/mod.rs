@@ -1,7 +1,90 @@
-//! The structure of databases, and changes of their rows.
+//! The structure of databases, and changes of their rows. Questions about rows are those of `tables`.
+//!
+//! # Layout
+//! - `forms`: the sentences; `rows`: the rows that words name; `cells`: words as values
+//! - `changes`: changes of one row; `new_rows`
 
-use crate::asking::{Ask, Outcome};
+mod cells;
+mod changes;
+mod forms;
+mod new_rows;
+mod rows;
 
-pub async fn answer(_ask: &Ask<'_>) -> Option<Outcome> {
+use serde_json::json;
+
+use crate::asking::abilities::{self, TABLE};
+use crate::asking::{Ability, Ask, Outcome, call};
+use crate::matcher::Found;
+use crate::tables::schema::Miss;
+use crate::tables::sources::database::{self, only};
+use crate::tables::sources::words::{is_synonym, singular};
+use changes::Reading;
+pub use forms::FORMS;
+use forms::{Action, Recipe};
+use rows::Place;
+
+/// Ways to divide a message among the slots that are looked up.
+const READINGS_MAX: usize = 12;
+const WORDS_MAX: usize = 80;
+
+pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
+    let is_statement =
+        FORMS.longest("no_value", &ask.sentence, 0).is_none() && !ask.sentence.text.contains('?');
+    let waiting = ask.memo.own::<String>(new_rows::WAITING).filter(|_| is_statement);
+    let completed = waiting.map(|message| ask.with(&format!("{message} {}", ask.sentence.whole())));
+    let ask = completed.as_ref().unwrap_or(ask);
+    let mut readings = FORMS.matching(&ask.sentence);
+    readings.retain(|found| is_statement || !found.recipe.is_statement);
+    if readings.is_empty() || ask.has_new_attachments() || ask.sentence.words.len() > WORDS_MAX {
+        return None;
+    }
+    // Other subjects have these forms too, so a database that does not answer is no reason to stop.
+    let databases: Vec<_> = database::all(ask.tools).await.into_iter().flatten().collect();
+    let places = databases
+        .iter()
+        .flat_map(|all| all.iter().map(|table| (table, &all[..])));
+    let places: Vec<Place<'_>> = places.collect();
+    for found in readings.iter().take(READINGS_MAX) {
+        match read(ask, &places, found).await {
+            Ok(outcome) => return Some(outcome),
+            Err(Miss::Unclear(reason)) => return Some(Outcome::declined(reason).noting(|_| ())),
+            Err(Miss::Unread(unread)) => return Some(unread.into()),
+            Err(Miss::Unfit) => {}
+        }
+    }
     None
+}
+
+async fn read(ask: &Ask<'_>, all: &[Place<'_>], found: &Found<'_, Recipe>) -> Reading {
+    let part = |slot: &str| found.part(slot).ok_or(Miss::Unfit);
+    let name = found.value("name").unwrap_or_default();
+    let exact = all
+        .iter()
+        .filter(|place| singular(&place.0.name) == singular(name));
+    let others = all.iter().filter(|place| is_synonym(name, &place.0.name));
+    let planned = |place: &Place<'_>, ability, values: &[(&[&str], _)]| {
+        let tool = ask.tools.at(&place.0.server.tool.server, ability)?;
+        Some(call(tool, abilities::arguments(tool, values)?, "a database"))
+    };
+    let calls: Vec<_> = match (found.recipe.does, only(exact).or(only(others))) {
+        (Action::Tables, _) => {
+            let databases = all.iter().filter(|place| place.0.name == place.1[0].name);
+            databases
+                .filter_map(|place| planned(place, Ability::ListTables, &[]))
+                .collect()
+        }
+        (Action::Columns, Some(place)) => Vec::from_iter(planned(
+            place,
+            Ability::DescribeTable,
+            &[(TABLE, json!(place.0.name))],
+        )),
+        (Action::Add, Some(place)) => return new_rows::add(ask, *place, &part("values")?).await,
+        (Action::Book, _) => return new_rows::book(ask, all, &part("row")?, found).await,
+        (Action::Set, _) => return changes::set(ask, all, &part("row")?, name, &part("value")?).await,
+        (Action::Mark, _) => return changes::mark(ask, all, &part("row")?, &part("state")?).await,
+        (Action::Delete, _) => return changes::delete(ask, all, &part("row")?).await,
+        _ => Vec::new(),
+    };
+    calls.first().ok_or(Miss::Unfit)?;
+    Ok(Outcome::calls(calls))
 }

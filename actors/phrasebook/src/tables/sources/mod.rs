@@ -1,8 +1,42 @@
-//! Databases and CSV files on servers.
+//! Tables on servers.
+//!
+//! # Layout
+//! - here: the choice among all sources; [`words`]: the words by which they are chosen
+//! - [`database`]: SQLite servers; [`joins`]: their tables for a question; `sheets`: CSV files
+
+pub mod database;
+pub mod joins;
+mod sheets;
+pub mod words;
 
 use crate::asking::{Ask, Unread};
 use crate::tables::schema::Table;
 
-pub async fn tables<'a>(_ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
-    Ok(Vec::new())
+/// Tables of databases that are tried.
+const TABLES_MAX: usize = 4;
+
+/// The tables of databases and the CSV files that have most words of the question. An error only if there are none.
+pub async fn tables<'a>(ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
+    let (sentence, asked) = (&ask.sentence, words::Asked::of(ask.sentence.whole()));
+    if let Some(at) = sentence
+        .words
+        .iter()
+        .position(|word| sheets::is_sheet(&word.lower))
+    {
+        return sheets::tables(ask.tools, &asked, Some(sentence.written(at..at + 1)), 0).await;
+    }
+    let (mut ranked, mut unread) = (Vec::new(), None);
+    for database in database::all(ask.tools).await {
+        let all = database.map_err(|why| unread = Some(why)).unwrap_or_default();
+        if let Ok(hits) = joins::hits(&all, &asked).await.map_err(|why| unread = Some(why)) {
+            ranked.extend(all.iter().map(|table| joins::joined(&all, table, &asked, &hits)));
+        }
+    }
+    let best = ranked.iter().map(|(rank, _)| *rank).max().unwrap_or_default();
+    let tables = ranked.into_iter().filter(|(rank, _)| *rank == best && best.0 > 0);
+    let mut tables: Vec<_> = tables.map(|(_, table)| table).take(TABLES_MAX).collect();
+    // A table that is named goes before a file with the same words.
+    let words_min = (best.0 + u32::from(best.2)).max(1);
+    tables.extend(sheets::tables(ask.tools, &asked, None, words_min).await?);
+    unread.filter(|_| tables.is_empty()).map_or(Ok(tables), Err)
 }
