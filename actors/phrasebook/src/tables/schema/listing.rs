@@ -89,6 +89,7 @@ fn whole<'a>(parts: &[Listed], source: Arc<dyn Source + 'a>) -> Table<'a> {
         first.own().map(column).collect(),
     );
     table.notes.clone_from(&first.doubts);
+    table.document.clone_from(&first.document_id);
     if parts.len() == 1 {
         table.totals.clone_from(&first.totals);
         table.title += &format!(" {}", first.heading.as_deref().unwrap_or_default());

@@ -45,6 +45,8 @@ pub struct Table<'a> {
     pub title: String,
     /// As an answer cites it, not escaped: "orders.xlsx, sheet May", "table books of shop".
     pub origin: String,
+    /// The ID of its document, if it is in one.
+    pub document: String,
     pub columns: Vec<Column>,
     /// Whether the question names the table or its file. A question for a figure that is not understood then ends here.
     pub is_named: bool,
@@ -151,6 +153,7 @@ impl<'a> Table<'a> {
             title,
             origin,
             columns,
+            document: String::new(),
             is_named: false,
             is_alone: false,
             notes,
