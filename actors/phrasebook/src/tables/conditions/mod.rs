@@ -115,6 +115,21 @@ pub fn read(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> Result<Sel
 /// When another word has no place.
 pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> Result<Selection, Miss> {
     let mut tokens = tokens::read(table, sentence, &hints.taken);
+    // In "export.csv", nothing says what the rows are. Then the question does: "how many *singles* are from 2011?"
+    let head = tokens.iter().position(|token| token.is("count which"));
+    let noun = head.and_then(|head| {
+        Some(
+            head + 1
+                + tokens[head + 1..]
+                    .iter()
+                    .position(|token| !token.is("be sum first last count"))?,
+        )
+    });
+    if let Some(noun) =
+        noun.filter(|at| tokens[*at].is("unknown") && table.is_alone && names::is_untitled(table))
+    {
+        (tokens[noun].tag, tokens[noun].is_title) = ("title", true);
+    }
     let verb = (0..tokens.len()).find(|at| is_verb(&tokens, *at, sentence));
     tokens
         .iter_mut()

@@ -6,7 +6,7 @@ use crate::asking::{Thing, ThingKind};
 use crate::english::tense;
 use crate::tables::answers::{self, Attempt, ROWS_MAX, scope, select, shown};
 use crate::tables::conditions::{Condition, Token, one_of};
-use crate::tables::schema::{Column, Kind, Miss, day, names, plain};
+use crate::tables::schema::{Column, Kind, Miss, ROW, day, names, plain};
 
 /// `at`: the token with the superlative.
 pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
@@ -196,7 +196,17 @@ async fn by_group(question: Question<'_>, group: Group, figure: Figure, is_max: 
 }
 
 async fn by_date(mut question: Question<'_>, word: &Token) -> Attempt {
-    let at = question.date()?;
+    // Without any dates, the order of the rows decides.
+    let is_dated = question.table.visible().any(|(_, column)| {
+        names::is(column, "time") || names::is(column, "year") || column.kind == Kind::Date
+    });
+    let row = question
+        .table
+        .columns
+        .iter()
+        .position(|column| column.name == ROW)
+        .filter(|_| !is_dated && question.head != "when");
+    let at = question.date().or_else(|miss| row.ok_or(miss))?;
     let (column, today) = (question.column(at), question.sentence.now.date());
     let is_future = day(&column.range[1]) > Some(today);
     let bound = match word.tag {
@@ -242,6 +252,8 @@ async fn by_row(mut question: Question<'_>, at: usize, is_max: bool) -> Attempt 
         return answers::listed(table, &question.selection, &[], "").await;
     }
     let name = match (column.kind == Kind::Date || names::is_year(column), is_max) {
+        _ if column.name == ROW && is_max => "last",
+        _ if column.name == ROW => "first",
         (true, true) => "latest",
         (true, false) => "earliest",
         (false, true) => "largest",

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::{Column, Kind, Source, Table, literal, quoted};
 
 /// The column with the number of each row.
-const ROW: &str = "_row";
+pub const ROW: &str = "_row";
 /// The column with the title of each part of a table.
 const PART: &str = "Table title";
 /// Parts of one table; SQLite allows 500 in a statement.

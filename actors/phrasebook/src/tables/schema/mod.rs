@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_assistant::responder::Read;
 
-pub use listing::listed;
+pub use listing::{ROW, listed};
 pub use survey::day;
 
 use crate::asking::Unread;
@@ -211,7 +211,7 @@ impl Column {
 
     /// The name in an answer.
     pub fn said(&self) -> String {
-        troupe_protocol::text::escape_markdown(&self.name)
+        troupe_protocol::text::escape_markdown(if self.name == ROW { "row" } else { &self.name })
     }
 
     /// Whether no two rows have the same value, so that the column names the rows.

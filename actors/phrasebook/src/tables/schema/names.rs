@@ -161,6 +161,15 @@ pub fn vocabulary(table: &Table<'_>) -> thesaurus::Vocabulary {
     vocabulary
 }
 
+/// Whether the title has no word that says what the rows are.
+pub fn is_untitled(table: &Table<'_>) -> bool {
+    let empty = [list("untitled"), list("format")].concat();
+    let words = analysis::spaced(&table.title).to_lowercase();
+    words
+        .split(|letter: char| !letter.is_alphabetic())
+        .all(|word| word.is_empty() || empty.contains(&word))
+}
+
 fn is_text(column: &Column) -> bool {
     column.kind == Kind::Text
 }
