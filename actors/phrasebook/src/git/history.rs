@@ -1,5 +1,7 @@
 //! The last commits, by their author, their day, and the file or the text that they change.
 
+use std::path::Path;
+
 use futures::future::join_all;
 use serde_json::json;
 use troupe_protocol::text::{counted, escape_markdown};
@@ -24,16 +26,14 @@ fn field<'l>(entry: &'l str, name: &str) -> &'l str {
 pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Outcome> {
     let (ask, file, person) = (repository.ask, found.text("file"), found.text("person"));
     let now = &ask.sentence.now;
+    ask.tools.at(repository.server, Ability::ShowCommit)?;
     // A file server also knows of changes that are not committed.
-    let is_for_files = file
-        .and(found.text("me"))
-        .and(ask.tools.first(Ability::DescribeFile))
-        .is_some();
-    if is_for_files
-        || found
-            .part("person")
-            .is_some_and(|person| FORMS.is("pronoun", &person))
-    {
+    let is_file = file
+        .or(found.text("thing"))
+        .is_some_and(|name| name.contains('.'));
+    let file_server = found.text("me").and(ask.tools.first(Ability::DescribeFile));
+    let is_pronoun = found.part("person").is_some_and(|who| FORMS.is("pronoun", &who));
+    if (is_file && file_server.is_some()) || is_pronoun {
         return None;
     }
     let [first, last] = match found.text("day") {
@@ -46,10 +46,8 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
     };
     // Without a commit, other sources may know who added something.
     let is_ours = found.text("thing").is_none() && (file.is_none() || found.text("who").is_some());
-    let log = match repository
-        .read(Ability::ListCommits, &[(COUNT, json!(COMMITS_MAX))])
-        .await?
-    {
+    let count = [(COUNT, json!(COMMITS_MAX))];
+    let log = match repository.read(Ability::ListCommits, &count).await? {
         Ok(log) => log,
         Err(unread) => return is_ours.then(|| unread.into()),
     };
@@ -79,15 +77,9 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
         true => is_ours.then(|| format!("None of {searched} fits this question."))?,
         false => listed(&format!("From {searched}:"), &lines),
     };
-    let day = commits
-        .first()
-        .filter(|_| commits.len() == 1)
-        .map(|(_, day)| *day);
-    Some(
-        Outcome::said(text)
-            .from_sources([log.clone()], 1.0)
-            .noting(|memo| memo.date = day),
-    )
+    let only = commits.pop().filter(|_| commits.is_empty());
+    let outcome = Outcome::said(text).from_sources([log.clone()], 1.0);
+    Some(outcome.noting(|memo| memo.date = only.map(|(_, day)| day)))
 }
 
 /// Whether a commit adds, removes or changes what is asked for: 0 if not, and 2 if its message says that it adds or removes it.
@@ -101,23 +93,18 @@ async fn fit(repository: &Repository<'_>, found: &Found<'_>, entry: &str) -> Res
     if has(&message.text) && (change == "change" || says == Some(change)) {
         return Ok(if change == "change" { 1 } else { 2 });
     }
-    let revision = [(REVISION, json!(field(entry, "")))];
-    let shown = repository
-        .read(Ability::ShowCommit, &revision)
-        .await
-        .transpose()?;
+    let revision = [(REVISION, json!(field(entry, "").trim_matches('\'')))];
+    let shown = repository.read(Ability::ShowCommit, &revision).await;
+    let shown = shown.transpose()?;
     let side = |sign: &str| {
         let lines = shown.iter().flat_map(|read| read.text().lines());
         let mut lines = lines.filter(|line| line.starts_with(&sign[..1]));
         match found.text("file") {
-            Some(file) => lines.any(|line| line.starts_with(sign) && line.ends_with(&format!("/{file}"))),
+            Some(file) => lines.any(|line| Path::new(line.strip_prefix(sign).unwrap_or("")).ends_with(file)),
             None => lines.take(LINES_MAX).any(has),
         }
     };
-    Ok(u8::from(match (side("--- "), side("+++ ")) {
-        (false, false) => false,
-        (before, after) => {
-            change == "change" || (change == "add" && !before) || (change == "remove" && !after)
-        }
-    }))
+    let sides = (change, side("--- "), side("+++ "));
+    let is_done = matches!(sides, ("add", false, true) | ("remove", true, false));
+    Ok(u8::from(is_done || (change == "change" && (sides.1 || sides.2))))
 }

@@ -25,7 +25,8 @@ fn meaning(list: &str, text: &str, now: &Zoned) -> Option<&'static str> {
 
 /// The day of an expense; nothing if the message says more than an expense.
 fn day(found: &Found<'_>, now: &Zoned) -> Option<Date> {
-    let thing = found.part("thing")?;
+    let is_paid = !found.value("amount")?.starts_with('-');
+    let thing = found.part("thing").filter(|_| is_paid)?;
     let goes_on = meaning("further", thing.whole(), now).is_some() || thing.whole().contains([',', ';']);
     (!goes_on && moment::moments(thing.whole(), now).is_empty()).then_some(())?;
     let Some(day) = found.text("day") else {
@@ -77,12 +78,8 @@ fn form(ask: &Ask<'_>, found: &Found<'_>, day: Date) -> Option<Outcome> {
     }
     let faulty = schema::faulty_arguments(&input_schema, &arguments);
     arguments.retain(|name, _| !faulty.contains(name));
-    Some(Outcome::form(
-        "Check the expense in this form.",
-        tool,
-        arguments,
-        "an expense",
-    ))
+    let text = "Check the expense in this form.";
+    Some(Outcome::form(text, tool, arguments, "an expense"))
 }
 
 fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> {
@@ -90,14 +87,10 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> 
     let count = |mark: &u8| head.matches(char::from(*mark)).count();
     let delimiter = [b'\t', b';', b','].into_iter().max_by_key(count)?;
     let mut reader = csv::ReaderBuilder::new();
-    let mut reader = reader
-        .flexible(true)
-        .delimiter(delimiter)
-        .from_reader(text.as_bytes());
-    let (names, rows) = (
-        reader.headers().ok()?.clone(),
-        Vec::from_iter(reader.records().flatten()),
-    );
+    reader.flexible(true).delimiter(delimiter);
+    let mut reader = reader.from_reader(text.as_bytes());
+    let rows: Vec<_> = reader.records().flatten().collect();
+    let names = reader.headers().ok()?;
     let roles: Vec<_> = names.iter().map(|name| meaning("column", name, now)).collect();
     let place = |role| roles.iter().position(|known| *known == Some(role));
     place("category").or(place("thing")).and(place("date"))?;
@@ -118,24 +111,18 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> 
             None => String::new(),
         });
     }
-    let mut writer = csv::WriterBuilder::new()
-        .delimiter(delimiter)
-        .from_writer(Vec::new());
+    let mut writer = csv::WriterBuilder::new();
+    let mut writer = writer.delimiter(delimiter).from_writer(Vec::new());
     place("amount").and(writer.write_record(cells).ok())?;
-    Some(
-        String::from_utf8(writer.into_inner().ok()?)
-            .ok()?
-            .trim_end()
-            .to_owned(),
-    )
+    let row = String::from_utf8(writer.into_inner().ok()?).ok()?;
+    Some(row.trim_end_matches('\n').to_owned())
 }
 
 /// The category that a thing names, or that holds things of its kind, or else a new one.
 fn category<'c>(thing: &'c str, known: &[&'c str], now: &Zoned) -> &'c str {
     let within = |text: &str| known.iter().copied().find(|name| has_all(text, name));
-    within(thing)
-        .or_else(|| within(meaning("kind", thing, now)?))
-        .unwrap_or(thing)
+    let of_kind = meaning("kind", thing, now).and_then(within);
+    within(thing).or(of_kind).unwrap_or(thing)
 }
 
 /// A spreadsheet would run a cell that starts like a formula.
@@ -157,12 +144,8 @@ fn dated(others: &[&str], day: Date) -> Option<String> {
 /// The amount with the decimal mark, the currency and the sign of the others.
 fn written(others: &[&str], amount: f64) -> String {
     let last = others.first().unwrap_or(&"").replace('-', "");
-    let parts: Vec<_> = last.split(|letter: char| letter.is_ascii_digit()).collect();
-    let (before, after) = if let [before, .., after] = parts[..] {
-        (before, after)
-    } else {
-        ("", "")
-    };
+    let before = last.split_once(char::is_numeric).unwrap_or_default().0;
+    let after = last.rsplit_once(char::is_numeric).unwrap_or_default().1;
     let decimals = |other: &&str| Some(other.rsplit_once(',')?.1.matches(char::is_numeric).count());
     let has_comma = others.iter().filter_map(decimals).any(|digits| digits < 3);
     // A few negative amounts are refunds. In a bank statement, most are negative.

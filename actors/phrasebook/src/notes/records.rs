@@ -99,12 +99,15 @@ pub async fn all(ask: &Ask<'_>, ability: Ability) -> Result<Vec<Record>, Unread>
         let read = ask.tools.read(tool, &[]).await?;
         let lists: Vec<Value> = match read.value() {
             Some(Value::Object(row)) if row.contains_key("id") => vec![json!([row])],
-            Some(Value::Object(lists)) => lists.into_values().collect(),
+            Some(Value::Object(lists)) if lists.values().any(Value::is_array) => {
+                lists.into_values().collect()
+            }
             Some(Value::Array(rows)) => vec![rows.into()],
-            _ => read.text().lines().map(|line| json!([{"text": line}])).collect(),
+            _ => read.text().lines().map(|line| json!([line])).collect(),
         };
         for row in lists.iter().filter_map(Value::as_array).flatten() {
-            let (row, read) = (row.clone(), read.clone());
+            let row = row.as_str().map_or(row.clone(), |text| json!({"text": text}));
+            let read = read.clone();
             records.extend(Some(Record { row, read }).filter(|record| !record.name().is_empty()));
         }
     }

@@ -13,32 +13,30 @@ pub fn errand(found: &Found<'_>, slots: &[&str]) -> Option<String> {
     let task = found.part("task")?;
     // In "prepare for Christmas", the day belongs to the task.
     let is_cut = found.text("day").is_some() && FORMS.is("unfinished", &task);
-    let mut words = vec![found.text("task")?];
-    words.extend(slots.iter().filter_map(|slot| found.text(slot)));
-    (!is_cut && !terms(task.whole()).is_empty()).then(|| dated(&words.join(" "), "coming", &task.now))
+    let mut words = vec![dated(found.text("task")?, "relative", &task.now)];
+    let when = slots.iter().filter_map(|slot| found.text(slot));
+    words.extend(when.map(|when| dated(when, "coming", &task.now)));
+    (!is_cut && !terms(task.whole()).is_empty()).then(|| words.join(" "))
 }
 
 pub fn create(ask: &Ask<'_>, found: &Found<'_>) -> Option<Outcome> {
-    let (tool, whole) = (
-        ask.tools.first(Ability::CreateTask)?,
-        errand(found, &["day", "time"])?,
-    );
+    let tool = ask.tools.first(Ability::CreateTask)?;
+    let (whole, short) = (errand(found, &["day", "time"])?, errand(found, &["time"])?);
     // A day that the tool does not take stays in the title.
-    let (short, due) = (errand(found, &["time"])?, found.value("day"));
+    let is_day = found.part("day").is_some_and(|day| !FORMS.is("soon", &day));
+    let due = found.value("day").filter(|_| is_day);
     let with_due = due.and_then(|due| arguments(tool, &[(TITLE, json!(short)), (DUE, json!(due))]));
     let name = if with_due.is_some() { short } else { whole.clone() };
     let values = with_due.or_else(|| arguments(tool, &[(TITLE, json!(whole))]))?;
-    let (kind, server, id) = (ThingKind::Task, tool.server.to_string(), String::new());
+    let thing = Thing {
+        kind: ThingKind::Task,
+        name,
+        server: tool.server.to_string(),
+        id: String::new(),
+    };
     let told = format!("I created the task “{}”.", escape_markdown(&whole));
     let outcome = Outcome::calls(vec![call(tool, values, "tasks")]).told(told);
-    Some(outcome.noting(|memo| {
-        memo.things.push(Thing {
-            kind,
-            name,
-            server,
-            id,
-        })
-    }))
+    Some(outcome.noting(|memo| memo.things.push(thing)))
 }
 
 pub fn show(ask: &Ask<'_>, found: &Found<'_>, tasks: &[Record]) -> Option<Outcome> {
@@ -48,11 +46,7 @@ pub fn show(ask: &Ask<'_>, found: &Found<'_>, tasks: &[Record]) -> Option<Outcom
     }
     let mut tasks = Vec::from_iter(tasks);
     tasks.retain(|task| !task.is_done() || found.text("open").is_none());
-    let heading = if tasks.is_empty() {
-        "No task is open."
-    } else {
-        "Your tasks:"
-    };
+    let heading = tasks.first().map_or("No task is open.", |_| "Your tasks:");
     Some(with_list(heading, &tasks, Outcome::said))
 }
 
@@ -65,14 +59,8 @@ fn with_list(heading: &str, tasks: &[&Record], outcome: fn(String) -> Outcome) -
 
 /// Whether the verb of a statement says that a task is done: "rang" for "Call the plumber".
 fn is_done_by(title: &str, found: &Found<'_>) -> bool {
-    let stem = |text: &str| {
-        analysis::stems(&text.to_lowercase())
-            .into_iter()
-            .next()
-            .unwrap_or_default()
-            .1
-    };
-    let own = stem(title);
+    let stem = |word: &str| analysis::stems(&word.to_lowercase()).pop().unwrap_or_default().1;
+    let own = stem(title.split(' ').next().unwrap_or(""));
     let is_past = |verb: &str| match stem(verb) == own {
         true => verb.ends_with("ed") && !verb.ends_with("eed"),
         false => thesaurus::are_forms(&stem(verb), &own),
@@ -90,16 +78,11 @@ pub fn finish(ask: &Ask<'_>, found: &Found<'_>, tasks: &[Record]) -> Option<Outc
         (None, Some(new)) if new.id.is_empty() => new.name == task.name(),
         (None, _) => shown.is_some() && shown == task.task().as_ref(),
     };
-    let meant: Vec<_> = tasks
-        .iter()
-        .filter(|task| !task.is_done())
-        .filter(is_meant)
-        .collect();
-    let (task, question) = (
-        meant.first()?,
-        "Several tasks fit. Name one, as in “close the first one”:",
-    );
+    let open = tasks.iter().filter(|task| !task.is_done());
+    let meant: Vec<_> = open.filter(is_meant).collect();
+    let task = meant.first()?;
     if meant.len() > 1 {
+        let question = "Several tasks fit. Name one, as in “close the first one”:";
         return Some(with_list(question, &meant, Outcome::question));
     }
     let id = (TASK, task.task()?.id.parse().ok()?);
@@ -110,10 +93,8 @@ pub fn finish(ask: &Ask<'_>, found: &Found<'_>, tasks: &[Record]) -> Option<Outc
             // The schema accepts one of these states.
             let (tool, states) = (at(Ability::UpdateTask)?, DONE.iter().map(|state| json!(state)));
             let mut states = states.chain([json!(true)]);
-            (
-                tool,
-                states.find_map(|state| arguments(tool, &[id.clone(), (STATE, state)]))?,
-            )
+            let values = states.find_map(|state| arguments(tool, &[id.clone(), (STATE, state)]));
+            (tool, values?)
         }
     };
     let (mut planned, title) = (call(tool, values, "tasks"), escape_markdown(task.name()));
