@@ -1,4 +1,4 @@
-// An MCP server with tasks and expenses in memory, and a `fetch` that only repeats the address. `tasks.mjs PACKAGES`, where PACKAGES is the
+// An MCP server with tasks, expenses, one note, and a `fetch` that only repeats the address. `tasks.mjs PACKAGES`, where PACKAGES is the
 // folder that holds node_modules.
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
@@ -25,6 +25,7 @@ tool('create_task', 'Create a task', false, { title: z.string(), due_date: z.str
 });
 tool('complete_task', 'Mark a task as done', false, { id: z.number().int() }, ({ id }) => Object.assign(tasks[id - 1], { completed: true }));
 tool('add_expense', 'Add a new expense entry', false, { date: z.string(), amount: z.number(), category: z.string(), note: z.string().optional() }, (expense) => expense);
+tool('search_notes', 'Search notes', true, { query: z.string() }, () => [{ title: 'Spare key', content: 'The spare key is under the flowerpot.' }]);
 tool('fetch', 'Fetch a web page', true, { url: z.string() }, ({ url }) => `The page ${url} offers fish soup.`);
 
 await server.connect(new StdioServerTransport());

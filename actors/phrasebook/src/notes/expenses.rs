@@ -58,7 +58,9 @@ pub async fn record(ask: &Ask<'_>, found: &Found<'_>) -> Result<Option<Outcome>,
     Ok(folders::change(ask.tools, &old, &new).map(|mut planned| {
         let what = format!("the row “{}” to {name}", escape_markdown(&row));
         planned.note = Some(format!("this call adds {what}"));
-        Outcome::calls(vec![planned]).told(format!("I added {what}."))
+        let outcome = Outcome::calls(vec![planned]).told(format!("I added {what}."));
+        outcome
+            .noting(|memo| (memo.amount, memo.date) = (found.value("amount").map(str::to_owned), Some(day)))
     }))
 }
 
@@ -94,7 +96,8 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> 
     let roles: Vec<_> = names.iter().map(|name| meaning("column", name, now)).collect();
     let place = |role| roles.iter().position(|known| *known == Some(role));
     place("category").or(place("thing")).and(place("date"))?;
-    let mut cells = Vec::new();
+    let is_same = |row: &&csv::StringRecord| row.iter().any(|cell| cell.eq_ignore_ascii_case(thing));
+    let (same, mut cells) = (rows.iter().rfind(is_same), Vec::new());
     for (at, name) in names.iter().enumerate() {
         let others = rows.iter().rev().take(ROWS_MAX).filter_map(|row| row.get(at));
         let others: Vec<_> = others.map(str::trim).filter(|cell| !cell.is_empty()).collect();
@@ -105,7 +108,10 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> 
             Some("amount") if own.zip(said).is_some_and(|(own, said)| own != said) => return None,
             Some("amount") => written(&others, found.value("amount")?.parse().ok()?),
             Some("currency") => said.unwrap_or(last).to_owned(),
-            Some("category") => as_text(category(thing, &others, now)),
+            Some("category") => as_text(
+                same.and_then(|row| row.get(at))
+                    .unwrap_or(category(thing, &others, now)),
+            ),
             Some("thing") => as_text(thing),
             Some(_) => return None,
             None => String::new(),

@@ -23,14 +23,15 @@ pub struct Text {
 /// All notes and tasks, and why some of them are missing.
 pub async fn texts(ask: &Ask<'_>) -> (Vec<Text>, Option<Unread>) {
     let notes = records::all(ask, Ability::ReadNotes).await;
+    let found = records::all(ask, Ability::SearchNotes).await;
     let (tasks, mut texts) = (records::all(ask, Ability::ListTasks).await, Vec::new());
-    for record in notes.iter().chain(&tasks).flatten() {
+    for record in notes.iter().chain(&found).chain(&tasks).flatten() {
         for text in record.statements() {
             let (thing, read) = (record.task(), record.read.clone());
             texts.push(Text { text, thing, read });
         }
     }
-    (texts, notes.err().or(tasks.err()))
+    (texts, notes.err().or(found.err()).or(tasks.err()))
 }
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {

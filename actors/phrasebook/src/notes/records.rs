@@ -8,7 +8,7 @@ use troupe_assistant::responder::Read;
 use troupe_assistant::words::{analysis, letters};
 use troupe_protocol::text::escape_markdown;
 
-use crate::asking::abilities::{STATE, TASK, TITLE};
+use crate::asking::abilities::{QUERY, STATE, TASK, TITLE};
 use crate::asking::{Ability, Ask, Thing, ThingKind, Unread};
 use crate::english::moment;
 use crate::matcher::{self, Forms, Sentence};
@@ -95,8 +95,11 @@ impl Record {
 pub async fn all(ask: &Ask<'_>, ability: Ability) -> Result<Vec<Record>, Unread> {
     let (mut tools, mut records) = (ask.tools.all(ability), Vec::new());
     tools.dedup_by_key(|tool| tool.server.clone());
+    // Only a server that cannot list its notes searches for the message.
+    let query = (ability == Ability::SearchNotes).then(|| (QUERY, json!(ask.sentence.whole())));
+    tools.retain(|tool| query.is_none() || ask.tools.at(&tool.server, Ability::ReadNotes).is_none());
     for tool in tools {
-        let read = ask.tools.read(tool, &[]).await?;
+        let read = ask.tools.read(tool, query.as_slice()).await?;
         let lists: Vec<Value> = match read.value() {
             Some(Value::Object(row)) if row.contains_key("id") => vec![json!([row])],
             Some(Value::Object(lists)) if lists.values().any(Value::is_array) => {

@@ -36,7 +36,8 @@ pub fn create(ask: &Ask<'_>, found: &Found<'_>) -> Option<Outcome> {
     };
     let told = format!("I created the task “{}”.", escape_markdown(&whole));
     let outcome = Outcome::calls(vec![call(tool, values, "tasks")]).told(told);
-    Some(outcome.noting(|memo| memo.things.push(thing)))
+    let day = found.value("day").and_then(|day| day.parse().ok());
+    Some(outcome.noting(|memo| (memo.things, memo.date) = (vec![thing], day)))
 }
 
 pub fn show(ask: &Ask<'_>, found: &Found<'_>, tasks: &[Record]) -> Option<Outcome> {
