@@ -45,18 +45,13 @@ pub fn hours(found: &Found<'_, Recipe>) -> Option<Outcome> {
         .as_mins();
     let next_day = if minutes < 0 { " the next day" } else { "" };
     let minutes = minutes.rem_euclid(DAY_MINUTES);
-    let in_all = if minutes > 60 {
-        format!(" ({minutes} minutes)")
-    } else {
-        String::new()
-    };
     // Only a multiple of three minutes is an exact decimal of an hour.
     let amount = match minutes % 3 {
         0 => format!("{}.{:02} hours", minutes / 60, minutes % 60 * 5 / 3),
         _ => format!("{minutes} minutes"),
     };
     let text = format!(
-        "{} between {from} and {to}{next_day}{in_all}.",
+        "{} between {from} and {to}{next_day} ({minutes} minutes).",
         hours_and_minutes(minutes)
     );
     Some(Outcome::said(text).noting(|memo| memo.amount = Some(amount)))

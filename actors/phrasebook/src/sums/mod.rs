@@ -109,7 +109,7 @@ async fn told(ask: &Ask<'_>, mut sum: Sum) -> Outcome {
                 result::converted(ask, text, from, to).await,
             )
         }
-        None => (text.clone(), result::calculated(ask, text).await),
+        None => (text.clone(), result::calculated(ask, text, false).await),
     };
     let figure = match (figure, conversion) {
         (Ok(figure), _) => figure,

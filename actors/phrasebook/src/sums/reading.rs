@@ -209,14 +209,12 @@ fn joined(part: Term, whole: &mut Term, is_alone: bool) -> Option<String> {
 
 fn changes_nothing(text: &str, now: &Zoned) -> bool {
     let sentence = Sentence::exact(text, now);
-    let is_plain = |(at, word): (usize, &crate::matcher::Word)| {
-        let is_word = word
-            .lower
-            .chars()
-            .all(|letter| letter.is_alphabetic() || "'-".contains(letter));
-        is_word && values::number(&word.lower).is_none() && FORMS.longest("changing", &sentence, at).is_none()
+    let is_plain = |at: usize| {
+        let word = &sentence.words[at].lower;
+        let is_word = word == "'s" || word.starts_with(char::is_alphabetic);
+        is_word && values::number(word).is_none() && FORMS.longest("changing", &sentence, at).is_none()
     };
-    sentence.words.len() <= THING_WORDS_MAX && sentence.words.iter().enumerate().all(is_plain)
+    sentence.words.len() <= THING_WORDS_MAX && (0..sentence.words.len()).all(is_plain)
 }
 
 fn times(found: &Found<'_, Recipe>, now: &Zoned) -> Option<String> {
@@ -268,13 +266,16 @@ pub fn spaced(text: &str) -> String {
         let is_hyphen = letter == '-'
             && before.is_alphabetic()
             && letters.peek().is_some_and(|next| next.is_alphabetic());
-        let meet = |digit: char, other: char| digit.is_ascii_digit() && other.is_alphabetic();
+        // "A4" is a name.
+        let ends_word = before.is_lowercase() && letter.is_ascii_digit();
         match letter {
             '!' if before.is_ascii_digit() || before == ')' => spaced += " factorial ",
             _ if !is_hyphen && "+-−–*×·/÷^()=%€$£√@°²³".contains(letter) => {
                 spaced.extend([' ', letter, ' '])
             }
-            _ if meet(before, letter) || meet(letter, before) => spaced.extend([' ', letter]),
+            _ if ends_word || (before.is_ascii_digit() && letter.is_alphabetic()) => {
+                spaced.extend([' ', letter])
+            }
             _ => spaced.push(letter),
         }
         before = letter;

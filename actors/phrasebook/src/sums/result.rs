@@ -28,27 +28,23 @@ pub struct Figure {
     pub source: Read,
 }
 
-/// The result of an expression, or why it has none.
-pub async fn calculated(ask: &Ask<'_>, expression: &str) -> Result<Figure, String> {
-    figure(ask, expression, false).await
-}
-
 pub async fn converted(ask: &Ask<'_>, expression: &str, from: &str, to: &str) -> Result<Figure, String> {
     let amount = format!("({expression})");
     if let Some(periods) = in_periods(&amount, from, to, &ask.sentence.now) {
-        return calculated(ask, &periods).await;
+        return calculated(ask, &periods, false).await;
     }
     let expression = format!("({amount} {from}) to {to}");
-    match figure(ask, &expression, true).await {
+    match calculated(ask, &expression, true).await {
         // Beside a volume, ounces are fluid ounces.
         Err(_) if expression.contains("ounces") => {
-            figure(ask, &expression.replace("ounces", "floz"), true).await
+            calculated(ask, &expression.replace("ounces", "floz"), true).await
         }
         result => result,
     }
 }
 
-async fn figure(ask: &Ask<'_>, expression: &str, has_unit: bool) -> Result<Figure, String> {
+/// The result of an expression, or why it has none.
+pub async fn calculated(ask: &Ask<'_>, expression: &str, has_unit: bool) -> Result<Figure, String> {
     let expression = SIGNS.iter().fold(expression.to_owned(), |text, (sign, read)| {
         text.replace(sign, read)
     });
