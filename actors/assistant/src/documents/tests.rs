@@ -5,7 +5,6 @@
 mod attachments;
 mod earlier_releases;
 mod kinds;
-mod misspelled_names;
 
 use bytes::Bytes;
 use troupe_protocol::access::{Principal, Role};
@@ -115,11 +114,7 @@ impl Bed {
             ..Search::default()
         };
         let found = self.documents.search(&search, by).await.unwrap();
-        let computed = self.documents.computed(&search, &found.passages, by).await;
-        match computed.unwrap() {
-            Some(figures) => cited::computed(&figures.text, figures.other.as_deref(), &figures.first),
-            None => cited::answer(question, &found.passages, &found.judgements),
-        }
+        quoting::answer(&found.passages, found.quoted.as_ref()).0
     }
 
     async fn find(&self, text: &str, by: &Principal) -> Vec<(String, Option<u32>, String)> {

@@ -1,7 +1,95 @@
-//! Quotations from documents, files and notes.
+//! Quotations from documents, files and notes. A statement is the answer only if every word of the question has a place in it or in
+//! its headings. Otherwise it is at most the closest passage.
+//!
+//! # Layout
+//! - `question`: what a message asks for; `sources`: the statements; `values`: their dates and amounts
+//! - `candidates`: those that may answer; `choice`: those that do; `wording`: the answer
+//! - here: which messages get a quotation
+
+mod candidates;
+mod choice;
+mod question;
+mod sources;
+mod values;
+mod wording;
+
+use serde_json::json;
+use troupe_protocol::text::escape_markdown;
 
 use crate::asking::{Ask, Outcome};
+use crate::talk;
+pub use question::FORMS;
+use question::{Question, READ_BYTES_MAX, begins, contains};
+use sources::Sources;
+use wording::BY_FORM;
 
-pub async fn answer(_ask: &Ask<'_>) -> Option<Outcome> {
-    None
+/// Forms that are tried before a message is read word by word.
+const READINGS_MAX: usize = 4;
+/// The share of a question's words from which on a passage is shown as the closest, unless its document is attached.
+const CLOSEST_SHARE_MIN: f32 = 0.45;
+const NO_PASSAGE: &str = "I found no passage with the words or the dates of your question.";
+
+pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
+    let (text, found) = (ask.sentence.whole(), FORMS.matching(&ask.sentence));
+    let (abroad, is_attached) = (talk::in_other_language(ask), ask.has_new_attachments());
+    let is_asked = !found.is_empty() || begins("asking", text) || abroad.is_some();
+    let changes = found.is_empty() && contains("changing", text);
+    let mut questions: Vec<_> = found.iter().take(READINGS_MAX).map(Question::of_form).collect();
+    let is_closed = questions.iter().any(|one| !one.key("else").is_empty());
+    questions.extend(Some(Question::of_words(text)).filter(|plain| !is_closed && !plain.terms.is_empty()));
+    let is_request = !is_asked && (changes || begins("request", text));
+    let first = questions
+        .first()
+        .filter(|_| !is_request && text.len() <= READ_BYTES_MAX)?;
+    let attached = ask.attachments().iter().map(|file| file.id.to_string());
+    let refers = !is_attached && !first.key("refers").is_empty();
+    let documents = match (first.key("name"), ask.memo.own("quotes").filter(|_| refers)) {
+        ("", known) => known.unwrap_or_else(|| attached.collect()),
+        (name, _) => vec![ask.tools.node.has_document(Some(name)).then(|| name.to_owned())?],
+    };
+    if first.key("show") == "similar" {
+        return similar(ask).await;
+    }
+    let query = Some(first.key("query")).filter(|query| !query.is_empty());
+    let mut sources = Sources::search(ask, query.unwrap_or(text), &documents).await;
+    if first.key("show") == "beginning" {
+        return wording::beginning(sources).filter(|_| !documents.is_empty());
+    } else if !is_attached && !refers {
+        sources.add_others(ask, &first.terms).await;
+    }
+    let is_question = is_asked || is_attached || ask.sentence.text.contains('?');
+    for question in &questions {
+        let (quoted, is_sure) = match (question.key("show"), wording::whole(question, &sources)) {
+            (_, Some(outcome)) => return Some(outcome),
+            ("whole", None) => continue,
+            _ => choice::choose(ask, question, candidates::of(question, &sources)).await,
+        };
+        // Nothing before says what "and the bakery?" asks for.
+        let is_sure = is_sure && !begins("continuing", text);
+        let Some(best) = quoted.first() else { continue };
+        let is_near = best.share() >= CLOSEST_SHARE_MIN || best.logit > Some(0.0) || best.own.is_empty();
+        if is_sure || ((is_near || is_attached || abroad.is_some()) && is_question && !changes) {
+            let reason = abroad.filter(|_| !is_sure);
+            return Some(wording::quoted(ask, question, quoted, is_sure, &sources, reason));
+        }
+    }
+    let nothing = ((is_attached || is_closed) && abroad.is_none()).then(|| Outcome::declined(NO_PASSAGE));
+    sources
+        .unread
+        .filter(|_| is_question)
+        .map(Outcome::from)
+        .or(nothing)
+}
+
+/// The pictures that look like the attached one.
+async fn similar(ask: &Ask<'_>) -> Option<Outcome> {
+    let mut attached = ask.attachments().iter();
+    let picture = attached.rfind(|file| file.media_type.starts_with("image/"))?;
+    let tool = ask.tools.built_in("find_similar_pictures")?;
+    Some(
+        match ask.tools.read(&tool, &[(&["picture"], json!(picture.id))]).await {
+            Ok(read) => Outcome::said(escape_markdown(read.text())).from_sources([read], BY_FORM),
+            Err(unread) => unread.into(),
+        },
+    )
 }

@@ -1,0 +1,107 @@
+//! Quotations as answers, with their sources.
+
+use std::collections::BTreeMap;
+
+use troupe_assistant::documents::quoting::{self, Candidate, IN_DOUBT, SURE_MIN, Stems};
+use troupe_protocol::text::escape_markdown;
+
+use super::choice::{self, LISTED_MAX};
+use super::question::{Question, begins};
+use super::sources::Sources;
+use super::values;
+use crate::asking::{Ask, Memo, Outcome, ThingKind};
+
+/// The confidence in an answer that its form decides, in one that another text gives as well, and in the closest passage.
+pub const BY_FORM: f32 = 0.8;
+const WITH_RIVAL: f32 = 0.55;
+const CLOSEST: f32 = 0.2;
+/// Longest file that is shown in full.
+const WHOLE_BYTES_MAX: usize = 4_000;
+
+/// What the search says to a query without terms.
+pub fn beginning(sources: Sources) -> Option<Outcome> {
+    let Some((_, read, _)) = sources.all.into_iter().next() else {
+        return sources.unread.map(Outcome::from);
+    };
+    Some(Outcome::said(read.result["_meta"]["troupe/answer"].as_str()?).from_sources([read], BY_FORM))
+}
+
+/// The only short file that has all terms, and the last of them in its name or its title.
+pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
+    let subject = question
+        .terms
+        .last()
+        .filter(|_| question.key("show") == "whole")?;
+    let mut files = sources.all.iter().filter(|(name, read, file)| {
+        let (text, title) = (read.text(), read.text().lines().next().unwrap_or_default());
+        let has = |text: &str, term: &quoting::Term| {
+            term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN
+        };
+        let is_short =
+            file.as_ref().is_some_and(|file| file.kind == ThingKind::File) && text.len() <= WHOLE_BYTES_MAX;
+        is_short && has(title, subject) && question.terms.iter().all(|term| has(text, term))
+    });
+    let (name, read, file) = files.next().filter(|_| files.next().is_none())?;
+    let text = escape_markdown(&format!("{name} says:\n{}", read.text().trim())).replace('\n', "  \n> ");
+    let outcome = Outcome::said(text).from_sources([read.clone()], BY_FORM);
+    Some(outcome.noting(|memo| memo.things.extend(file.clone())))
+}
+
+/// `reason`: why a message in another language is declined.
+pub fn quoted(
+    ask: &Ask<'_>,
+    question: &Question,
+    all: Vec<Candidate>,
+    is_sure: bool,
+    sources: &Sources,
+    reason: Option<String>,
+) -> Outcome {
+    let (mut cited, mut reads, mut memo) = (BTreeMap::new(), Vec::new(), Memo::default());
+    let (mut lines, today) = (Vec::new(), ask.sentence.now.date());
+    lines.extend((!is_sure).then(|| reason.clone().unwrap_or_else(|| IN_DOUBT.to_owned())));
+    ask.sentence.whole().clone_into(&mut memo.question);
+    if let ([only], true) = (all.as_slice(), is_sure) {
+        let (said, mut amounts) = (&only.statement, values::amounts(&only.statement.text));
+        (memo.quote, memo.fields) = (Some(said.shortened()), said.fields.clone());
+        memo.date =
+            choice::day(only, question.key("show") == "last", today).or(choice::day(only, true, today));
+        memo.amount = amounts.pop().filter(|_| amounts.is_empty()).map(|(value, unit)| {
+            let unit = unit.split(' ').next().filter(|unit| begins("unit", unit));
+            unit.map_or(value.clone(), |unit| format!("{value} {unit}"))
+        });
+        if let Some(date) = memo.date.filter(|_| question.key("show") == "until") {
+            let days = (date - today).get_days();
+            let amount = format!("{days} {}", if days == 1 { "day" } else { "days" });
+            lines.push(format!("{amount} until {}.", date.strftime("%A, %-d %B %Y")));
+            memo.amount = Some(amount);
+        }
+    }
+    for said in all.iter().take(LISTED_MAX).map(|one| &one.statement) {
+        let ((name, read, file), number) = (&sources.all[said.source], said.source + 1);
+        let text = escape_markdown(&said.shortened());
+        if let Some(found) = sources.passages.get(said.source) {
+            let source = escape_markdown(&quoting::source(found, &said.headings));
+            cited.entry(number).or_insert(format!("[{number}] {source}"));
+            lines.push(format!("{text} [{number}]"));
+            memo.keep("quotes", &[found.passage.document_id]);
+        } else {
+            let place = [std::slice::from_ref(name), &said.headings].concat();
+            lines.push(format!("{text} ({})", escape_markdown(&place.join(" › "))));
+        }
+        memo.things
+            .extend(file.clone().filter(|file| !memo.things.contains(file)));
+        reads.extend((!reads.contains(read)).then(|| read.clone()));
+    }
+    lines.extend((all.len() > LISTED_MAX).then(|| format!("There are {} more.", all.len() - LISTED_MAX)));
+    let confidence = match all.as_slice() {
+        _ if !is_sure => CLOSEST,
+        [only] => only.confidence().max(BY_FORM),
+        _ => WITH_RIVAL,
+    };
+    lines.push(cited.into_values().collect::<Vec<_>>().join("\n"));
+    let text = lines.join("\n\n").trim_end().to_owned();
+    let outcome = reason.map_or_else(|| Outcome::said(&text), |_| Outcome::declined(&text));
+    outcome
+        .from_sources(reads, confidence)
+        .noting(|kept| *kept = memo)
+}
