@@ -147,13 +147,10 @@ async fn what_documents_do_not_say_is_not_answered() {
                  the consent of the owner.\n";
     let lease = read(&node.api, "lease.md", lease.into()).await;
     for (question, wanted) in [
-        (
-            "what does the lease say about smoking?",
-            "I found nothing about this in your documents.",
-        ),
+        ("what does the lease say about smoking?", "I found no passage"),
         (
             "what does the lease say about horses?",
-            "… Horses need the consent of the owner.",
+            "Horses need the consent of the owner.",
         ),
     ] {
         let said = answer(&node.api, question, None).await;
@@ -161,7 +158,7 @@ async fn what_documents_do_not_say_is_not_answered() {
     }
     for (question, wanted) in [
         ("how much is the rent?", "The rent is 310 euros a month."),
-        ("how much does the sauna in the boathouse cost?", "I found no"),
+        ("how much does the sauna in the boathouse cost?", "I am not sure"),
     ] {
         let said = answer(&node.api, question, Some(&lease)).await;
         assert!(said.starts_with(wanted), "{question}\n{said}");

@@ -39,6 +39,7 @@ pub fn of(question: &Question, sources: &Sources) -> Vec<Candidate> {
             found.push(one);
         }
     }
+    found.sort_by_key(|one| one.statement.shape == Shape::Heading);
     found.sort_by(|one, other| other.share().total_cmp(&one.share()));
     found
 }
@@ -97,18 +98,15 @@ fn with_following(first: &Statement, rest: &[Statement]) -> String {
     let leads = first.shape == Shape::Heading
         || first.text.ends_with(':')
         || FORMS.is("closing", &words(&first.text));
-    let follows = |next: &&Statement| leads && next.source == first.source && next.block == rest[0].block;
-    let lines: Vec<&str> = rest
+    let block = rest.first().filter(|next| leads && next.shape != Shape::Heading);
+    let block = block.map(|next| (first.source, next.block));
+    let lines = rest
         .iter()
-        .take_while(follows)
-        .map(|next| next.text.as_str())
-        .collect();
-    match lines.is_empty() {
-        true => first.text.clone(),
-        false => format!(
-            "{}: {}",
-            first.text.trim_end_matches([':', ',']),
-            lines.join("; ").replace(".;", ".")
-        ),
+        .take_while(|next| block == Some((next.source, next.block)));
+    let lines: Vec<&str> = lines.map(|next| next.text.as_str()).collect();
+    let (lead, lines) = (first.text.trim_end_matches([':', ',']), lines.join("; "));
+    match lines.as_str() {
+        "" => first.text.clone(),
+        lines => format!("{lead}: {}", lines.replace(".;", ".")),
     }
 }

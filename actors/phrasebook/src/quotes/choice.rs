@@ -6,7 +6,7 @@ use troupe_assistant::documents::quoting::{self, Candidate, SURE_MIN, Shape, Ste
 use troupe_assistant::words::analysis;
 
 use super::candidates::has_own;
-use super::question::{FORMS, Question, begins};
+use super::question::{FORMS, Question, begins, contains};
 use super::values;
 use crate::asking::Ask;
 use crate::matcher::values::moment;
@@ -28,7 +28,7 @@ pub async fn choose(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>)
     if matches!(show, "" | "topic") {
         return best(ask, question, all).await;
     }
-    all.retain(|one| one.missing().is_empty());
+    all.retain(|one| one.missing().is_empty() && (show != "all" || one.own.is_empty() || has_own(one)));
     let is_all = all.len() <= LISTED_MAX;
     let chosen = match show {
         "next" | "last" | "until" => closest_day(&all, show == "last", today),
@@ -46,14 +46,7 @@ pub async fn choose(ask: &Ask<'_>, question: &Question, mut all: Vec<Candidate>)
             all.sort_by_cached_key(day);
             return (all, true);
         }
-        _ => {
-            return (
-                all.into_iter()
-                    .filter(|one| one.own.is_empty() || has_own(one))
-                    .collect(),
-                true,
-            );
-        }
+        _ => return (all, true),
     };
     chosen.map_or((all.clone(), false), |one| (vec![one.clone()], is_all))
 }
@@ -110,8 +103,11 @@ fn accounts_for(one: &Candidate, question: &Question, asks_for_value: bool) -> b
         && 3 * missing.len() <= terms.len()
         && !missing.iter().any(|at| question.firm[*at]);
     let says_more = analysis::terms(&said.text).len() > one.own.iter().filter(|own| **own > SURE_MIN).count();
+    // Many words are synonyms in one trade only.
+    let is_literal = one.own.iter().chain(&one.around).any(|place| *place >= 1.0);
     match said.shape {
         _ if !question.key("has").is_empty() => missing.is_empty(),
+        _ if !is_literal && one.logit < Some(0.0) && !contains("foreign_filler", &said.text) => false,
         Shape::Row => missing.is_empty() && terms.iter().any(|term| term.place_in(&cells) >= SURE_MIN),
         _ => (missing.is_empty() || is_reworded) && says_more && (has_own(one) || asks_for_value),
     }

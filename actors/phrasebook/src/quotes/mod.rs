@@ -14,6 +14,8 @@ mod values;
 mod wording;
 
 use serde_json::json;
+use troupe_assistant::documents::quoting::{IN_DOUBT, weighed};
+use troupe_assistant::responder::Read;
 use troupe_protocol::text::escape_markdown;
 
 use crate::asking::{Ask, Outcome};
@@ -25,8 +27,9 @@ use wording::BY_FORM;
 
 /// Forms that are tried before a message is read word by word.
 const READINGS_MAX: usize = 4;
-/// The share of a question's words from which on a passage is shown as the closest, unless its document is attached.
+/// The share of a question's words, or else the search score, from which on a passage is shown as the closest.
 const CLOSEST_SHARE_MIN: f32 = 0.45;
+const SCORE_MIN: f32 = 0.3;
 const NO_PASSAGE: &str = "I found no passage with the words or the dates of your question.";
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
@@ -37,20 +40,20 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let mut questions: Vec<_> = found.iter().take(READINGS_MAX).map(Question::of_form).collect();
     let is_closed = questions.iter().any(|one| !one.key("else").is_empty());
     questions.extend(Some(Question::of_words(text)).filter(|plain| !is_closed && !plain.terms.is_empty()));
-    let is_request = !is_asked && (changes || begins("request", text));
-    let first = questions
-        .first()
-        .filter(|_| !is_request && text.len() <= READ_BYTES_MAX)?;
+    let first = questions.first()?;
+    if (!is_asked && (changes || begins("request", text))) || text.len() > READ_BYTES_MAX {
+        return None;
+    } else if first.key("show") == "similar" {
+        return similar(ask).await;
+    }
     let attached = ask.attachments().iter().map(|file| file.id.to_string());
-    let refers = !is_attached && !first.key("refers").is_empty();
+    let query = Some(first.key("query")).filter(|query| !query.is_empty());
+    // "When was it sent?" is about the document of the answer before.
+    let refers = !is_attached && query.is_some() && first.key("of").is_empty();
     let documents = match (first.key("name"), ask.memo.own("quotes").filter(|_| refers)) {
         ("", known) => known.unwrap_or_else(|| attached.collect()),
         (name, _) => vec![ask.tools.node.has_document(Some(name)).then(|| name.to_owned())?],
     };
-    if first.key("show") == "similar" {
-        return similar(ask).await;
-    }
-    let query = Some(first.key("query")).filter(|query| !query.is_empty());
     let mut sources = Sources::search(ask, query.unwrap_or(text), &documents).await;
     if first.key("show") == "beginning" {
         return wording::beginning(sources).filter(|_| !documents.is_empty());
@@ -69,16 +72,20 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
         let Some(best) = quoted.first() else { continue };
         let is_near = best.share() >= CLOSEST_SHARE_MIN || best.logit > Some(0.0) || best.own.is_empty();
         if is_sure || ((is_near || is_attached || abroad.is_some()) && is_question && !changes) {
-            let reason = abroad.filter(|_| !is_sure);
-            return Some(wording::quoted(ask, question, quoted, is_sure, &sources, reason));
+            let doubt = abroad.as_deref().unwrap_or(IN_DOUBT);
+            let doubt = if is_sure { "" } else { doubt };
+            return Some(wording::quoted(ask, question, &quoted, &sources, doubt));
         }
     }
+    // A multilingual embedding model finds a passage without a word of the question.
+    let by_meaning = sources.passages.first().filter(|found| found.score >= SCORE_MIN);
+    if let Some((reason, _)) = abroad.as_ref().zip(by_meaning) {
+        let opening = weighed(&[], sources.statements.iter().take(1).cloned().collect());
+        return Some(wording::quoted(ask, first, &opening, &sources, reason));
+    }
     let nothing = ((is_attached || is_closed) && abroad.is_none()).then(|| Outcome::declined(NO_PASSAGE));
-    sources
-        .unread
-        .filter(|_| is_question)
-        .map(Outcome::from)
-        .or(nothing)
+    let unread = sources.unread.filter(|_| is_question);
+    unread.map(Outcome::from).or(nothing)
 }
 
 /// The pictures that look like the attached one.
@@ -86,10 +93,7 @@ async fn similar(ask: &Ask<'_>) -> Option<Outcome> {
     let mut attached = ask.attachments().iter();
     let picture = attached.rfind(|file| file.media_type.starts_with("image/"))?;
     let tool = ask.tools.built_in("find_similar_pictures")?;
-    Some(
-        match ask.tools.read(&tool, &[(&["picture"], json!(picture.id))]).await {
-            Ok(read) => Outcome::said(escape_markdown(read.text())).from_sources([read], BY_FORM),
-            Err(unread) => unread.into(),
-        },
-    )
+    let read = ask.tools.read(&tool, &[(&["picture"], json!(picture.id))]).await;
+    let said = |read: Read| Outcome::said(escape_markdown(read.text())).from_sources([read], BY_FORM);
+    Some(read.map_or_else(Outcome::from, said))
 }

@@ -33,6 +33,9 @@ impl Question {
         let keys = found.recipe.iter();
         let keys = keys.filter_map(|(key, template)| Some((key.clone(), fill(template)?)));
         let mut recipe: Recipe = keys.collect();
+        for slot in ["name", "which", "page"] {
+            recipe.extend(found.value(slot).map(|value| (slot.into(), value.into())));
+        }
         // The value of a period would be only its first day.
         recipe.extend(found.text("when").map(|when| ("when".into(), when.into())));
         let seek = Self::of_words(recipe.get("seek").map_or("", String::as_str));

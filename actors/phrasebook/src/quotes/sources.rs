@@ -6,6 +6,7 @@ use troupe_assistant::documents::quoting::{self, Shape, Statement, Stems, Term};
 use troupe_assistant::responder::Read;
 use troupe_protocol::document::FoundPassage;
 
+use super::question::begins;
 use crate::asking::{Ask, Thing, Unread};
 use crate::files::folders::{self, File};
 use crate::notes;
@@ -32,12 +33,9 @@ impl Sources {
         let Some(tool) = ask.tools.built_in("search_documents").filter(|_| may_find) else {
             return sources;
         };
-        let (query, ids, limit) = (json!(query), json!(documents), json!(PASSAGES_MAX));
-        let values = [
-            (&["query"][..], query),
-            (&["documents"], ids),
-            (&["limit"], limit),
-        ];
+        let names: [&[&str]; 3] = [&["query"], &["documents"], &["limit"]];
+        let values = [json!(query), json!(documents), json!(PASSAGES_MAX)];
+        let values: Vec<_> = names.into_iter().zip(values).collect();
         match ask.tools.read(&tool, &values).await {
             Ok(read) => {
                 let passages = Vec::deserialize(&read.result["structuredContent"]["passages"]);
@@ -84,9 +82,11 @@ impl Sources {
         let alone = first.filter(|first| said.get(1).is_some_and(|next| next.block != first.block));
         let title = alone.map(|first| first.text.clone());
         let title = title.filter(|text| text.len() <= TITLE_BYTES_MAX && !text.ends_with(['.', ',']));
+        let date = said.iter().take(5).find(|line| begins("date_line", &line.text));
+        let context = [title, date.map(|line| line.text.clone())].map(Option::unwrap_or_default);
         for statement in &mut said {
             statement.source = self.all.len();
-            statement.context += &format!(" {}", title.as_deref().unwrap_or_default());
+            statement.context = format!("{} {}", statement.context, context.join(" "));
         }
         self.statements.extend(said);
         self.all.push(source);

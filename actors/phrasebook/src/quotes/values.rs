@@ -24,24 +24,21 @@ fn days(text: &str) -> Vec<Moment> {
 /// The dates of a statement, or else of its closest heading or its context. One without a year, or a birthday, is the first such day
 /// since `from`.
 pub fn dates(said: &Statement, from: Date) -> Vec<Date> {
-    let texts = [
-        [said.context.replace('_', " ")].as_slice(),
-        &said.headings,
-        &[said.shortened()],
-    ]
-    .concat();
+    let mut texts = vec![said.context.replace('_', " ")];
+    texts.extend(said.headings.iter().cloned().chain([said.shortened()]));
     let of_text = |text: &String| {
         let date = |day: Moment| {
             let date = day.first_day();
             let is_once = text[day.span].contains(&date.year().to_string());
             let in_year = |later: i16| date.checked_add((from.year() - date.year() + later).years()).ok();
             let coming = (0..2).filter_map(in_year).find(|date| *date >= from);
-            let recurs = !is_once || contains("yearly", &texts.join(" "));
+            let recurs = !is_once || contains("yearly", &texts.join(" ").replace(['.', '/'], " "));
             coming.filter(|_| recurs).unwrap_or(date)
         };
         days(text).into_iter().map(date).collect::<Vec<_>>()
     };
-    let mut dates = texts.iter().rev().map(of_text);
+    let dated = texts.iter().filter(|text| text.contains(char::is_numeric));
+    let mut dates = dated.rev().map(of_text);
     dates.find(|dates| !dates.is_empty()).unwrap_or_default()
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use troupe_assistant::documents::quoting::{self, Candidate, IN_DOUBT, SURE_MIN, Stems};
+use troupe_assistant::documents::quoting::{self, Candidate, IN_DOUBT, SURE_MIN, Stems, Term};
 use troupe_protocol::text::escape_markdown;
 
 use super::choice::{self, LISTED_MAX};
@@ -28,18 +28,14 @@ pub fn beginning(sources: Sources) -> Option<Outcome> {
 
 /// The only short file that has all terms, and the last of them in its name or its title.
 pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
-    let subject = question
-        .terms
-        .last()
-        .filter(|_| question.key("show") == "whole")?;
+    let (terms, is_asked) = (&question.terms, question.key("show") == "whole");
+    let subject = terms.last().filter(|_| is_asked)?;
     let mut files = sources.all.iter().filter(|(name, read, file)| {
         let (text, title) = (read.text(), read.text().lines().next().unwrap_or_default());
-        let has = |text: &str, term: &quoting::Term| {
-            term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN
-        };
-        let is_short =
-            file.as_ref().is_some_and(|file| file.kind == ThingKind::File) && text.len() <= WHOLE_BYTES_MAX;
-        is_short && has(title, subject) && question.terms.iter().all(|term| has(text, term))
+        let has = |text, term: &Term| term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN;
+        let is_file = file.as_ref().is_some_and(|file| file.kind == ThingKind::File);
+        let is_about = is_file && text.len() <= WHOLE_BYTES_MAX && has(title, subject);
+        is_about && terms.iter().all(|term| has(text, term))
     });
     let (name, read, file) = files.next().filter(|_| files.next().is_none())?;
     let text = escape_markdown(&format!("{name} says:\n{}", read.text().trim())).replace('\n', "  \n> ");
@@ -47,29 +43,21 @@ pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
     Some(outcome.noting(|memo| memo.things.extend(file.clone())))
 }
 
-/// `reason`: why a message in another language is declined.
-pub fn quoted(
-    ask: &Ask<'_>,
-    question: &Question,
-    all: Vec<Candidate>,
-    is_sure: bool,
-    sources: &Sources,
-    reason: Option<String>,
-) -> Outcome {
+/// `doubt`: what precedes statements that may not be the answer. With another text than [`IN_DOUBT`], the message is declined.
+pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sources, doubt: &str) -> Outcome {
     let (mut cited, mut reads, mut memo) = (BTreeMap::new(), Vec::new(), Memo::default());
-    let (mut lines, today) = (Vec::new(), ask.sentence.now.date());
-    lines.extend((!is_sure).then(|| reason.clone().unwrap_or_else(|| IN_DOUBT.to_owned())));
+    let (mut lines, today) = (vec![doubt.to_owned()], ask.sentence.now.date());
     ask.sentence.whole().clone_into(&mut memo.question);
-    if let ([only], true) = (all.as_slice(), is_sure) {
+    if let ([only], "") = (all, doubt) {
         let (said, mut amounts) = (&only.statement, values::amounts(&only.statement.text));
         (memo.quote, memo.fields) = (Some(said.shortened()), said.fields.clone());
-        memo.date =
-            choice::day(only, question.key("show") == "last", today).or(choice::day(only, true, today));
+        let day = |is_past| choice::day(only, is_past, today);
+        memo.date = day(asked.key("show") == "last").or(day(true));
         memo.amount = amounts.pop().filter(|_| amounts.is_empty()).map(|(value, unit)| {
             let unit = unit.split(' ').next().filter(|unit| begins("unit", unit));
             unit.map_or(value.clone(), |unit| format!("{value} {unit}"))
         });
-        if let Some(date) = memo.date.filter(|_| question.key("show") == "until") {
+        if let Some(date) = memo.date.filter(|_| asked.key("show") == "until") {
             let days = (date - today).get_days();
             let amount = format!("{days} {}", if days == 1 { "day" } else { "days" });
             lines.push(format!("{amount} until {}.", date.strftime("%A, %-d %B %Y")));
@@ -88,20 +76,21 @@ pub fn quoted(
             let place = [std::slice::from_ref(name), &said.headings].concat();
             lines.push(format!("{text} ({})", escape_markdown(&place.join(" › "))));
         }
-        memo.things
-            .extend(file.clone().filter(|file| !memo.things.contains(file)));
+        let file = file.clone().filter(|file| !memo.things.contains(file));
+        memo.things.extend(file);
         reads.extend((!reads.contains(read)).then(|| read.clone()));
     }
     lines.extend((all.len() > LISTED_MAX).then(|| format!("There are {} more.", all.len() - LISTED_MAX)));
-    let confidence = match all.as_slice() {
-        _ if !is_sure => CLOSEST,
+    let confidence = match all {
+        _ if !doubt.is_empty() => CLOSEST,
         [only] => only.confidence().max(BY_FORM),
         _ => WITH_RIVAL,
     };
     lines.push(cited.into_values().collect::<Vec<_>>().join("\n"));
-    let text = lines.join("\n\n").trim_end().to_owned();
-    let outcome = reason.map_or_else(|| Outcome::said(&text), |_| Outcome::declined(&text));
-    outcome
-        .from_sources(reads, confidence)
-        .noting(|kept| *kept = memo)
+    let outcome = match (doubt, lines.join("\n\n")) {
+        ("" | IN_DOUBT, text) => Outcome::said(text.trim()),
+        (_, text) => Outcome::declined(text.trim()),
+    };
+    let memo = Some(memo);
+    Outcome { memo, ..outcome }.from_sources(reads, confidence)
 }
