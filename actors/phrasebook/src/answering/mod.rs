@@ -1,33 +1,97 @@
 //! The order in which subjects get a message.
+//!
+//! # Layout
+//! - `follow_ups`: their forms; `completion`: the full question behind "and in Paris?"; `details`: a value of the last answer
+//! - `several`: several questions in one message
+//! - `declining`: what is said when nothing is understood
 
-use crate::asking::{Ask, Outcome};
+mod completion;
+mod declining;
+mod details;
+mod follow_ups;
+mod several;
+
+use troupe_assistant::responder::Response;
+
+use crate::asking::{Ask, Memo, Outcome};
 use crate::routing::planner::Planner;
 use crate::{databases, dates, files, git, notes, quotes, routing, sums, tables, talk};
 
-pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Outcome {
-    let outcome = match by_form(ask).await {
+pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, has_model: bool) -> Outcome {
+    let outcome = match by_form(ask, planner).await {
         Some(outcome) => Some(outcome),
-        None => by_search(ask, planner).await,
+        None => match of_several(ask, planner).await {
+            Some(outcome) => Some(outcome),
+            None => without_form(ask, planner).await,
+        },
     };
-    let mut outcome = outcome.unwrap_or_else(|| Outcome::declined("I did not understand this sentence."));
-    if let Some(memo) = outcome.memo.as_mut().filter(|memo| memo.question.is_empty()) {
-        ask.sentence.whole().clone_into(&mut memo.question);
+    declining::explained(outcome, ask, has_model)
+}
+
+async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+    let (mut answers, mut memo): (Vec<_>, Memo) = (Vec::new(), ask.memo.clone());
+    for question in several::questions(&ask.sentence) {
+        let part = Ask {
+            memo: &memo,
+            ..ask.with(question)
+        };
+        let outcome = match by_form(&part, planner).await {
+            Some(outcome) => Some(outcome),
+            None => without_form(&part, planner).await,
+        };
+        memo = outcome
+            .as_ref()
+            .and_then(|outcome| outcome.memo.clone())
+            .unwrap_or(memo);
+        answers.push((question, outcome));
     }
-    outcome
+    several::joined(answers, memo, ask).await
+}
+
+/// A follow-up, or else a search.
+async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+    let is_fresh = ask.has_new_attachments();
+    if let Some(outcome) = details::answer(ask).filter(|_| !is_fresh) {
+        return Some(outcome);
+    }
+    if let Some(completed) = completion::completed(ask).filter(|_| !is_fresh) {
+        let ask = ask.with(&completed.question);
+        let outcome = match by_form(&ask, planner).await {
+            Some(outcome) => Some(outcome),
+            None => by_search(&ask, planner).await,
+        };
+        if let Some(mut outcome) = outcome {
+            match (&mut outcome.response, completed.note) {
+                (Response::Ended(ending), Some(note)) => ending.text += &format!("\n\n(Note: {note}.)"),
+                (Response::Calls { planned, .. }, note) => planned.iter_mut().take(1).for_each(|call| {
+                    call.note = [call.note.take(), note.clone()]
+                        .into_iter()
+                        .flatten()
+                        .reduce(|one, other| one + "; " + &other);
+                }),
+                _ => {}
+            }
+            return Some(outcome);
+        }
+    }
+    by_search(ask, planner).await
 }
 
 /// The subjects whose sentences have fixed forms. They read with tools only after a pattern has matched.
-async fn by_form(ask: &Ask<'_>) -> Option<Outcome> {
+async fn by_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
     macro_rules! first_of {
         ($($subject:expr),*) => {$(
             if let Some(outcome) = Box::pin($subject).await {
-                return Some(outcome);
+                return Some(asked(outcome, ask));
             }
         )*};
     }
-    first_of!(talk::answer(ask), sums::answer(ask), dates::answer(ask), async {
-        routing::reply(ask)
-    });
+    first_of!(
+        talk::answer(ask),
+        sums::answer(ask),
+        dates::answer(ask),
+        routing::reply(ask, planner)
+    );
     first_of!(
         git::answer(ask),
         files::answer(ask),
@@ -41,10 +105,10 @@ async fn by_form(ask: &Ask<'_>) -> Option<Outcome> {
 async fn by_search(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
     let routed = Box::pin(routing::answer(ask, planner)).await;
     if routed.as_ref().is_some_and(|routed| routed.is_certain) {
-        return routed.map(|routed| routed.outcome);
+        return routed.map(|routed| asked(routed.outcome, ask));
     }
     if let Some(outcome) = Box::pin(tables::answer(ask)).await {
-        return Some(outcome);
+        return Some(asked(outcome, ask));
     }
     let found = [
         Box::pin(quotes::answer(ask)).await,
@@ -52,4 +116,13 @@ async fn by_search(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
     ];
     let sure = found.iter().flatten().find(|outcome| outcome.is_sure()).cloned();
     sure.or(found.into_iter().flatten().next())
+        .map(|outcome| asked(outcome, ask))
+}
+
+/// Notes the question that follow-ups change, unless the subject has.
+fn asked(mut outcome: Outcome, ask: &Ask<'_>) -> Outcome {
+    if let Some(memo) = outcome.memo.as_mut().filter(|memo| memo.question.is_empty()) {
+        ask.sentence.whole().clone_into(&mut memo.question);
+    }
+    outcome
 }

@@ -1,0 +1,87 @@
+//! Questions for a value of the last answer: "in which room?"
+
+use troupe_assistant::words::{analysis, thesaurus};
+use troupe_protocol::text::{counted, escape_markdown};
+
+use super::follow_ups::{FORMS, Recipe};
+use crate::asking::{Ask, Memo, Outcome};
+use crate::english::moment;
+
+pub fn answer(ask: &Ask<'_>) -> Option<Outcome> {
+    let Ask { memo, sentence, .. } = ask;
+    FORMS.matching(sentence).iter().find_map(|found| {
+        let text = match found.recipe {
+            Recipe::Time => time(memo)?,
+            Recipe::Field => field(found.text("field")?, memo)?,
+            Recipe::Weekday => memo.date?.strftime("%-d %B %Y is a %A.").to_string(),
+            Recipe::Days => {
+                let days = sentence.now.date().until(memo.date?).ok()?.get_days();
+                let (date, length) = (
+                    memo.date?.strftime("%-d %B %Y"),
+                    counted(days.unsigned_abs() as usize, "day"),
+                );
+                match days {
+                    0 => format!("{date} is today."),
+                    1.. => format!("{date} is in {length}."),
+                    _ => format!("{date} was {length} ago."),
+                }
+            }
+            Recipe::Correction | Recipe::Other | Recipe::Bare => return None,
+        };
+        Some(Outcome::aside(text))
+    })
+}
+
+/// The only time of day, or the only two.
+fn time(memo: &Memo) -> Option<String> {
+    let values = memo.fields.iter().map(|(_, value)| value.as_str());
+    let text = values
+        .map(str::to_owned)
+        .reduce(|one, other| one + "; " + &other)
+        .or(memo.quote.clone())?;
+    let times: Vec<&str> = moment::clock_times(&text)
+        .into_iter()
+        .filter_map(|time| text.get(time.span))
+        .collect();
+    (1..=2)
+        .contains(&times.len())
+        .then(|| format!("At {}.", escape_markdown(&times.join(" and "))))
+}
+
+/// The one column that has all these words, or a quoted name such as "room 4".
+fn field(words: &str, memo: &Memo) -> Option<String> {
+    let wanted = analysis::terms(words);
+    let is_alike = |one: &String, other: &String| {
+        one == other || thesaurus::synonyms(one).iter().any(|known| known == other)
+    };
+    let has_all = |all: &[String], some: &[String]| {
+        !some.is_empty() && some.iter().all(|term| all.iter().any(|own| is_alike(term, own)))
+    };
+    // "Phone" is the column for "phone number", but not for "phone bill".
+    let essential = wanted
+        .strip_suffix(&["number".to_owned()])
+        .filter(|rest| !rest.is_empty())
+        .unwrap_or(&wanted);
+    let mut named = memo
+        .fields
+        .iter()
+        .filter(|(name, _)| has_all(&analysis::terms(name), essential));
+    if let (Some((name, value)), None) = (named.next(), named.next()) {
+        return Some(escape_markdown(&format!("{name}: {value}")));
+    }
+    let quoted: Vec<&str> = memo
+        .quote
+        .as_ref()?
+        .split_whitespace()
+        .map(|word| word.trim_matches(|sign: char| !sign.is_alphanumeric()))
+        .collect();
+    let is_label = |word: &str| word.starts_with(|first: char| first.is_numeric() || first.is_uppercase());
+    let mut named = quoted
+        .windows(2)
+        .filter(|pair| analysis::terms(pair[0]) == wanted && is_label(pair[1]));
+    let name = named.next().filter(|_| named.next().is_none())?.join(" ");
+    Some(format!(
+        "{}.",
+        escape_markdown(&troupe_assistant::tools::results::capitalised(&name))
+    ))
+}
