@@ -11,12 +11,13 @@ fn root() -> PathBuf {
 }
 
 /// The crates of the actors, and the crate that puts them together.
-const ACTORS: [&str; 7] = [
+const ACTORS: [&str; 8] = [
     "actors",
     "actors/assistant",
     "actors/cluster",
     "actors/gateway",
     "actors/models",
+    "actors/phrasebook",
     "actors/runtime",
     "actors/telemetry",
 ];
@@ -147,6 +148,97 @@ fn the_actors_know_nothing_of_http_servers() {
             &["axum::", "hyper::server", "hyper::service"],
             "HTTP servers are the business of node",
         );
+    }
+}
+
+#[test]
+fn the_phrasebook_only_responds() {
+    assert!(!dependencies("actors/assistant").contains(&"troupe-phrasebook".to_owned()));
+    let dependencies = dependencies("actors/phrasebook");
+    for forbidden in [
+        "tokio",
+        "reqwest",
+        "troupe-runtime",
+        "troupe-gateway",
+        "troupe-cluster",
+    ] {
+        assert!(
+            !dependencies.contains(&forbidden.to_owned()),
+            "the phrasebook depends on {forbidden}"
+        );
+    }
+    let io = [
+        "std::net",
+        "std::process",
+        "std::env",
+        "fs::read",
+        "fs::write",
+        "troupe_assistant::conversation",
+        "Handle",
+    ];
+    assert_absent(
+        "actors/phrasebook/src",
+        &io,
+        "the phrasebook has no actor, store or I/O",
+    );
+}
+
+/// Rules grow one failing sentence at a time unless something stops them. Free wording is the job of a language model.
+#[test]
+fn the_assistant_and_the_phrasebook_stay_small() {
+    for (folder, lines_max) in [
+        ("actors/assistant/src", 42_000),
+        ("actors/phrasebook/src", 20_000),
+    ] {
+        let sources = sources(folder);
+        let text = |path| fs::read_to_string(path).expect("a readable file");
+        let before_tests = |text: String| {
+            text.split("#[cfg(test)]\nmod tests {")
+                .next()
+                .map_or(0, |code| code.lines().count())
+        };
+        let lines: usize = sources.iter().map(|(path, _)| before_tests(text(path))).sum();
+        assert!(lines <= lines_max, "{folder} has {lines} lines");
+        for (path, _) in &sources {
+            let beside = sources
+                .iter()
+                .filter(|(other, _)| other.parent() == path.parent());
+            assert!(
+                beside.count() <= 26,
+                "the folder of {} wants subfolders",
+                path.display()
+            );
+        }
+    }
+    let data = fs::read_dir(root().join("actors/phrasebook/sentences"))
+        .expect("a folder")
+        .flatten();
+    let lines: usize = data
+        .map(|file| fs::read_to_string(file.path()).expect("a text").lines().count())
+        .sum();
+    assert!(lines <= 4_000, "the sentences have {lines} lines");
+}
+
+#[test]
+fn modules_of_the_assistant_and_the_phrasebook_use_only_those_below_them() {
+    let assistant = "words tools chat router screen responder documents conversation builtin";
+    let phrasebook = "english matcher asking results talk sums dates files notes git screen tables databases quotes routing answering";
+    for (folder, order) in [
+        ("actors/assistant/src", assistant),
+        ("actors/phrasebook/src", phrasebook),
+    ] {
+        let order: Vec<&str> = order.split(' ').collect();
+        for (path, code) in sources(folder) {
+            let relative = path
+                .strip_prefix(root().join(folder))
+                .expect("a path in the folder");
+            let module = relative.with_extension("");
+            let above = order.iter().skip_while(|name| !module.starts_with(name)).skip(1);
+            for name in above {
+                let uses = without_comments(&code).contains(&format!("crate::{name}"));
+                assert!(!uses, "{} uses {name}, which is above it", path.display());
+            }
+        }
     }
 }
 

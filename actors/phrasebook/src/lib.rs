@@ -139,3 +139,6 @@ impl Responder for Phrasebook {
         }))
     }
 }
+
+#[cfg(test)]
+mod tests;

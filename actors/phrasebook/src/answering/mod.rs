@@ -18,7 +18,7 @@ use crate::routing::planner::Planner;
 use crate::{databases, dates, files, git, notes, quotes, routing, sums, tables, talk};
 
 pub async fn answer(ask: &Ask<'_>, planner: &dyn Planner, has_model: bool) -> Outcome {
-    let outcome = match by_form(ask, planner).await {
+    let outcome = match by_form(ask).await {
         Some(outcome) => Some(outcome),
         None => match of_several(ask, planner).await {
             Some(outcome) => Some(outcome),
@@ -35,7 +35,7 @@ async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
             memo: &memo,
             ..ask.with(question)
         };
-        let outcome = match by_form(&part, planner).await {
+        let outcome = match by_form(&part).await {
             Some(outcome) => Some(outcome),
             None => without_form(&part, planner).await,
         };
@@ -56,7 +56,7 @@ async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
     }
     if let Some(completed) = completion::completed(ask).filter(|_| !is_fresh) {
         let ask = ask.with(&completed.question);
-        let outcome = match by_form(&ask, planner).await {
+        let outcome = match by_form(&ask).await {
             Some(outcome) => Some(outcome),
             None => by_search(&ask, planner).await,
         };
@@ -78,7 +78,7 @@ async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
 }
 
 /// The subjects whose sentences have fixed forms. They read with tools only after a pattern has matched.
-async fn by_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
+async fn by_form(ask: &Ask<'_>) -> Option<Outcome> {
     macro_rules! first_of {
         ($($subject:expr),*) => {$(
             if let Some(outcome) = Box::pin($subject).await {
@@ -86,12 +86,9 @@ async fn by_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
             }
         )*};
     }
-    first_of!(
-        talk::answer(ask),
-        sums::answer(ask),
-        dates::answer(ask),
-        routing::reply(ask, planner)
-    );
+    first_of!(talk::answer(ask), sums::answer(ask), dates::answer(ask), async {
+        routing::reply(ask)
+    });
     first_of!(
         git::answer(ask),
         files::answer(ask),
