@@ -36,8 +36,19 @@ enum Kind {
 pub fn completed(ask: &Ask<'_>) -> Option<Completed> {
     let before = Sentence::exact(&ask.memo.question, &ask.sentence.now);
     let is_usable = (1..=QUESTION_WORDS_MAX).contains(&before.words.len());
-    let mut forms = FORMS.matching(&ask.sentence).into_iter().filter(|_| is_usable);
-    let changed = forms.find_map(|found| changed(&before, &found, ask));
+    let mut forms = FORMS.matching(&ask.sentence);
+    // The reading that takes most words as its frame: in "no wait, it's 4417", the value does not begin with "wait".
+    forms.retain(|found| is_usable && found.words("new").is_some());
+    let value = |found: &&Found<'_, Recipe>| {
+        (
+            found.words("old").is_none(),
+            found.words("new").map(|words| words.len()),
+        )
+    };
+    let changed = forms
+        .iter()
+        .min_by_key(value)
+        .and_then(|found| changed(&before, found, ask));
     changed.or_else(|| {
         let question = without_pronoun(ask, &before).or_else(|| without_opener(&ask.sentence))?;
         Some(Completed { question, note: None })

@@ -1,5 +1,6 @@
 //! Questions for a value of the last answer: "in which room?"
 
+use jiff::civil::Date;
 use troupe_assistant::words::{analysis, thesaurus};
 use troupe_protocol::text::{counted, escape_markdown};
 
@@ -10,25 +11,39 @@ use crate::english::moment;
 pub fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let Ask { memo, sentence, .. } = ask;
     FORMS.matching(sentence).iter().find_map(|found| {
-        let text = match found.recipe {
-            Recipe::Time => time(memo)?,
-            Recipe::Field => field(found.text("field")?, memo)?,
-            Recipe::Weekday => memo.date?.strftime("%-d %B %Y is a %A.").to_string(),
-            Recipe::Days => {
-                let days = sentence.now.date().until(memo.date?).ok()?.get_days();
-                let (date, length) = (
-                    memo.date?.strftime("%-d %B %Y"),
-                    counted(days.unsigned_abs() as usize, "day"),
-                );
-                match days {
-                    0 => format!("{date} is today."),
-                    1.. => format!("{date} is in {length}."),
-                    _ => format!("{date} was {length} ago."),
-                }
-            }
+        let (text, lacking) = match found.recipe {
+            Recipe::Field => return field(found.text("field")?, memo).map(Outcome::aside),
+            Recipe::Time => (time(memo), "time"),
+            Recipe::Weekday => (
+                memo.date
+                    .map(|date| date.strftime("%-d %B %Y is a %A.").to_string()),
+                "date",
+            ),
+            Recipe::Days => (
+                memo.date.and_then(|date| distance(sentence.now.date(), date)),
+                "date",
+            ),
             Recipe::Correction | Recipe::Other | Recipe::Bare => return None,
         };
-        Some(Outcome::aside(text))
+        let declined = || {
+            Outcome::declined(format!(
+                "I see no single {lacking} in my last answer. Ask the question in full."
+            ))
+        };
+        Some(text.map_or_else(declined, Outcome::aside))
+    })
+}
+
+fn distance(today: Date, date: Date) -> Option<String> {
+    let days = today.until(date).ok()?.get_days();
+    let (date, length) = (
+        date.strftime("%-d %B %Y"),
+        counted(days.unsigned_abs() as usize, "day"),
+    );
+    Some(match days {
+        0 => format!("{date} is today."),
+        1.. => format!("{date} is in {length}."),
+        _ => format!("{date} was {length} ago."),
     })
 }
 
