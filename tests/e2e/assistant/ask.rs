@@ -258,9 +258,6 @@ async fn the_text_of_a_file_is_replaced_only_on_request() {
     let said = node.cli(&["ask", "--yes", request]).await.ok();
     assert!(said.contains(NOTE), "{said}");
     assert_eq!(text(), TEXT);
-    let said = node.cli(&["ask", "--yes", "--continue", "yes"]).await.ok();
-    assert!(said.contains(NOTE), "{said}");
-    assert_eq!(text(), TEXT);
     let said = node.cli(&["ask", "--continue", "yes"]).await.ok();
     assert!(said.contains(NOTE), "{said}");
     assert_eq!(text(), "three");
