@@ -40,11 +40,8 @@ impl<'d> Column<'d> {
         let (name, table, mut samples) = (quoted(&field.name), quoted(&place.0.name), Vec::new());
         if field.parent.is_none() {
             let texts = format!("SELECT DISTINCT substr({name}, 1, 100) FROM {table} WHERE {name} <> ''");
-            let found = place
-                .0
-                .server
-                .select(&format!("{texts} LIMIT {SAMPLES_MAX}"))
-                .await?;
+            let sql = format!("{texts} LIMIT {SAMPLES_MAX}");
+            let found = place.0.server.select(&sql).await?;
             samples.extend(found.rows.iter().flatten().map(plain));
         }
         Ok(Self {

@@ -75,16 +75,13 @@ pub async fn delete(ask: &Ask<'_>, all: &[Place<'_>], words: &Sentence) -> Readi
 /// The value of a flag, a day or a status for a row in this state.
 fn value_for(column: &Column<'_>, state: &Sentence) -> Option<Cell> {
     let is = |rule: &str, text: &String| FORMS.is(rule, &Sentence::exact(text, &state.now));
-    let are_marks = column
-        .samples
-        .iter()
-        .all(|text| is("yes", text) || is("no", text));
+    let is_mark = |text: &String| is("yes", text) || is("no", text);
     let yes = column.samples.iter().find(|text| is("yes", text));
     let text = match column.shape() {
         _ if column.plays("status") => column.known(state.whole())?.clone(),
         Shape::Flag => return Some(("1".to_owned(), "yes".to_owned())),
         Shape::Day => state.now.date().to_string(),
-        Shape::Text if are_marks => yes.map_or("yes", |yes| yes).to_owned(),
+        Shape::Text if column.samples.iter().all(is_mark) => yes.map_or("yes", |yes| yes).to_owned(),
         _ => return None,
     };
     Some((literal(&text), text))

@@ -40,10 +40,10 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     }
     // Other subjects have these forms too, so a database that does not answer is no reason to stop.
     let databases: Vec<_> = database::all(ask.tools).await.into_iter().flatten().collect();
-    let places = databases
-        .iter()
-        .flat_map(|all| all.iter().map(|table| (table, &all[..])));
-    let places: Vec<Place<'_>> = places.collect();
+    let mut places = Vec::new();
+    for all in &databases {
+        places.extend(all.iter().map(|table| (table, &all[..])));
+    }
     for found in readings.iter().take(READINGS_MAX) {
         match read(ask, &places, found).await {
             Ok(outcome) => return Some(outcome),
@@ -58,26 +58,22 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
 async fn read(ask: &Ask<'_>, all: &[Place<'_>], found: &Found<'_, Recipe>) -> Reading {
     let part = |slot: &str| found.part(slot).ok_or(Miss::Unfit);
     let name = found.value("name").unwrap_or_default();
-    let exact = all
-        .iter()
-        .filter(|place| singular(&place.0.name) == singular(name));
+    let is_exact = |place: &&Place<'_>| singular(&place.0.name) == singular(name);
     let others = all.iter().filter(|place| is_synonym(name, &place.0.name));
-    let planned = |place: &Place<'_>, ability, values: &[(&[&str], _)]| {
-        let tool = ask.tools.at(&place.0.server.tool.server, ability)?;
-        Some(call(tool, abilities::arguments(tool, values)?, "a database"))
-    };
-    let calls: Vec<_> = match (found.recipe.does, only(exact).or(only(others))) {
+    let planned =
+        |tool, values: &[(&[&str], _)]| Some(call(tool, abilities::arguments(tool, values)?, "a database"));
+    let calls: Vec<_> = match (
+        found.recipe.does,
+        only(all.iter().filter(is_exact)).or(only(others)),
+    ) {
         (Action::Tables, _) => {
-            let databases = all.iter().filter(|place| place.0.name == place.1[0].name);
-            databases
-                .filter_map(|place| planned(place, Ability::ListTables, &[]))
-                .collect()
+            let listers = ask.tools.all(Ability::ListTables).into_iter();
+            listers.filter_map(|tool| planned(tool, &[])).collect()
         }
-        (Action::Columns, Some(place)) => Vec::from_iter(planned(
-            place,
-            Ability::DescribeTable,
-            &[(TABLE, json!(place.0.name))],
-        )),
+        (Action::Columns, Some((table, _))) => {
+            let tool = ask.tools.at(&table.server.tool.server, Ability::DescribeTable);
+            Vec::from_iter(tool.and_then(|tool| planned(tool, &[(TABLE, json!(table.name))])))
+        }
         (Action::Add, Some(place)) => return new_rows::add(ask, *place, &part("values")?).await,
         (Action::Book, _) => return new_rows::book(ask, all, &part("row")?, found).await,
         (Action::Set, _) => return changes::set(ask, all, &part("row")?, name, &part("value")?).await,

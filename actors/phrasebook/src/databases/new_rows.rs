@@ -9,7 +9,7 @@ use super::forms::Recipe;
 use super::rows::{self, Place};
 use crate::asking::{Ask, Outcome};
 use crate::matcher::{Found, Sentence};
-use crate::tables::schema::{Miss, quoted};
+use crate::tables::schema::{Miss, names, quoted};
 use crate::tables::sources::database::only;
 use crate::tables::sources::words::{is_synonym, plays};
 
@@ -27,8 +27,12 @@ type Part<'d> = (Option<&'d str>, Sentence);
 pub async fn add(ask: &Ask<'_>, place: Place<'_>, words: &Sentence) -> Reading {
     let mut draft = Draft::of(place).await?;
     let mut parts = draft.parts(words);
+    // A model may follow its brand.
+    let mut texts = place.0.fields.iter().filter(|field| field.is_text());
+    let first = texts.find(|field| !field.is_key);
+    let leads = |name: &str| plays(name, "name") || first.is_some_and(|first| first.name == name);
     match (parts.first_mut(), &place.0.label()[..]) {
-        (Some((column @ None, _)), [name]) => *column = Some(&name.name),
+        (Some((column @ None, _)), [name]) if leads(&name.name) => *column = Some(&name.name),
         (Some((column @ None, name)), [forename, surname]) if name.words.len() == 2 => {
             let second = (Some(&*surname.name), name.part(1..2));
             (*column, *name) = (Some(&*forename.name), name.part(0..1));
@@ -179,6 +183,7 @@ fn shows(column: &Column<'_>, words: &Sentence) -> bool {
     match (cells::amount(words), column.shape()) {
         _ if is_phone => column.plays("called_phone"),
         _ if text.contains('@') => column.plays("called_email"),
+        _ if column.plays("place") && names::group("country", text).is_some() => column.plays("country"),
         (Some((_, Some(unit))), _) => column.takes(unit, words),
         (Some(_), _) => is_year && column.plays("year"),
         (_, Shape::Text) => is_town || column.known(text).is_some(),
@@ -197,5 +202,6 @@ fn could_have(column: &Column<'_>, words: &Sentence) -> bool {
     let is_like = |sample: &String| look(sample) == look(words.whole());
     let is_like = column.samples.is_empty() || column.samples.iter().any(is_like);
     let shape = cells::amount(words).map_or(Shape::Text, |_| Shape::Number);
-    column.shape() == shape && is_like && !column.plays("special") && !column.field.is_key
+    let is_misplaced = column.plays("place") && names::group("country", words.whole()).is_some();
+    column.shape() == shape && is_like && !is_misplaced && !column.plays("special") && !column.field.is_key
 }

@@ -28,10 +28,8 @@ impl Row<'_> {
     }
 
     pub fn shown(&self) -> String {
-        let cells = self
-            .1
-            .iter()
-            .filter(|(of, cell)| !of.is_hidden && !cell.is_null());
+        let cells = self.1.iter().filter(|(column, _)| !column.is_hidden);
+        let cells = cells.filter(|(_, cell)| !cell.is_null());
         shown(cells.map(|(column, cell)| (column.name.clone(), plain(cell))))
     }
 }
@@ -60,10 +58,8 @@ pub async fn find<'d>(place: Place<'d>, words: &Sentence, is_by_name: bool) -> R
     let names = relation.fields.iter().map(|field| &*field.name);
     let is_number = |name: &&str| singular(name).replace(&singular(&relation.name), "").trim() == "number";
     let numbered = only(names.filter(is_number)).or(relation.key());
-    let condition = match only(&wanted)
-        .and_then(|word| word.parse::<u64>().ok())
-        .zip(numbered)
-    {
+    let number = only(&wanted).and_then(|word| word.parse::<u64>().ok());
+    let condition = match number.zip(numbered) {
         Some((number, key)) if !named.is_empty() => format!("{} = {number}", quoted(key)),
         _ if !(1..=WORDS_MAX).contains(&wanted.len()) => return Ok(Vec::new()),
         _ if is_by_name && named.is_empty() => {

@@ -124,7 +124,8 @@ impl Reader<'_> {
     /// "Kiel and Riga" are two values of one column, and "Lund Ada" is one.
     fn join_values(&mut self) {
         for at in (1..self.found.tokens.len()).rev() {
-            let Some(first) = self.before(at, "and or") else {
+            // A join may have removed this token.
+            let Some(first) = self.found.tokens.get(at).and_then(|_| self.before(at, "and or")) else {
                 continue;
             };
             let is_one_name = self.behind(first) == Some(at);

@@ -115,8 +115,10 @@ pub fn joined<'a>(
                 let label: Vec<_> = parent.label().iter().map(part).collect();
                 if !label.is_empty() {
                     let label = format!("nullif(trim({}), '')", label.join(" || ' ' || "));
-                    add(label, &role, false, depth > 0 && gained == 0);
-                    is_resolved = field.is_number() && !asked.has("id");
+                    let mut name = role.clone();
+                    name.extend(role.eq_ignore_ascii_case(&field.name).then_some(" name"));
+                    add(label, &name, false, depth > 0 && gained == 0);
+                    is_resolved = !asked.has("id") && words_of(child, field) == asked.in_name(&field.name);
                 }
                 tables.push((parent, depth + 1, role));
             }

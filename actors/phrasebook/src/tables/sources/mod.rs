@@ -18,11 +18,8 @@ const TABLES_MAX: usize = 4;
 /// The tables of databases and the CSV files that have most words of the question. An error only if there are none.
 pub async fn tables<'a>(ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
     let (sentence, asked) = (&ask.sentence, words::Asked::of(ask.sentence.whole()));
-    if let Some(at) = sentence
-        .words
-        .iter()
-        .position(|word| sheets::is_sheet(&word.lower))
-    {
+    let mut words = sentence.words.iter();
+    if let Some(at) = words.position(|word| sheets::is_sheet(&word.lower)) {
         return sheets::tables(ask.tools, &asked, Some(sentence.written(at..at + 1)), 0).await;
     }
     let (mut ranked, mut unread) = (Vec::new(), None);

@@ -42,9 +42,8 @@ impl Sheet<'_> {
 }
 
 pub fn is_sheet(name: &str) -> bool {
-    [".csv", ".tsv"]
-        .iter()
-        .any(|end| name.to_lowercase().ends_with(end))
+    let name = name.to_lowercase();
+    name.ends_with(".csv") || name.ends_with(".tsv")
 }
 
 /// The file with this name, or else those with most words of the question, at least `words_min`.
@@ -56,6 +55,10 @@ pub async fn tables<'a>(
 ) -> Result<Vec<Table<'a>>, Unread> {
     let listing = folders::list(tools).await;
     let mut files: Vec<&File> = name.map_or_else(|| listing.files().collect(), |name| listing.named(name));
+    if files.is_empty() {
+        // The name may have spaces.
+        files.extend(listing.files().filter(|file| asked.has(file.own_name())));
+    }
     files.retain(|file| is_sheet(&file.path) && (name.is_some() || file.is_text()));
     files.sort_by_key(|file| Reverse(asked.in_name(&file.name).count_ones()));
     files.truncate(FILES_MAX);
