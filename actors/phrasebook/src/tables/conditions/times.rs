@@ -236,9 +236,10 @@ impl Time {
         let ends =
             day(&table.columns[date].range[0]).zip(day(&table.columns[hints.until.unwrap_or(date)].range[1]));
         let is_of_months = matches!(self.ends[0].days, Days::Months(..));
-        let Some((first, last)) =
-            ends.filter(|_| self.year().is_none() && (is_of_months || hints.until.is_none()))
-        else {
+        // For rows that last, a range of days is the next one, and so is a day on which something shall be free.
+        let is_one_day = self.days(2000).is_some_and(|days| days.first == days.last);
+        let is_in_table = is_of_months || hints.until.is_none() || (is_one_day && !hints.keeps_period);
+        let Some((first, last)) = ends.filter(|_| self.year().is_none() && is_in_table) else {
             return self.by_tense(sentence).ok_or(Miss::Unfit);
         };
         let overlaps = |year: &i16| {

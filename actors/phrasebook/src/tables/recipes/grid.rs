@@ -147,6 +147,19 @@ async fn legend(ask: &Ask<'_>, table: &Table<'_>) -> Result<String, Miss> {
         .replace(['\\', '*'], ""))
 }
 
+/// What a legend says about a code. In the title of a CSV file, its entries have lost their commas.
+fn explained<'l>(legend: &'l str, code: &str) -> Option<&'l str> {
+    let is_end = |letter: char| ",;()|\n".contains(letter);
+    let mut entries = legend.match_indices('=').map(|(at, _)| legend.split_at(at));
+    let is_gap = |letter: char| letter == ' ' || is_end(letter);
+    let (_, rest) = entries.find(|(left, _)| left.trim_end().rsplit(is_gap).next() == Some(code))?;
+    let rest = rest[1..].split(is_end).next()?;
+    match rest.split_once('=') {
+        Some((meaning, _)) => Some(meaning.trim().rsplit_once(' ')?.0),
+        None => Some(rest.trim()),
+    }
+}
+
 /// The rows of a grid whose marks this list explains.
 pub async fn rows<'a>(list: &str, ask: &Ask<'_>, table: &Table<'a>) -> Result<Table<'a>, Miss> {
     let cells = cells(table, ask).filter(|cells| (2..=DAYS_MAX as usize).contains(&cells.len()));
@@ -158,10 +171,8 @@ pub async fn rows<'a>(list: &str, ask: &Ask<'_>, table: &Table<'a>) -> Result<Ta
     let (codes, legend) = (distinct(table, "code", &cells).await?, legend(ask, table).await?);
     let (mut marks, mut kinds, mut known) = (String::new(), String::new(), Vec::new());
     for code in &codes {
-        let entries = legend.split([',', ';', '(', ')', '|', '\n']);
-        let mut entries = entries.filter_map(|entry| entry.split_once('='));
-        let entry = entries.find(|(left, _)| left.split_whitespace().last() == Some(code));
-        let meaning = entry.map_or(&**code, |(_, meaning)| meaning.trim());
+        let entry = explained(&legend, code);
+        let meaning = entry.unwrap_or(code);
         let words = Sentence::exact(meaning, &ask.sentence.now);
         let kind = (0..words.words.len()).find_map(|at| Some(FORMS.entry(list, &words, at)?.0));
         // Hours such as "9–17", and whatever else the legend of a rota explains

@@ -9,6 +9,7 @@
 //! | `keeps_period` | The time selects no rows; templates have it as `{first}` and `{last}` |
 //! | `grid` | The table is a grid of people and days, and this list explains its marks |
 //! | `of_list` | The conditions in the question are about another table, such as the list of all rooms |
+//! | `implies` | Names of columns by which the table is found among those of servers |
 //! | `select`, `answers` | A statement with one row, and its wordings. The first whose values are not `NULL` is used |
 //! | `order` | The rows are listed, in this order |
 //!
@@ -37,9 +38,10 @@ const READINGS_MAX: usize = 32;
 /// A recipe fits better than anything that the general translator finds.
 const FIT: i32 = 20;
 
-/// Whether a pattern matches.
-pub fn may_fit(sentence: &Sentence) -> bool {
-    !readings(sentence).is_empty()
+/// Names of columns that a question is about without saying so: "stock" for "what are we running low on?"
+pub fn implied(sentence: &Sentence) -> String {
+    let mut names = readings(sentence).into_iter().map(|found| &found.recipe.implies);
+    names.find(|names| !names.is_empty()).cloned().unwrap_or_default()
 }
 
 pub async fn answer(ask: &Ask<'_>, table: &Table<'_>, others: &[Table<'_>]) -> Attempt {
@@ -69,7 +71,8 @@ fn readings(sentence: &Sentence) -> Vec<Found<'_, Recipe>> {
     // In "not overdue", the translator would apply "not" to whatever comes next.
     let is_joint = |at: usize| FORMS.is("joint", &sentence.part(at..at + 1));
     all.retain(|found| free(found).all(|words| !is_joint(words.end - 1)));
-    all.sort_by_key(|found| free(found).flatten().count());
+    let open = |found: &Found<'_, Recipe>| ["a", "b", "x", "y"].map(|slot| found.words(slot));
+    all.sort_by_key(|found| open(found).into_iter().flatten().flatten().count());
     all
 }
 

@@ -24,6 +24,7 @@ pub struct Terms {
 #[serde(default)]
 pub struct Recipe {
     pub grid: Option<String>,
+    pub implies: String,
     pub of_list: bool,
     pub unless: Vec<String>,
     #[serde(rename = "where")]

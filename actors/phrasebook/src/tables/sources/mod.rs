@@ -10,6 +10,7 @@ mod sheets;
 pub mod words;
 
 use crate::asking::{Ask, Unread};
+use crate::tables::recipes;
 use crate::tables::schema::Table;
 
 /// Tables of databases that are tried.
@@ -17,7 +18,8 @@ const TABLES_MAX: usize = 4;
 
 /// The tables of databases and the CSV files that have most words of the question. An error only if there are none.
 pub async fn tables<'a>(ask: &'a Ask<'a>) -> Result<Vec<Table<'a>>, Unread> {
-    let (sentence, asked) = (&ask.sentence, words::Asked::of(ask.sentence.whole()));
+    let sentence = &ask.sentence;
+    let asked = words::Asked::of(&format!("{} {}", sentence.whole(), recipes::implied(sentence)));
     let mut words = sentence.words.iter();
     if let Some(at) = words.position(|word| sheets::is_sheet(&word.lower)) {
         return sheets::tables(ask.tools, &asked, Some(sentence.written(at..at + 1)), 0).await;
