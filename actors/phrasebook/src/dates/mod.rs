@@ -12,8 +12,7 @@ use jiff::{Unit, Zoned};
 use crate::asking::{Ask, Outcome};
 use crate::english::{holidays, tense};
 use crate::matcher::Found;
-pub use days::FORMS;
-use days::{Asks, Recipe, in_words, length};
+use days::{Asks, FORMS, Recipe, in_words, length};
 
 /// Longest message, in words.
 const WORDS_MAX: usize = 24;

@@ -11,8 +11,7 @@ use troupe_protocol::text::escape_markdown;
 
 use crate::asking::{Ask, Outcome};
 use crate::matcher::{Sentence, values};
-pub use reading::FORMS;
-use reading::{Reader, Reads, Recipe, Term, Terms, listed, spaced, with_unit};
+use reading::{FORMS, Reader, Reads, Recipe, Term, Terms, listed, spaced, with_unit};
 
 const SUBJECT: &str = "sums";
 /// Longest message, with each sign as a word.

@@ -13,8 +13,8 @@ use troupe_protocol::conversation::TurnStatus;
 
 use crate::asking::{Ask, Outcome};
 use crate::matcher::Sentence;
-use languages::KNOWN;
-pub use languages::{FORMS, in_other_language};
+pub use languages::in_other_language;
+use languages::{FORMS, KNOWN};
 pub use suggesting::suggestions;
 
 /// Kinds of small talk. Of several in a message, the first is answered.
