@@ -54,7 +54,12 @@ async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
     if let Some(outcome) = details::answer(ask).filter(|_| !is_fresh) {
         return Some(outcome);
     }
-    if let Some(completed) = completion::completed(ask).filter(|_| !is_fresh) {
+    let measured = sums::with_other_measure(ask).await;
+    let measured = measured.map(|question| completion::Completed { question, note: None });
+    if let Some(completed) = measured
+        .or_else(|| completion::completed(ask))
+        .filter(|_| !is_fresh)
+    {
         let ask = ask.with(&completed.question);
         let outcome = match by_form(&ask).await {
             Some(outcome) => Some(outcome),
