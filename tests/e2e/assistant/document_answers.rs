@@ -101,11 +101,7 @@ async fn table_is_found_by_its_columns_values_and_name() {
             "The largest Amount is 900.00 (Day: 2026-03-02",
             "account.csv",
         ),
-        (
-            "How much does the sauna cost?",
-            "I found nothing about this in your documents.",
-            "",
-        ),
+        ("How much does the sauna cost?", "I did not understand", ""),
     ] {
         let said = answer(api, question, None).await;
         assert!(

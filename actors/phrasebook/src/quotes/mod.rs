@@ -20,8 +20,7 @@ use troupe_protocol::text::escape_markdown;
 
 use crate::asking::{Ask, Outcome};
 use crate::talk;
-pub use question::FORMS;
-use question::{Question, READ_BYTES_MAX, begins, contains};
+use question::{FORMS, Question, READ_BYTES_MAX, begins, contains};
 use sources::Sources;
 use wording::BY_FORM;
 

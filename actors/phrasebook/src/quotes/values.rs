@@ -21,8 +21,7 @@ fn days(text: &str) -> Vec<Moment> {
     found
 }
 
-/// The dates of a statement, or else of its closest heading or its context. One without a year, or a birthday, is the first such day
-/// since `from`.
+/// The dates of a statement, or else of its closest heading or context. A birthday or a date without a year is the next since `from`.
 pub fn dates(said: &Statement, from: Date) -> Vec<Date> {
     let mut texts = vec![said.context.replace('_', " ")];
     texts.extend(said.headings.iter().cloned().chain([said.shortened()]));
@@ -73,23 +72,24 @@ pub fn has(kind: &str, said: &Statement, terms: &[Term]) -> bool {
     let is_number = |word: &&str| number(word.trim_matches(|sign: char| !sign.is_alphanumeric())).is_some();
     // "28 days", or "Days: 28"
     let is_counted = |term: &Term| {
-        (0..all.len()).filter(|at| is_term(term, all[*at])).any(|at| {
-            let mut behind = all[at..].windows(2).take(COUNTED_WORDS_MAX);
-            let mut before = all[..at].iter().rev().take(COUNTED_WORDS_MAX);
-            behind.any(|pair| pair[0].ends_with(':') && is_number(&pair[1]))
-                || (!is_row && before.any(is_number))
-        })
+        let is_field = |(column, cell): &(String, String)| is_term(term, column) && !amounts(cell).is_empty();
+        let counts = |at: usize| {
+            let is_label = all[at].ends_with(':') && all.get(at + 1).is_some_and(is_number);
+            is_label || all[..at].iter().rev().take(COUNTED_WORDS_MAX).any(is_number)
+        };
+        let mut places = (0..all.len()).filter(|at| !is_row && is_term(term, all[*at]));
+        said.fields.iter().any(is_field) || places.any(counts)
     };
     let is_new =
         |word: &&str| !analysis::terms(word).is_empty() && !terms.iter().any(|term| is_term(term, word));
     let is_phone =
         |run: &str| run.matches(char::is_numeric).count() >= PHONE_DIGITS_MIN && days(run).is_empty();
-    let has_year = || text.split(|sign: char| !sign.is_numeric()).any(is_year);
+    let mut numbers = text.split(|sign: char| !sign.is_numeric());
     match kind {
         "count" => terms.first().is_some_and(is_counted),
         "figure" if is_row => contains("money", text) || terms.iter().any(is_counted),
         "figure" => !amounts(text).is_empty() || contains("foreign_number", text),
-        "moment" => contains("time", text) || has_year() || !days(text).is_empty(),
+        "moment" => contains("time", text) || numbers.any(is_year) || !days(text).is_empty(),
         "name" => all
             .iter()
             .any(|word| word.starts_with(char::is_uppercase) && is_new(word)),
