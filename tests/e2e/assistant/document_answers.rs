@@ -24,7 +24,7 @@ async fn tables_are_counted_added_up_and_cited() {
     let usage: Vec<u8> = usage.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let usage = read(api, "usage.txt", usage).await;
     for (document, question, wanted) in [
-        (&repairs, "how many repairs are there?", "4 repairs."),
+        (&repairs, "how many repairs are there?", "4 rows."),
         (
             &repairs,
             "how many repairs did Adler do?",
@@ -38,22 +38,22 @@ async fn tables_are_counted_added_up_and_cited() {
         (
             &repairs,
             "how many repairs were done in February?",
-            "2 of 4 rows (Done in February).",
+            "2 of 4 rows (Done: 2026-02-01 to 2026-02-28).",
         ),
         (
             &repairs,
             "how many hours per workshop?",
-            "sum of Hours by Workshop:\n\n- Brook: 8\n- Adler: 3",
+            "The sum of Hours by Workshop: [1]\n\n- Brook: 8\n- Adler: 3",
         ),
         (
             &usage,
             "in which month was the usage lowest?",
-            "The smallest Usage kWh is 377 (Month: Feb 2026)",
+            "Usage kWh: 377 kWh (Month: Feb 2026)",
         ),
         (
             &usage,
             "what was the usage in March 2026?",
-            "Usage kWh: 401 (Month: Mar 2026)",
+            "Usage kWh: 401 kWh (Month: Mar 2026)",
         ),
     ] {
         let said = answer(api, question, Some(document)).await;
@@ -93,7 +93,7 @@ async fn table_is_found_by_its_columns_values_and_name() {
         ),
         (
             "Which machine is the most valuable?",
-            "The largest Value is 990.00 (Machine: Lathe",
+            "Value: 990 (Machine: Lathe",
             "machines.csv",
         ),
         (

@@ -125,11 +125,41 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
                     .position(|token| !token.is("be sum first last count"))?,
         )
     });
-    if let Some(noun) =
-        noun.filter(|at| tokens[*at].is("unknown") && table.is_alone && names::is_untitled(table))
-    {
+    let noun = noun.filter(|_| table.is_alone && names::is_untitled(table));
+    if noun.is_some_and(|at| tokens[at].rank == Rank::PartOfValue) {
+        // The word may mean these values, or all rows.
+        return Err(Miss::Unfit);
+    }
+    if let Some(noun) = noun.filter(|at| tokens[*at].is("unknown")) {
         (tokens[noun].tag, tokens[noun].is_title) = ("title", true);
     }
+    // In "the most bronze medals", the noun behind the column says what the column counts.
+    for at in 2..tokens.len() {
+        let [extreme, column, noun] = &tokens[at - 2..=at] else {
+            continue;
+        };
+        let is_measure =
+            column.is("column") && column.columns.iter().all(|at| table.columns[*at].is_measure());
+        let word = sentence.written(noun.words.clone());
+        let is_noun = noun.is("unknown")
+            && (word.ends_with('s') || word == "amount")
+            && column.words.end == noun.words.start;
+        if extreme.is("most least sum count") && is_measure && is_noun {
+            tokens[at].tag = "label";
+        }
+    }
+    let is_won = |at: &usize| {
+        FORMS
+            .longest("winning", sentence, tokens[*at].words.start)
+            .is_some()
+            && tokens[*at].is("state")
+    };
+    let is_amount =
+        |token: &Token| token.is("column") && token.columns.iter().all(|at| table.columns[*at].is_measure());
+    let won = (0..tokens.len())
+        .filter(is_won)
+        .find(|at| matches!(&tokens[at + 1..], [most, what, ..] if most.is("most least") && is_amount(what)));
+    won.into_iter().for_each(|at| tokens[at].tag = "verb");
     let verb = (0..tokens.len()).find(|at| is_verb(&tokens, *at, sentence));
     tokens
         .iter_mut()
@@ -167,10 +197,10 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
     let mut free = selection.tokens.iter().filter(|token| !token.is_used);
     if let Some(token) = free
         .clone()
-        .find(|token| token.is("state refused not none or number compare bound"))
+        .find(|token| token.is("state refused beside not none or number compare bound"))
     {
         let word = escape_markdown(sentence.written(token.words.clone()));
-        let is_clear = fit >= 3 && token.is("state refused or");
+        let is_clear = fit >= 3 && token.is("state refused beside or");
         return Err(if is_clear {
             Miss::Unclear(format!("I cannot apply “{word}” to this table."))
         } else {

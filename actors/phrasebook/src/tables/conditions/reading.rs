@@ -5,7 +5,8 @@ use troupe_protocol::text::escape_markdown;
 use super::tokens::{Rank, Token, with_unit};
 use super::{Condition, Hints, Selection, among, one_of};
 use crate::matcher::Sentence;
-use crate::tables::schema::{Column, Kind, Miss, Table, literal, names};
+use crate::tables::schema::names::{self, FORMS};
+use crate::tables::schema::{Column, Kind, Miss, ROW, Table, literal};
 
 /// Words that may stand between a column and its value, or between "not" and a condition.
 const LINKS: &str = "be do we that by verb";
@@ -180,6 +181,29 @@ impl Reader<'_> {
         if is_direction || columns.is_empty() {
             one_of(self.table, &columns)?;
         }
+        // "Tea" beside "Green tea" and "Black tea" may be one value or three.
+        let (words, is_quoted) = (
+            names::keys(self.written(token)),
+            self.sentence.words[token.words.start].is_quoted,
+        );
+        let has_them = |value: &&String| {
+            names::keys(value)
+                .windows(words.len().max(1))
+                .any(|part| part == words)
+        };
+        let wider = columns
+            .iter()
+            .flat_map(|at| &self.table.columns[*at].values)
+            .filter(has_them)
+            .count();
+        let is_figure = self.found.tokens.iter().any(|token| token.is("count sum avg"))
+            && FORMS.longest("state", self.sentence, token.words.start).is_none();
+        if is_figure && !is_quoted && token.rank == Rank::Value && wider > token.values.concat().len() + 1 {
+            let word = escape_markdown(self.written(token));
+            return Err(Miss::Unclear(format!(
+                "“{word}” is a value and a part of others. For this value alone, put it in quotes."
+            )));
+        }
         let found = token
             .columns
             .iter()
@@ -199,7 +223,33 @@ impl Reader<'_> {
             said: format!("{} or {}", one.said, other.said),
             ..one
         };
-        found.map(condition).reduce(either).ok_or(Miss::Unfit)
+        let condition = found.map(condition).reduce(either).ok_or(Miss::Unfit)?;
+        Ok(self.beside(at, &condition).unwrap_or(condition))
+    }
+
+    /// "after Jon Berg" is the row that follows his only row in a document.
+    fn beside(&mut self, at: usize, condition: &Condition) -> Option<Condition> {
+        let tokens = &mut self.found.tokens;
+        let word = tokens[..at].iter().rposition(|token| !token.is_used)?;
+        let (step, _) = FORMS.entry("neighbour", self.sentence, tokens[word].words.start)?;
+        let asks_for_row = tokens.iter().any(|token| token.is("who which"))
+            && !tokens.iter().any(|token| token.is("count often much sum all"));
+        (asks_for_row && self.table.columns.iter().any(|column| column.name == ROW)).then_some(())?;
+        tokens[word].is_used = true;
+        tokens[..word]
+            .iter_mut()
+            .filter(|token| token.is("next"))
+            .for_each(|token| token.is_used = true);
+        let (from, sql) = (&self.table.from, &condition.sql);
+        Some(Condition {
+            sql: format!("{ROW} = (SELECT max({ROW}) {step} FROM {from} WHERE {sql} HAVING count(*) = 1)"),
+            said: format!(
+                "the row {} {}",
+                if step == "+ 1" { "after" } else { "before" },
+                condition.said
+            ),
+            column: Some(0),
+        })
     }
 
     /// Whether what looks like a year is compared, counts something or identifies a row: "over 2000", "2000 points", "invoice 2001".

@@ -36,9 +36,9 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
         && target
             .as_ref()
             .is_some_and(|target| target.is("column title rows value"));
-    let is_common = question.sentence.written(word.words.clone()).contains([' '])
-        && is_amount
-        && !question.sentence.written(word.words.clone()).contains("of");
+    // "Which driver appears the most?" counts rows in a table without amounts.
+    let is_common =
+        word.names == ["rows"] || (is_amount && target.is_none() && names::amounts(table).is_empty());
     let subject = subject(&mut question, if is_common { usize::MAX } else { at })?;
     if counts_rows || is_common {
         (question.noun, question.head) = (target.filter(|_| !is_common), "count");

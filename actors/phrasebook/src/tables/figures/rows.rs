@@ -4,7 +4,7 @@ use super::question::Question;
 use crate::english::tense;
 use crate::tables::answers::{self, Attempt, select};
 use crate::tables::conditions::{Condition, Selection};
-use crate::tables::schema::{Kind, Miss, day, names};
+use crate::tables::schema::{Kind, Miss, ROW, day, names};
 
 /// Takes the columns that are asked for, by their names or by "who", "when" and "where".
 pub fn asked(question: &mut Question<'_>) -> Vec<usize> {
@@ -14,7 +14,13 @@ pub fn asked(question: &mut Question<'_>) -> Vec<usize> {
             .noun
             .as_ref()
             .is_some_and(|noun| noun.words == token.words);
-        asked.extend(token.columns.iter().filter(|_| is_noun || !token.is_title));
+        let is_verb = token.is_verb && question.head == "who";
+        asked.extend(
+            token
+                .columns
+                .iter()
+                .filter(|_| !is_verb && (is_noun || !token.is_title)),
+        );
     }
     let dates = || {
         table.visible().filter(|(_, column)| {
@@ -130,6 +136,14 @@ pub async fn list(mut question: Question<'_>) -> Attempt {
         if select(table, &ahead, "count(*) AS n", "").await?.count(0) > 0 {
             return answers::listed(table, &ahead, &asked, &format!("ORDER BY {}", column.sql())).await;
         }
+    }
+    // A name that has several rows has no neighbour.
+    let is_beside = selection
+        .conditions
+        .iter()
+        .any(|condition| condition.sql.starts_with(ROW));
+    if is_beside && select(table, selection, "count(*) AS n", "").await?.count(0) == 0 {
+        return Err(Miss::Unfit);
     }
     answers::listed(table, selection, &asked, "").await
 }

@@ -5,7 +5,7 @@ use troupe_protocol::text::{counted, escape_markdown};
 
 use super::question::{Group, Question, SUMS};
 use crate::tables::answers::{self, Attempt, Finding, ROWS_MAX, scope, select, shown};
-use crate::tables::conditions::{Condition, Selection};
+use crate::tables::conditions::{Condition, Rank, Selection};
 use crate::tables::schema::{Column, Kind, Miss, names};
 
 /// Half a cent.
@@ -61,12 +61,23 @@ pub fn function(question: &mut Question<'_>) -> Option<&'static str> {
     function
 }
 
+/// Whether the question is about money that came or went, which adds up also in a column of prices.
+fn is_flow(question: &Question<'_>) -> bool {
+    let flows = names::list("flow");
+    question
+        .sentence
+        .words
+        .iter()
+        .any(|word| flows.contains(&word.lower.as_str()))
+}
+
 /// Whether an amount without a word for a sum means one: "what was the revenue in March?", "what do all insurances cost?"
 pub fn is_implied(question: &Question<'_>) -> bool {
     let tokens = &question.selection.tokens;
     let is_all = question.find("all").is_some() && question.find("do").is_some();
     let is_amount = |column: &Column| {
-        column.is_measure() && (is_all || (names::is(column, "amount") && !names::is(column, "rate")))
+        column.is_measure()
+            && (is_all || is_flow(question) || (names::is(column, "amount") && !names::is(column, "rate")))
     };
     let named = (0..tokens.len()).filter(|at| tokens[*at].is("column") && !tokens[*at].is_used);
     let (amounts, others): (Vec<_>, Vec<_>) =
@@ -91,7 +102,11 @@ pub async fn sum(mut question: Question<'_>) -> Attempt {
     let column = question.column(at);
     let count = select(table, selection, "count(*) AS n", "").await?.count(0);
     // One row speaks for itself, and so do the prices of two soups.
-    let is_rate = names::is(column, "rate") && question.find("all").is_none();
+    let is_rate = names::is(column, "rate") && question.find("all").is_none() && !is_flow(&question);
+    if is_flow(&question) && names::is(column, "rate") && !table.called(&names::list("quantity")).is_empty() {
+        // The price is that of one piece.
+        return Err(Miss::Unfit);
+    }
     if count <= 1 || (function.is_none() && is_rate) {
         return answers::listed(table, selection, &[at], "").await;
     }
@@ -232,6 +247,19 @@ pub async fn count(mut question: Question<'_>) -> Attempt {
         "",
     )
     .await?;
+    // A noun that the table does not have may be a number in a row ("how many medals has France?"), or something else.
+    if selection
+        .tokens
+        .iter()
+        .any(|token| token.is("title") && token.rank == Rank::Unknown)
+    {
+        match found.count(1) {
+            _ if selection.conditions.is_empty() => return Err(Miss::Unfit),
+            0 => return Err(Miss::Unfit),
+            1 => return answers::listed(table, selection, &[], "").await,
+            _ => {}
+        }
+    }
     let (result, scope) = (found.value(0), scope(table, selection, found.count(1)));
     let text = match result == found.value(1) || found.count(1) == 0 {
         true => format!("{scope}."),
