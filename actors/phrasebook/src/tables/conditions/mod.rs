@@ -130,7 +130,7 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
         // The word may mean these values, or all rows.
         return Err(Miss::Unfit);
     }
-    if let Some(noun) = noun.filter(|at| tokens[*at].is("unknown")) {
+    if let Some(noun) = noun.filter(|at| tokens[*at].is("unknown") && !tokens[at - 1].is("be")) {
         (tokens[noun].tag, tokens[noun].is_title) = ("title", true);
     }
     // In "the most bronze medals", the noun behind the column says what the column counts.

@@ -141,7 +141,7 @@ fn subject(question: &mut Question<'_>, before: usize) -> Result<Option<(Group, 
         let label = question
             .table
             .label()
-            .filter(|at| people.is_empty() && question.column(*at).is_unique());
+            .filter(|at| (people.is_empty() || people.contains(at)) && question.column(*at).is_unique());
         let column = question.column(
             label
                 .or(people.first().copied().filter(|_| all_differ))
