@@ -15,8 +15,14 @@ pub fn in_words(value: &Value, question: &str) -> Option<String> {
         return converted(&Time::of(source, question)?, &Time::of(target, question)?);
     }
     let time = Time::of(value, question)?;
+    let zone = value["timezone"]
+        .as_str()
+        .filter(|_| question.to_lowercase().contains("zone"));
+    let zone = zone
+        .map(|zone| format!(" The time zone is {zone}."))
+        .unwrap_or_default();
     Some(format!(
-        "It is {}{} ({}).",
+        "It is {}{} ({}).{zone}",
         time.at.strftime("%H:%M"),
         time.place,
         time.at.strftime("%A, %-d %B")

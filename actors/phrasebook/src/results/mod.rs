@@ -1,20 +1,23 @@
 //! The results of calls in words. Nothing is added to what a tool returned.
 //!
 //! # Layout
-//! - `clock`: times; [`file_info`]: sizes and times of files; [`graph`]: notes about people and things; `values`: all other JSON
+//! - `clock`: times; `graph`: notes about people and things; `values`: all other JSON
 
 mod clock;
-pub mod file_info;
-pub mod graph;
+mod graph;
 mod values;
 
 use serde_json::Value;
-use troupe_assistant::tools::results;
+use troupe_assistant::tools::results::{self, values::label};
+use troupe_protocol::text::shortened;
 
 use crate::asking::{Ask, Outcome, Told};
 
 /// In the memo: the request for which calls were made after a reply to a form.
 pub const SUBJECT: &str = "results";
+/// Most values of a result that the memo keeps, and the longest one in characters.
+const FIELDS_MAX: usize = 30;
+const FIELD_CHARS_MAX: usize = 200;
 
 /// The answer after the calls of the running turn, which have succeeded.
 pub fn of_calls(ask: &Ask<'_>) -> Outcome {
@@ -44,9 +47,38 @@ pub fn of_calls(ask: &Ask<'_>) -> Outcome {
         parts.push((heading, in_words(result, question)));
     }
     parts.dedup();
-    Outcome::aside(results::of_parts(
+    let answer = Outcome::aside(results::of_parts(
         parts.iter().map(|(heading, text)| (*heading, text.as_str())),
-    ))
+    ));
+    let [(_, result)] = made.as_slice() else {
+        return answer;
+    };
+    let Some(Value::Object(object)) = results::only_value(result) else {
+        return answer;
+    };
+    // For "what's her phone number?" and "what day of the week is that?"
+    let fields = object
+        .iter()
+        .filter(|(_, value)| !value.is_object() && !value.is_array());
+    let fields = fields.take(FIELDS_MAX).map(|(name, value)| {
+        (
+            label(name),
+            shortened(
+                &value.as_str().map_or_else(|| value.to_string(), str::to_owned),
+                FIELD_CHARS_MAX,
+            ),
+        )
+    });
+    answer.noting(|memo| {
+        *memo = ask.memo.clone();
+        memo.fields = fields.collect();
+        let dates: Vec<_> = memo
+            .fields
+            .iter()
+            .filter_map(|(_, value)| value.get(..10)?.parse().ok())
+            .collect();
+        memo.date = dates.first().copied().filter(|_| dates.len() == 1);
+    })
 }
 
 /// A `CallToolResult` as an answer: the tool's own short answer, a sentence for a time or a few values, or all of it.

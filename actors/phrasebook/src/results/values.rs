@@ -5,7 +5,7 @@ use troupe_assistant::tools::results::capitalised;
 use troupe_assistant::tools::results::values::{LIST_LINES_MAX, label, plain, wide_table};
 use troupe_protocol::text::{counted, escape_markdown};
 
-use super::{clock, file_info, graph};
+use super::{clock, graph};
 
 /// Most values of a sentence.
 const SENTENCE_VALUES_MAX: usize = 4;
@@ -28,9 +28,7 @@ pub fn in_words(value: &Value, question: &str) -> Option<String> {
             .or_else(|| single_value(rows))
             .or_else(|| graph::entities_in_words(rows))
             .or_else(|| wide_table(rows)),
-        Value::String(text) => listing(text)
-            .or_else(|| found_paths(text))
-            .or_else(|| file_info::in_words(text, question)),
+        Value::String(text) => listing(text).or_else(|| found_paths(text)),
         _ => None,
     }
 }

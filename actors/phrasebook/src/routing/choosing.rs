@@ -22,6 +22,8 @@ const OFFERED_BEHIND_MAX: f32 = 1.5;
 const LEAD_MAX: f32 = 2.0;
 /// A meaning as near as this is a reason to offer a tool that has no word in common with the message.
 const NEAR_COSINE_MIN: f32 = 0.45;
+/// The same where there is only one tool.
+const ONLY_COSINE_MIN: f32 = 0.25;
 
 pub(super) struct Candidate {
     /// With the fit as its score, and the confidence of this module.
@@ -81,6 +83,7 @@ impl Candidate {
             - 0.8 * count(reading.unplaced_words, 8)
             - 0.7 * count(reading.unsaid, 3)
             + 0.3 * count(reading.named, 3)
+            + 0.5 * flag(reading.named > 0 && reading.unsaid == 0)
             + 0.4 * count(reading.typed, 3)
             - 0.3 * count(reading.missing.len(), 2)
             - 1.5 * flag(reading.acts && !reading.has_verb)
@@ -102,29 +105,34 @@ impl Candidate {
         let logit = 1.3 * lead.clamp(-LEAD_MAX, LEAD_MAX) + 0.4 * known
             - 0.5 * reading.unsaid.min(3) as f32
             - 0.6 * unplaced
-            - 0.4;
+            - 1.0;
         self.ranked.confidence = selection::logistic(logit);
     }
 
-    /// Whether the message is about the tool, and does not just share a word with it. `is_alone`: no other tool shares one.
-    fn is_near(&self, is_alone: bool) -> bool {
+    /// Whether the message is about the tool, and does not just share a word with it. `is_alone`: no other tool shares one; `is_only`:
+    /// there is no other tool.
+    fn is_near(&self, is_alone: bool, is_only: bool) -> bool {
         let (reading, ranked) = (&self.reading, &self.ranked);
         if &*ranked.tool.server == SERVER_NAME {
             return reading.subjects > 0
-                && (reading.unplaced_words == 0 || (reading.named > 0 && reading.unplaced_words < 3));
+                && (reading.unplaced_words == 0 || (reading.named > 0 && reading.unplaced_words < 2));
         }
         let known = reading.subjects + reading.named + reading.typed + usize::from(reading.has_verb);
         let is_named = is_alone && (reading.subjects > 1 || (reading.named > 0 && reading.unsaid == 0));
-        ranked.dense.is_some_and(|cosine| cosine >= NEAR_COSINE_MIN)
+        let cosine_min = if is_only { ONLY_COSINE_MIN } else { NEAR_COSINE_MIN };
+        ranked.dense.is_some_and(|cosine| cosine >= cosine_min)
             || is_named
-            || (known > 0 && known >= reading.unplaced_words)
+            || (known > 0 && (is_only || known >= reading.unplaced_words))
     }
 
     /// Whether nothing but the arguments speaks against a call.
     pub fn is_evident(&self) -> bool {
         let reading = &self.reading;
-        let is_named = reading.subjects > 0
-            || (reading.has_verb && reading.sources.iter().any(|(_, source)| source.is_said()));
+        let has_values = reading.sources.iter().any(|(_, source)| source.is_said());
+        let is_named = match reading.subjects {
+            0 => has_values && reading.has_verb && reading.unsaid == 0,
+            _ => has_values || reading.named >= reading.unsaid.max(1),
+        };
         self.ranked.confidence >= EVIDENT_CONFIDENCE_MIN
             && is_named
             && (!reading.acts || reading.has_verb)
@@ -151,7 +159,14 @@ impl Choice {
                 one.ranked.tool.hints.read_only && other.ranked.tool.name == one.ranked.tool.name
             };
             let is_rival = |other: &&Candidate| {
-                !std::ptr::eq(*other, one) && !is_same(other) && (one.ranked.yields || !other.ranked.yields)
+                let (own, others) = (&one.reading, &other.reading);
+                // "What time is it?" names `get_time`, and neither names nor fills `convert_time`.
+                let is_weaker =
+                    own.unsaid == 0 && others.unsaid > 0 && others.missing.len() > own.missing.len();
+                !std::ptr::eq(*other, one)
+                    && !is_same(other)
+                    && !is_weaker
+                    && (one.ranked.yields || !other.ranked.yields)
             };
             candidates
                 .iter()
@@ -168,13 +183,13 @@ impl Choice {
     }
 
     /// The tools whose forms are offered when none is evident.
-    pub fn offered(&self) -> Vec<&Candidate> {
+    pub fn offered(&self, is_only: bool) -> Vec<&Candidate> {
         let is_known = |other: &&Candidate| other.reading.subjects > 0 && !other.ranked.yields;
         let is_alone = self.candidates.iter().filter(is_known).count() == 1;
         let mut near: Vec<&Candidate> = self
             .candidates
             .iter()
-            .filter(|one| one.is_near(is_alone))
+            .filter(|one| one.is_near(is_alone, is_only))
             .take(OFFERED_TOOLS_MAX)
             .collect();
         let fit_min = near.first().map_or(0.0, |best| best.fit - OFFERED_BEHIND_MAX);

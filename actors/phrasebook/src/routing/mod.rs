@@ -10,6 +10,8 @@ mod choosing;
 mod offers;
 pub mod planner;
 mod replies;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 
@@ -81,7 +83,8 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
         .unwrap_or((PlannerKind::Rules, None));
     let first = choice.candidates.first()?;
     if !first.is_evident() {
-        let outcome = offers::choice(&choice, &choice.offered())?;
+        let mut others = node.tools().iter().filter(|tool| &*tool.server != SERVER_NAME);
+        let outcome = offers::choice(&choice, &choice.offered(others.nth(1).is_none()))?;
         return Some(Routed {
             outcome,
             is_certain: false,
@@ -92,8 +95,8 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
     route.planner = kind;
     route.why.extend(note.map(|note| format!(" Note: {note}.")));
     // A table or a text may have what a tool reads, but it does not do what a tool does.
-    let is_named =
-        reading.unsaid == 0 && (!ask.has_new_attachments() || reading.has_verb || reading.typed > 0);
+    let is_named = reading.unsaid == 0
+        && (!ask.has_new_attachments() || (reading.has_verb && !question.asks) || reading.typed > 0);
     Some(Routed {
         is_certain: (reading.acts && reading.unplaced.is_empty())
             || (reading.is_complete() && (is_named || reading.typed > 0)),

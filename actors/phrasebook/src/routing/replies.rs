@@ -110,7 +110,7 @@ fn supplied(reply: &Sentence, tool: &ToolDocument, form: &Reading) -> Option<Rea
         .find(|slot| form.missing.iter().any(|name| name == slot.parameter.name))?;
     let (agrees, is_short) = (consent(&reply.text), question.count() <= SHORT_WORDS_MAX);
     let is_message = slot.role == Role::Prose && slot.follows("saying");
-    let is_request = (question.asks && !is_message)
+    let is_request = ((question.asks || reply.text.trim_end().ends_with('?')) && !is_message)
         || (question.count() > 1 && WORDS.requesting.has(question.word(0)))
         || (question.count() > 1
             && slot.role != Role::Prose

@@ -71,7 +71,7 @@ impl Sheet<'_> {
         let is_own = |mention: &Mention| {
             let mut words = mention.words.clone();
             matches!(mention.kind, Kind::Name | Kind::Code)
-                && words.all(|at| self.is_in(at, &self.profile.all))
+                && words.all(|at| self.is_in(at, &self.profile.head))
         };
         let mut mentions: Vec<Mention> = question
             .mentions
@@ -106,9 +106,19 @@ impl Sheet<'_> {
                 }
             }
         }
-        for at in self.loose() {
+        let is_unknown = |at: &usize| {
+            !question.is_filler(*at)
+                && question.terms[*at]
+                    .iter()
+                    .any(|term| !self.profile.all.contains(term))
+        };
+        for at in (0..question.count()).filter(is_unknown) {
             let is_alone = at + 1 == question.count() || question.is_filler(at + 1);
-            if is_alone && !question.binds[at] && !mentions.iter().any(|other| other.words.contains(&at)) {
+            if is_alone
+                && !question.binds[at]
+                && question.value_at(at).is_none()
+                && !mentions.iter().any(|other| other.words.contains(&at))
+            {
                 mentions.push(Mention {
                     words: at..at + 1,
                     kind: Kind::Word,
@@ -205,6 +215,10 @@ impl Sheet<'_> {
                     .value_at(*at)
                     .is_some_and(|other| other.kind != Kind::Code)
             };
+            // In "create a task 'Tax'", "task" is the tool's word, not that of `parent_task`.
+            if !slot.parameter.required && !is_number && self.is_in(at, &self.profile.name) {
+                return false;
+            }
             let is_term = self.is_in(at, &slot.terms) && !is_other(&at);
             is_term || (slot.words.len() > 1 && slot.words.iter().any(|word| word == question.word(at)))
         };

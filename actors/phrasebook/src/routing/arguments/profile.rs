@@ -12,12 +12,14 @@ const DESCRIPTION_BYTES_MAX: usize = 600;
 
 /// The terms of a tool.
 pub struct Profile {
-    /// Of its name, without the name of its server.
+    /// Of its name; without the name of its server, unless that is all that it says.
     pub name: Vec<String>,
     /// Of its name, title, server and first sentence.
     pub head: Vec<String>,
     /// Of these and its description.
     pub all: Vec<String>,
+    /// Its first sentence, in lower case.
+    pub purpose: String,
     /// The verbs for what it changes.
     pub verbs: Vec<String>,
     pub may_change: bool,
@@ -50,7 +52,8 @@ impl Profile {
         );
         let head = analysis::index_terms(&format!("{} {title} {} {first}", tool.name, tool.server));
         let mut name = analysis::terms(&tool.name);
-        if name.iter().any(|term| !server.contains(term)) {
+        let is_telling = |term: &String| !WORDS.generic.has_term(term) && !WORDS.looking.has_term(term);
+        if name.iter().any(|term| !server.contains(term) && is_telling(term)) {
             name.retain(|term| !server.contains(term));
         }
         // In `pay_order` and "Pays an order", "order" is a noun.
@@ -81,6 +84,7 @@ impl Profile {
             name,
             head,
             all,
+            purpose: first.to_lowercase(),
             verbs,
             may_change,
             acts,
@@ -91,14 +95,14 @@ impl Profile {
     /// Whether a term says what the tool is about.
     pub fn is_subject(&self, term: &str) -> bool {
         let is_verb =
-            WORDS.looking.has_term(term) || (self.acts && is_among(term, &self.verbs) && !self.is_noun(term));
+            WORDS.looking.has_term(term) || (is_among(term, &self.verbs) && self.acts && !self.is_noun(term));
         !is_verb
             && !WORDS.generic.has_term(term)
             && !WORDS.filler.has_term(term)
             && is_among(term, &self.head)
     }
 
-    /// "Schedule" is a verb that creates, and a word for a calendar too.
+    /// "Mail" and "schedule" are verbs, and words for what a tool is about too.
     fn is_noun(&self, term: &str) -> bool {
         let is_verb = |known: &&String| is_among(known, &self.verbs);
         let nouns: Vec<String> = self
@@ -107,7 +111,8 @@ impl Profile {
             .filter(|known| !is_verb(known))
             .cloned()
             .collect();
-        is_among(term, &nouns)
+        let has = |terms: &[String]| terms.iter().any(|known| known == term);
+        !has(&self.verbs) && (has(&self.head) || is_among(term, &nouns))
     }
 }
 

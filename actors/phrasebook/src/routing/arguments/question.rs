@@ -129,7 +129,13 @@ impl<'a> Question<'a> {
     pub fn is_filler(&self, at: usize) -> bool {
         let word = self.word(at);
         let is_sign = self.sentence.words[at].is_punctuation() || matches!(word, "(" | ")" | "-" | "=" | "#");
-        is_sign || (WORDS.filler.has(word) && !self.binds[at])
+        // "IN" is a code, unless all is in capitals.
+        let is_code = || {
+            word.len() > 1
+                && !self.text(&(at..at + 1)).contains(char::is_lowercase)
+                && self.sentence.text.contains(char::is_lowercase)
+        };
+        is_sign || (WORDS.filler.has(word) && !self.binds[at] && !is_code())
     }
 
     /// The mention of a word, names and places aside: they may be ordinary words too.
@@ -139,6 +145,12 @@ impl<'a> Question<'a> {
             .iter()
             .filter(is_value)
             .find(|mention| mention.words.contains(&at))
+    }
+
+    pub fn is_in_name(&self, at: usize) -> bool {
+        self.mentions
+            .iter()
+            .any(|mention| mention.kind == Kind::Name && mention.words.contains(&at))
     }
 
     /// The words that these bytes touch.

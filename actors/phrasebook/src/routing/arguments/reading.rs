@@ -138,7 +138,7 @@ impl Reading {
                 Role::Sql => "sql query",
                 Role::Channel => "channel message",
                 Role::Choice => question.text(&mention.words),
-                Role::Zone | Role::Clock | Role::Email | Role::Repository => "",
+                Role::Zone | Role::Clock | Role::Email | Role::Repository | Role::Code | Role::Number => "",
                 _ => continue,
             };
             said.extend(analysis::terms(kind));
@@ -160,11 +160,11 @@ impl Reading {
             .filter(|term| !(self.has_verb && profile.verbs.contains(term)))
             .count();
         let is_other_verb = is_changing(question.verb) || (profile.acts && WORDS.looking.has(question.verb));
+        let is_own_verb = analysis::terms(question.verb)
+            .iter()
+            .any(|term| profile.head.contains(term));
         self.is_opposed = (profile.acts && question.asks)
-            || (is_other_verb
-                && !question.asks
-                && !self.has_verb
-                && !sheet.is_in(question.lead, &profile.name))
+            || (is_other_verb && !question.asks && !(self.has_verb && profile.may_change) && !is_own_verb)
             || (effect::destroys(tool) && !question.starts_with("removing"))
             || (profile.overwrites && !question.starts_with("writing"));
     }
@@ -225,6 +225,10 @@ impl Reading {
             .iter()
             .map(|run| question.text(run).to_owned())
             .collect();
+        // The place is a value for the tool, if not one that it can take.
+        if self.unknown_place.is_some() && self.unplaced.len() == 1 && self.named > 0 {
+            (self.unplaced_words, self.typed) = (0, self.typed + 1);
+        }
     }
 }
 

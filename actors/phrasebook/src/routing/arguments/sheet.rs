@@ -10,6 +10,9 @@ use super::question::{Kind, Mention, Question};
 use super::source::ValueSource;
 use super::vocabulary::{Role, WORDS, is_among};
 
+/// So many words in a row that a description has too are a quotation of it.
+const QUOTED_WORDS: usize = 3;
+
 pub struct Sheet<'a> {
     pub question: &'a Question<'a>,
     pub profile: &'a Profile,
@@ -110,11 +113,31 @@ impl Sheet<'_> {
                 Some(Kind::Day(_)) => {
                     word == "today" && self.profile.head.iter().any(|term| term == "current")
                 }
-                Some(Kind::Code) => self.is_in(at, &self.profile.all),
+                Some(Kind::Code) => {
+                    self.is_in(at, &self.profile.head)
+                        || self
+                            .slots
+                            .iter()
+                            .any(|slot| slot.parameter.name.eq_ignore_ascii_case(word))
+                }
                 Some(_) => false,
                 None if question.is_filler(at) => true,
-                None if question.binds[at] => false,
-                None if WORDS.looking.has(word) && !self.profile.acts && at <= question.lead + 2 => true,
+                // Unless the message repeats what the tool does.
+                None if question.binds[at] => {
+                    let quoted = question.text(&(at..at + QUOTED_WORDS)).to_lowercase();
+                    !quoted.is_empty() && self.profile.purpose.contains(&quoted)
+                }
+                None if WORDS.looking.has(word)
+                    && !self.profile.acts
+                    && (word != "open" || at == question.lead) =>
+                {
+                    true
+                }
+                // Further down, a description names examples.
+                None if question.is_in_name(at) => {
+                    self.is_in(at, &self.profile.head)
+                        || self.slots.iter().any(|slot| self.is_in(at, &slot.terms))
+                }
                 None => self.is_in(at, &known) && !self.is_in(at, &lacking),
             }
         };

@@ -16,9 +16,10 @@ impl Sheet<'_> {
     pub fn free_text(&mut self) -> Option<()> {
         let mut open = self.open(&[Role::Prose, Role::Text, Role::Place, Role::Code]);
         open.retain(|slot| self.slots[*slot].parameter.required && self.slots[*slot].default().is_none());
-        let (&[slot], loose) = (open.as_slice(), self.loose()) else {
+        let (&[slot], mut loose) = (open.as_slice(), self.loose()) else {
             return None;
         };
+        while loose.pop_if(|at| self.is_open_time(*at)).is_some() {}
         let words = *loose.first()?..loose.last()? + 1;
         // Such an argument has a syntax of its own.
         if self.slots[slot].described.contains("format") || self.profile.overwrites {
@@ -34,6 +35,15 @@ impl Sheet<'_> {
             self.set(slot, texts.join(" ").into(), piece);
         }
         Some(())
+    }
+
+    /// Whether a word is a date or a time that an argument still waits for: "tomorrow" for a start.
+    fn is_open_time(&self, at: usize) -> bool {
+        let is_time = self
+            .question
+            .value_at(at)
+            .is_some_and(|value| matches!(value.kind, Kind::Day(_) | Kind::Clock(_)));
+        is_time && !self.open(&[Role::Date, Role::DateTime, Role::Clock]).is_empty()
     }
 
     /// "The definition of *serendipity*"
@@ -57,7 +67,11 @@ impl Sheet<'_> {
         let words = self.text_start(slot, loose.start)..self.text_end(loose.end);
         let is_named =
             (0..question.count()).any(|at| self.is_subject(at) && (at <= words.start || at >= words.end));
-        if !is_named || words.len() > TEXT_WORDS_MAX || words.clone().any(|at| self.is_foreign(slot, at)) {
+        if !is_named
+            || matches!(question.word(words.start), "by" | "from")
+            || words.len() > TEXT_WORDS_MAX
+            || words.clone().any(|at| self.is_foreign(slot, at))
+        {
             return None;
         }
         // Only "with" and "about" go on after another value: "lunch on Friday with Tom".
@@ -104,11 +118,12 @@ impl Sheet<'_> {
     /// The text runs to the end, or to the preposition before a value or before "my list".
     fn text_end(&self, loose_end: usize) -> usize {
         let (question, count) = (self.question, self.question.count());
-        let Some(other) = (loose_end..count).find(|at| self.taken[*at] || self.is_subject(*at)) else {
+        let is_value = |at: &usize| self.taken[*at] || self.is_open_time(*at);
+        let Some(other) = (loose_end..count).find(|at| is_value(at) || self.is_subject(*at)) else {
             return count;
         };
         let is_link = |at: &usize| WORDS.prepositions.has(question.word(*at)) || question.word(*at) == ",";
-        let taken = (other..count).find(|at| self.taken[*at]).unwrap_or(count);
+        let taken = (other..count).find(is_value).unwrap_or(count);
         (loose_end..taken).find(is_link).unwrap_or(taken)
     }
 
@@ -125,11 +140,10 @@ impl Sheet<'_> {
             !self.profile.name.contains(term)
                 && question.terms[at].iter().any(|said| prefix(said) == prefix(term))
         };
-        let takes_times =
-            !self.profile.acts || !self.open(&[Role::Date, Role::DateTime, Role::Clock]).is_empty();
+
         let is_value = match question.value_at(at).map(|mention| &mention.kind) {
             Some(Kind::Quoted | Kind::Dictated | Kind::Sql) => true,
-            Some(Kind::Day(_) | Kind::Clock(_)) => takes_times,
+            Some(Kind::Day(_) | Kind::Clock(_)) => !self.profile.acts || self.is_open_time(at),
             _ => false,
         };
         is_value
