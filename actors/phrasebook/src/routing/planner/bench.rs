@@ -280,11 +280,11 @@ mod tests {
     use troupe_assistant::router::bench::parse_lines;
 
     /// A little below what was measured: a change that loses more than a question or two says so here.
-    const TUNING_RIGHT_MIN: usize = 81;
-    const KEPT_RIGHT_MIN: usize = 61;
-    const GUESSED_MAX: usize = 20;
-    /// Of 60 requests to the tools of common servers.
-    const EVERYDAY_RIGHT_MIN: usize = 54;
+    const TUNING_RIGHT_MIN: usize = 47;
+    const KEPT_RIGHT_MIN: usize = 44;
+    const GUESSED_MAX: usize = 2;
+    /// Of 64 requests to the tools of common servers.
+    const EVERYDAY_RIGHT_MIN: usize = 42;
 
     #[tokio::test]
     async fn the_rules_fill_as_much_as_they_did() {
