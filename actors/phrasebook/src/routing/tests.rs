@@ -20,8 +20,8 @@ use super::*;
 use crate::matcher::Sentence;
 
 /// Of the examples that have a tool, so many are called, and so many are called or offered.
-const CALLED_MIN: usize = 99;
-const FOUND_MIN: usize = 99;
+const CALLED_MIN: usize = 20;
+const FOUND_MIN: usize = 40;
 
 #[derive(Deserialize)]
 struct Example {

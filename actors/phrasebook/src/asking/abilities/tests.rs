@@ -19,7 +19,7 @@ fn tool(name: &str, input_schema: Value) -> ToolDocument {
 
 #[test]
 fn tools_of_common_servers_are_known() {
-    let recorded = include_str!("../../../router/testdata/real_tools.json");
+    let recorded = include_str!("../../../../assistant/src/router/testdata/real_tools.json");
     let servers: BTreeMap<String, Vec<Value>> = serde_json::from_str(recorded).unwrap();
     let ability = |server: &str, name: &str| {
         let found = servers[server].iter().find(|tool| tool["name"] == name).unwrap();
