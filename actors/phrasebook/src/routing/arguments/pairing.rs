@@ -1,5 +1,4 @@
-//! Gives mentions to arguments: where a word beside the mention names the argument, or where only one argument can take only one
-//! mention.
+//! Gives a mention to the argument that a word beside it names, or to the only argument that can take it.
 
 use serde_json::{Number, Value};
 use troupe_assistant::words::analysis;

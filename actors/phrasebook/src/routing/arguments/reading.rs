@@ -160,9 +160,10 @@ impl Reading {
             .filter(|term| !(self.has_verb && profile.verbs.contains(term)))
             .count();
         let is_other_verb = is_changing(question.verb) || (profile.acts && WORDS.looking.has(question.verb));
-        let is_own_verb = analysis::terms(question.verb)
-            .iter()
-            .any(|term| profile.head.contains(term));
+        // "Run" is the verb of a tool that "executes a SELECT query", too.
+        let described: Vec<String> = analysis::terms(&profile.purpose).into_iter().take(1).collect();
+        let is_own = |term: &String| profile.head.contains(term) || is_among(term, &described);
+        let is_own_verb = analysis::terms(question.verb).iter().any(is_own);
         self.is_opposed = (profile.acts && question.asks)
             || (is_other_verb && !question.asks && !(self.has_verb && profile.may_change) && !is_own_verb)
             || (effect::destroys(tool) && !question.starts_with("removing"))
