@@ -65,6 +65,8 @@ pub struct Request<'a> {
     pub may_call: bool,
     /// Whether the turn has tried to read the screen.
     pub has_looked: bool,
+    /// Whether a language model is connected, even if it has failed.
+    pub has_model: bool,
 }
 
 /// The tools that the person may use.

@@ -11,11 +11,11 @@ use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
 
 use super::awake::Activity;
-use super::contents::PreparedContent;
 use super::messages::ConversationMessage;
 use super::now;
 use super::shared::{ConversationContext, EventSender};
 use super::state::{ConversationState, Effect};
+use super::storage::contents::PreparedContent;
 use super::unwritten::UnwrittenEnd;
 use troupe_runtime::store::WriteError;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};

@@ -11,7 +11,7 @@ use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
-use super::record::EphemeralConversation;
+use super::storage::record::EphemeralConversation;
 use troupe_runtime::Deadline;
 
 /// Example questions for a new conversation.

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use troupe_protocol::id::ConversationId;
 
 use super::messages::ConversationMessage;
-use super::record::ConversationKind;
+use super::storage::record::ConversationKind;
 use troupe_runtime::Mailbox;
 
 /// Most conversation actors of this node, over all users.

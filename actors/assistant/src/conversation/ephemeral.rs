@@ -22,8 +22,8 @@ use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
 use super::keeper::KeeperMessage;
 use super::messages::MessageDetails;
 use super::placed::ConversationRequest;
-use super::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner, ThreadKey};
 use super::shared::EventReceiver;
+use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner, ThreadKey};
 use super::stored::TurnPosition;
 
 /// How long conversations of a kind stay, and how many.

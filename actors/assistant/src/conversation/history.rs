@@ -4,7 +4,7 @@ use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
 use ulid::Ulid;
 
-use super::contents::{ContentName, Contents};
+use super::storage::contents::{ContentName, Contents};
 use super::thinking::{Entry, Reading, Reply, Transcript};
 use super::{ConversationsHandle, TurnPosition};
 use troupe_runtime::store::WriteError;

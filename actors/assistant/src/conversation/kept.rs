@@ -3,8 +3,8 @@
 use troupe_protocol::access::Principal;
 use troupe_protocol::event::FlowStep;
 
-use super::contents::{ContentName, Contents};
-use super::record::Owner;
+use super::storage::contents::{ContentName, Contents};
+use super::storage::record::Owner;
 use super::thinking::{Reading, ResultId};
 use super::{ConversationError, ConversationsHandle};
 

@@ -13,7 +13,7 @@ use super::error::ConversationError;
 use super::handle::{ANSWER_WITHIN, ConversationsHandle};
 use super::keeper::KeeperMessage;
 use super::messages::ConversationMessage;
-use super::record::ConversationKind;
+use super::storage::record::ConversationKind;
 use troupe_runtime::store::replicated::nudge;
 use troupe_runtime::{
     AskError, ChildSpec, Deadline, Mailbox, Message, Reply, Restart, SendError, StartChildError,

@@ -5,39 +5,28 @@
 //! reported instead of repeated, unless the tool says that a repeated call is harmless.
 //!
 //! # Layout
-//! - [`handle`]: the API for the rest of the node; `asking`: a question and its answer in one call
+//! - [`handle`]: the API for the rest of the node; `asking`: a question and its answer in one call; `choosing`: a conversation's tools
+//!   and model
 //! - [`state`]: the state machine. Pure
-//! - `actor`: the actor of one conversation; `receiving`: its messages; `work`: what it runs in the background; `telling`: its
-//!   steps, stored and published; `unwritten`: turns whose steps cannot be stored
-//! - [`understanding`]: the interpretation of a message by rules; `direct`: answers that need no tool; `parts`: messages with
-//!   several requests; `unclaimed`: questions that tools leave to documents; `foreign`: questions in other languages; `topics`: notes, files, tables, repositories and tasks; `ahead`: calls that are made to see whether a tool
-//!   has an answer
-//! - [`fill`]: continuing with the tool of the previous turn; `replies`: replies to questions for arguments
-//! - [`offer`]: tools as forms, and the message that submits one. Pure
-//! - [`approval`]: which calls need an approval. Pure
-//! - [`attached`]: questions with attached documents. Pure
-//! - `thinking`: asking a language model for the next step; `thinking_work`: what the actor gives it; [`model_services`]: what it
-//!   needs of the node; `history`: messages that a client brings; `kept`: results that a model reads by range
-//! - [`answer`]: results in words, by templates. Pure
-//! - [`record`]: the stored records; [`storage`]: reading and writing them; `contents`: transcripts and large results
-//! - [`caller`]: calling a tool; `counted_once`: searches that count as one call; `progress`: the progress that servers report;
-//!   `scope`: the tools of a virtual server; `choosing`: the virtual server of a conversation
+//! - `actor`: the actor of one conversation; `receiving`: its messages; `telling`: its steps, stored and published; `unwritten`: turns
+//!   whose steps cannot be stored
+//! - `responding`: asking a language model or the phrasebook for the next step; `work`: calls and the screen
+//! - `thinking`: a language model as a responder; `history`: messages that a client brings; `kept`: results that a model reads by range
+//! - `calling`: tools, approvals and forms
+//! - [`storage`]: the stored records
 //! - `replacing`: edited and repeated questions; `searching`: full-text search
 //! - `saving`: how many conversations an owner may save; [`ephemeral`]: conversations that expire; `stored`: turns that clients
 //!   name by id
-//! - `live`: the actors on this node; `awake`: when they stop. Pure
+//! - `live`: the actors on this node; `awake`: when they stop; `shared`: what they share
 //! - `placed`, `watch`: conversations on other nodes
 //! - `keeper`: resumes interrupted turns and deletes expired conversations
 //! - [`messages`], [`error`], [`settings`]
 
 mod actor;
-pub mod answer;
-pub mod approval;
 mod asking;
 mod awake;
-pub mod caller;
+mod calling;
 mod choosing;
-mod contents;
 pub mod ephemeral;
 pub mod error;
 pub mod handle;
@@ -46,45 +35,40 @@ mod keeper;
 mod kept;
 mod live;
 pub mod messages;
-pub mod model_services;
 mod placed;
-mod progress;
 mod receiving;
-pub mod record;
 mod replacing;
 mod responding;
 mod saving;
-mod scope;
 mod searching;
 pub mod settings;
 mod shared;
 pub mod state;
 pub mod storage;
 mod stored;
-mod submission;
 mod telling;
 mod thinking;
-mod toolbox;
 mod unwritten;
 mod watch;
 mod work;
 
 use troupe_protocol::time::Timestamp;
 
-pub use approval::ApprovalPolicy;
-pub use caller::{CallFailure, ToolCaller};
+pub use calling::approval::ApprovalPolicy;
+pub use calling::caller::{CallFailure, ToolCaller};
+pub use calling::toolbox::ToolboxServices;
 pub use ephemeral::{NewTurn, TurnStream};
 pub use error::ConversationError;
 pub use handle::{ConversationServices, ConversationsHandle};
 pub use messages::ConversationMessage;
-pub use record::ThreadKey;
 pub use searching::FoundTurn;
 pub use settings::ConversationSettings;
 pub use shared::EventReceiver;
 pub use state::TurnLimits;
-pub use storage::TREES;
+pub use storage::record::ThreadKey;
+pub use storage::{TREES, record};
 pub use stored::TurnPosition;
-pub use toolbox::ToolboxServices;
+pub use thinking::services as model_services;
 
 fn now() -> Timestamp {
     Timestamp::from(jiff::Timestamp::now())

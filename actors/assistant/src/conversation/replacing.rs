@@ -3,12 +3,12 @@
 //! The first step of the new turn names the turn that it replaces, so that one write does both. The steps of replaced turns are
 //! removed afterwards; until then they count for nothing.
 
-use troupe_protocol::event::{FlowEvent, FlowStep};
+use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::TurnId;
 
 use super::actor::ConversationActor;
 use super::error::ConversationError;
-use super::state::{ConversationState, Effect};
+use super::state::{ConversationState, Effect, standing};
 
 /// What a new question replaces.
 pub(super) struct Replaced {
@@ -25,22 +25,6 @@ pub(super) fn noted(mut effects: Vec<Effect>, replaced: Option<TurnId>) -> Vec<E
         }
     }
     effects
-}
-
-/// The steps without those of replaced turns.
-pub(super) fn standing(steps: Vec<FlowEvent>) -> Vec<FlowEvent> {
-    let mut standing: Vec<FlowEvent> = Vec::with_capacity(steps.len());
-    for step in steps {
-        if let FlowStep::UserQueryReceived {
-            replaces: Some(first),
-            ..
-        } = &step.step
-        {
-            standing.retain(|earlier| earlier.turn_id < *first);
-        }
-        standing.push(step);
-    }
-    standing
 }
 
 impl ConversationActor {
@@ -82,6 +66,8 @@ mod tests {
     use troupe_protocol::id::{ConversationId, CorrelationId};
     use troupe_protocol::time::Timestamp;
     use ulid::Ulid;
+
+    use troupe_protocol::event::FlowEvent;
 
     use super::*;
 

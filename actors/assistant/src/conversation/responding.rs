@@ -9,13 +9,14 @@ use serde_json::Value;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{Scope, Turn};
 
+use super::ConversationMessage;
 use super::actor::{ConversationActor, CurrentTurn};
-use super::contents::{ContentName, Contents};
+use super::calling::submission;
+use super::calling::toolbox::TurnTools;
 use super::state::ModelReply;
+use super::storage::contents::{ContentName, Contents};
 use super::thinking::{AnswerStream, Thinking};
-use super::toolbox::TurnTools;
 use super::work::{guarded, stored};
-use super::{ConversationMessage, submission};
 use crate::responder::{Request, Responder, Response, Step, Toolbox};
 use crate::router::RouterHandle;
 use crate::tools::form::Submission;
@@ -89,6 +90,7 @@ impl ConversationActor {
                         now: &Zoned::now(),
                         may_call: *may_call,
                         has_looked,
+                        has_model: tools.router.language_models().is_any(),
                     };
                     let responder = model.as_ref().map_or(phrasebook, |model| model);
                     responder.respond(request).await

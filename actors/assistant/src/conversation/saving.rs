@@ -15,7 +15,7 @@ use ulid::Ulid;
 use super::ephemeral::expiry;
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, valid_title};
-use super::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner};
+use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner};
 use troupe_runtime::store::replicated::{RecordVersion, Versioned};
 use troupe_runtime::store::{StoreError, WriteError};
 

@@ -12,7 +12,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::error::ConversationError;
 use super::handle::ConversationsHandle;
-use super::replacing;
+use super::state;
 use crate::router::index::bm25;
 use crate::words::analysis::{self, RepeatedWords};
 
@@ -59,7 +59,7 @@ impl ConversationsHandle {
         let (mut words, mut turns, mut found) = (RepeatedWords::default(), 0, Vec::new());
         for summary in self.list(principal).into_iter().take(READ_MAX) {
             let mut question = String::new();
-            for event in replacing::standing(self.shared.trees.steps(summary.id)?) {
+            for event in state::standing(self.shared.trees.steps(summary.id)?) {
                 let answer = match event.step {
                     FlowStep::UserQueryReceived { text, .. } => {
                         question = text;
@@ -147,7 +147,7 @@ fn has_title(summary: &ConversationSummary, wanted: &str) -> bool {
 
 /// The text around the first match in what was said.
 fn excerpt_of(steps: Vec<FlowEvent>, wanted: &str) -> Option<String> {
-    let steps = replacing::standing(steps);
+    let steps = state::standing(steps);
     steps.iter().find_map(|event| match &event.step {
         FlowStep::UserQueryReceived { text, .. } | FlowStep::AnswerReady { text, .. } => around(text, wanted),
         _ => None,

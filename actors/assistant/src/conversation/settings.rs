@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::approval::ApprovalPolicy;
+use super::calling::approval::ApprovalPolicy;
 use super::state::TurnLimits;
 
 /// The operator's settings.

@@ -13,7 +13,7 @@ use troupe_protocol::time::Timestamp;
 use super::ephemeral::{NewTurn, TurnStream};
 use super::error::ConversationError;
 use super::handle::ConversationsHandle;
-use super::record::EphemeralConversation;
+use super::storage::record::EphemeralConversation;
 
 /// Turns that are copied when a conversation branches: the latest.
 const COPIED_TURNS_MAX: usize = 32;

@@ -7,9 +7,10 @@ use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::trace::Outcome;
 
 use super::actor::ConversationActor;
-use super::contents::PreparedContent;
-use super::record::{ConversationRecord, Unfinished};
-use super::{answer, now};
+use super::now;
+use super::state::wording;
+use super::storage::contents::PreparedContent;
+use super::storage::record::{ConversationRecord, Unfinished};
 use troupe_runtime::Actor;
 use troupe_runtime::store::WriteError;
 
@@ -135,7 +136,7 @@ impl ConversationActor {
             return;
         };
         let mut offset = streamed.encode_utf16().count() as u32;
-        for text in answer::pieces(rest) {
+        for text in wording::pieces(rest) {
             let units = text.encode_utf16().count() as u32;
             self.tell(ConversationEvent::AnswerChunk {
                 turn_id: turn.id,
@@ -156,7 +157,7 @@ impl ConversationActor {
         let first_question = self.state.turns().next().map(|turn| &turn.question);
         let title = first_question
             .or(begun)
-            .map(|question| answer::title_of(question));
+            .map(|question| wording::title_of(question));
         let updated_at = now();
         move |record| {
             let summary = &mut record.summary;

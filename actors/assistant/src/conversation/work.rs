@@ -11,9 +11,9 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::actor::{ConversationActor, CurrentTurn};
-use super::contents::{ContentName, Contents, PreparedContent};
 use super::shared::ConversationContext;
 use super::state::{Glance, RESULT_BYTES_MAX};
+use super::storage::contents::{ContentName, Contents, PreparedContent};
 use super::thinking::Reading;
 use super::{ConversationMessage, ConversationsHandle};
 use crate::tools::Arguments;

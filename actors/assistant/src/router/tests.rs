@@ -10,11 +10,8 @@ use tokio::sync::broadcast;
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, ListKind, ToolDescriptor};
-use troupe_protocol::routing::Decision;
 use troupe_protocol::server::ServerName;
 
-use super::planner::PlanContext;
-use super::planner::rules::RulesPlanner;
 use super::sources::LiveServer;
 use super::*;
 use troupe_models::embedding::OwnModel;
@@ -98,7 +95,7 @@ async fn the_index_follows_the_servers() {
         servers: Arc::clone(&servers) as Arc<dyn ToolSource>,
         embedder: Embedder::start(OwnModel::English, Vec::new()),
         kept: None,
-        planner: Arc::new(RulesPlanner),
+        language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
         tool_prior: Arc::new(|_| 0.0),
     };
@@ -116,21 +113,12 @@ async fn the_index_follows_the_servers() {
         .unwrap();
     let deadline = Deadline::within(PATIENCE);
     let caller = Principal::anonymous();
-    let routing = router
-        .route(
-            "what time is it in Tokyo?",
-            &PlanContext::default(),
-            &caller,
-            deadline,
-        )
-        .await;
-    let route = routing.to_route().unwrap();
+    let question = "what is the current time?";
+    let choices = router.choices(question, &caller, deadline).await;
     assert_eq!(
-        (route.decision, route.server.as_str(), route.tool.as_str()),
-        (Decision::Call, "time", "get_current_time")
+        (&*choices[0].tool.server, &*choices[0].tool.name),
+        ("time", "get_current_time")
     );
-    assert_eq!(route.arguments, json!({"timezone": "Asia/Tokyo"}));
-    assert!(!route.why.is_empty() && route.candidates.len() > 1);
 
     servers.set(
         "time",
@@ -151,17 +139,9 @@ async fn the_index_follows_the_servers() {
     eventually(PATIENCE, || router.status().progress.tools == built_in)
         .await
         .unwrap();
-    let route = router
-        .route(
-            "what time is it in Tokyo?",
-            &PlanContext::default(),
-            &caller,
-            deadline,
-        )
-        .await;
+    let choices = router.choices(question, &caller, deadline).await;
     assert_eq!(
-        route.to_route().unwrap().tool,
-        "current_time",
+        choices[0].tool.name, "current_time",
         "a fresh node answers by itself"
     );
 }
@@ -190,7 +170,7 @@ async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
         servers,
         embedder,
         kept: Some(kept),
-        planner: Arc::new(RulesPlanner),
+        language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
         tool_prior: Arc::new(|_| 0.0),
     };

@@ -11,9 +11,9 @@ use troupe_protocol::text::escape_markdown;
 use troupe_protocol::time::Timestamp;
 
 use super::effect::Outcome;
+use super::wording;
 use super::{ConversationState, Effect, Running, RunningCall};
-use crate::conversation::answer;
-use crate::conversation::approval::FORBIDDEN;
+use crate::conversation::calling::approval::FORBIDDEN;
 use crate::responder::{Ending, PlannedCall};
 
 /// A longer message says more than yes or no.
@@ -43,7 +43,7 @@ impl Running {
         for note in calls
             .into_iter()
             .flat_map(|call| &call.replaces)
-            .map(answer::of_replaced)
+            .map(wording::of_replaced)
         {
             self.notes.extend((!self.notes.contains(&note)).then_some(note));
         }
@@ -57,7 +57,7 @@ impl RunningCall {
         Self {
             is_mistake: is(Code::ArgumentsInvalid) || is(Code::ToolNotFound),
             outcome: Some(Outcome {
-                text: answer::of_refusal(call, problem),
+                text: wording::of_refusal(call, problem),
                 is_result: false,
                 // Who says no has been understood.
                 has_failed: !is_denied,
@@ -170,7 +170,7 @@ impl ConversationState {
             asking.undecided = None;
         }
         asking.note_replaced(&calls);
-        let ending = Ending::new(TurnStatus::ApprovalNeeded, answer::of_approval(&calls));
+        let ending = Ending::new(TurnStatus::ApprovalNeeded, wording::of_approval(&calls));
         let expires_ms = self.limits.approval_expires_after.as_millis() as i64;
         let expires_at = Timestamp::from_unix_ms(at.unix_ms() + expires_ms);
         [

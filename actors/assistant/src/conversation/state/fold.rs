@@ -13,8 +13,8 @@ use troupe_protocol::time::Timestamp;
 use super::approval::Waiting;
 use super::effect::Outcome;
 use super::sight::{Glance, Sight};
+use super::wording;
 use super::{ConversationState, RunningCall, TURNS_MAX};
-use crate::conversation::{answer, replacing};
 use crate::screen::Want;
 use crate::tools::{SERVER_NAME, results};
 
@@ -22,7 +22,7 @@ impl ConversationState {
     /// The state that these steps lead to.
     pub fn rebuild(steps: Vec<FlowEvent>) -> Self {
         let mut state = Self::default();
-        for event in replacing::standing(steps) {
+        for event in standing(steps) {
             if let FlowStep::UserQueryReceived { text, .. } = &event.step {
                 state.running = Some(state.begun_by(text));
             }
@@ -175,10 +175,26 @@ impl ConversationState {
     }
 }
 
+/// The steps without those of replaced turns.
+pub fn standing(steps: Vec<FlowEvent>) -> Vec<FlowEvent> {
+    let mut standing: Vec<FlowEvent> = Vec::with_capacity(steps.len());
+    for step in steps {
+        if let FlowStep::UserQueryReceived {
+            replaces: Some(first),
+            ..
+        } = &step.step
+        {
+            standing.retain(|earlier| earlier.turn_id < *first);
+        }
+        standing.push(step);
+    }
+    standing
+}
+
 impl Outcome {
     pub fn of_failure(call: &ToolCall, problem: Problem, is_unsure: bool) -> Self {
         Self {
-            text: answer::of_failure(&call.server, &call.tool, &problem, is_unsure),
+            text: wording::of_failure(&call.server, &call.tool, &problem, is_unsure),
             is_result: false,
             has_failed: true,
             is_unsure,

@@ -4,8 +4,8 @@ use futures::FutureExt;
 use futures::future::join_all;
 
 use super::*;
-use crate::conversation::record::{ConversationRecord, Owner, Unfinished};
 use crate::conversation::storage::ConversationTrees;
+use crate::conversation::storage::record::{ConversationRecord, Owner, Unfinished};
 use troupe_runtime::store::TreeChange;
 
 const QUESTION: &str = "what time is it in Tokyo?";

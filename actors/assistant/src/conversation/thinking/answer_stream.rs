@@ -7,7 +7,6 @@ use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::id::TurnId;
 
 use crate::chat::repetition::said_once;
-use crate::conversation::shared::EventSender;
 
 /// Longest answer, in bytes; a record has room for it.
 const ANSWER_BYTES_MAX: usize = 32 * 1024;
@@ -19,7 +18,7 @@ pub(in crate::conversation) struct AnswerStream {
     pub turn_id: TurnId,
     /// What they have received.
     pub streamed: Arc<Mutex<String>>,
-    pub events: EventSender,
+    pub events: tokio::sync::broadcast::Sender<Arc<ConversationEvent>>,
 }
 
 impl AnswerStream {

@@ -12,7 +12,7 @@ use super::offer::{READ_RESULT, Toolset, function_name};
 use super::reading::{Reading, ResultId};
 use super::system_text::Briefing;
 use super::transcript::{Call, Entry, Position, Reply, Transcript};
-use crate::conversation::contents::{ContentName, Contents};
+use crate::conversation::storage::contents::{ContentName, Contents};
 
 /// No result is cut to less, however many there are.
 const RESULT_BYTES_MIN: usize = 500;

@@ -1,7 +1,7 @@
 //! The system text. It has nothing that changes from one request to the next, so that prompt caches work. Pure.
 
 use super::budget::{Budget, beginning, fair_share};
-use crate::conversation::model_services::Introduction;
+use super::services::Introduction;
 use troupe_protocol::text::shortened;
 
 const OWN: &str = "You are Troupe, the assistant of an organisation. You reach its systems through tools. Call a tool rather than \

@@ -8,7 +8,7 @@ use troupe_protocol::id::{ConversationId, TurnId};
 use super::budget::{BYTES_PER_TOKEN, Budget, beginning, bytes_of};
 use super::reading::Reading;
 use crate::chat::{ChatMessage, FunctionCall, NativeReply};
-use crate::conversation::contents::Contents;
+use crate::conversation::storage::contents::Contents;
 use crate::tools::Arguments;
 
 /// Providers refuse requests with many more pictures, or with more bytes of them.
@@ -273,7 +273,7 @@ mod tests {
     use ulid::Ulid;
 
     use super::*;
-    use crate::conversation::contents::ContentName;
+    use crate::conversation::storage::contents::ContentName;
     use troupe_runtime::store::Store;
 
     const BUDGET: Budget = Budget { bytes: 10_000 };

@@ -79,7 +79,7 @@ impl Places {
 
 impl RankingFigures {
     /// The figures of these queries; nothing when there are none.
-    pub fn of(queries: &[Places]) -> Option<Self> {
+    pub(super) fn of(queries: &[Places]) -> Option<Self> {
         if queries.is_empty() {
             return None;
         }
@@ -135,7 +135,7 @@ pub(super) struct Judged {
 }
 
 impl ConfidenceFigures {
-    pub fn of(queries: &[Judged]) -> Self {
+    pub(super) fn of(queries: &[Judged]) -> Self {
         let mut ranges = [(0.0, 0.0); CONFIDENCE_RANGES];
         for query in queries {
             let at = (f64::from(query.confidence) * CONFIDENCE_RANGES as f64) as usize;

@@ -10,7 +10,7 @@ fn calls_that_do_not_need_each_other_run_at_once_and_are_answered_together() {
         question: Some(format!("in {zone}")),
         ..planned("now", json!({"timezone": zone}), true)
     };
-    let effects = played.routed(Routed::Calls(vec![part("Tokyo"), part("Paris")]));
+    let effects = played.routed(calls_of(vec![part("Tokyo"), part("Paris")]));
     assert!(
         matches!(
             effects.as_slice(),
@@ -42,10 +42,7 @@ fn calls_that_do_not_need_each_other_run_at_once_and_are_answered_together() {
 fn what_comes_with_a_change_is_done_after_it_and_not_if_it_failed() {
     let mut played = Played::new();
     played.say("tell bob the time and list what was sent");
-    played.routed(Routed::Calls(vec![
-        asking("send"),
-        planned("list", json!({}), true),
-    ]));
+    played.routed(calls_of(vec![asking("send"), planned("list", json!({}), true)]));
     let effects = played.say("yes");
     assert!(
         matches!(effects.as_slice(), [Effect::Call { number: 0, .. }]),
@@ -93,7 +90,7 @@ fn a_change_comes_before_what_is_asked_with_it_though_nobody_is_asked() {
         planned("list", json!({}), true),
         planned("count", json!({}), true),
     ];
-    let effects = played.routed(Routed::Calls(calls));
+    let effects = played.routed(calls_of(calls));
     assert!(
         matches!(effects.as_slice(), [Effect::Call { number: 0, .. }]),
         "{effects:?}"
@@ -125,7 +122,7 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
     played.say("tell bob the time");
     let calls = vec![planned("now", json!({}), true), asking("send")];
     assert!(
-        played.routed(Routed::Calls(calls)).is_empty(),
+        played.routed(calls_of(calls)).is_empty(),
         "nothing is called before"
     );
     assert_eq!(played.last().status, TurnStatus::ApprovalNeeded);
@@ -137,7 +134,7 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
     assert!(played.state.waits_for_approval(played.last().id));
 
     let mut denied = played.crashed();
-    let effects = denied.say("No.");
+    let effects = denied.say("no");
     assert!(
         matches!(effects.as_slice(), [Effect::Call { tool, .. }] if tool == "now"),
         "{effects:?}"
@@ -151,10 +148,7 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
     assert_eq!(denied.last().status, TurnStatus::Answered);
 
     let mut other = played.crashed();
-    assert!(matches!(
-        other.say("what is new?").as_slice(),
-        [Effect::Route { .. }]
-    ));
+    assert!(matches!(other.say("what is new?").as_slice(), [Effect::Judge]));
 
     let mut late = played.crashed();
     late.now_ms = 601_000;
@@ -194,75 +188,22 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
 }
 
 #[test]
-fn of_calls_that_lead_to_each_other_the_last_one_answers() {
-    let mut played = Played::new();
-    played.say("is there a recipe for pancakes?");
-    let calls = vec![
-        planned("search", json!({"pattern": "pancake"}), true),
-        planned("read", json!({"path": "pancakes.md"}), true),
-    ];
-    played.routed(Routed::Calls(calls));
-    played.call_answered(0, "pancakes.md");
-    played.call_answered(1, "250 g flour");
-    assert_eq!(played.last().answer, "250 g flour");
-    let effects = played.say("and in waffles.md?");
-    assert!(
-        matches!(effects.as_slice(), [Effect::Fill(task)] if task.tool == "read"),
-        "{effects:?}"
-    );
-}
-
-#[test]
 fn a_new_message_names_the_calls_that_were_not_approved() {
     let mut played = Played::new();
     played.say("tell bob the time");
-    played.routed(Routed::Calls(vec![asking("send")]));
+    played.routed(calls_of(vec![asking("send")]));
     let mut again = played.crashed();
     for played in [&mut played, &mut again] {
         played.say("what is new?");
-        played.routed(Routed::Said("Nothing.".to_owned()));
+        played.routed(ending(TurnStatus::Answered, Vec::new()));
         assert_eq!(
             played.last().answer,
-            "Nothing.\n\n(Note: I did not call s/send, because you did not reply yes.)"
+            "The end.\n\n(Note: I did not call s/send, because you did not reply yes.)"
         );
         played.say("thanks");
-        played.routed(Routed::Said("You're welcome.".to_owned()));
-        assert_eq!(played.last().answer, "You're welcome.");
+        played.routed(ending(TurnStatus::Answered, Vec::new()));
+        assert_eq!(played.last().answer, "The end.");
     }
-}
-
-#[test]
-fn a_chosen_form_keeps_its_arguments_and_an_argument_the_confidence_of_the_choice() {
-    let mut played = Played::new();
-    played.say("buy stamps");
-    let filled = ToolOffer {
-        arguments: json!({"title": "buy stamps"}),
-        ..offer("second", "Create a task")
-    };
-    played.routed(Routed::NoCall {
-        route: Some(route("first", json!({}), Decision::OfferNearest)),
-        decision: Decision::OfferNearest,
-        offered: vec![offer("first", "List tasks"), filled],
-    });
-    let effects = played.say("2");
-    assert!(
-        matches!(effects.as_slice(), [Effect::Run(form)] if form.arguments["title"] == "buy stamps" && !form.is_offered),
-        "{effects:?}"
-    );
-
-    let mut played = Played::new();
-    played.say("show the log");
-    played.routed(Routed::Missing {
-        route: route("log", json!({}), Decision::Call),
-        names: vec!["repo_path".to_owned()],
-        question: "Please tell me the repo path.".to_owned(),
-        offer: Box::new(offer("log", "Show the log")),
-    });
-    let effects = played.say("/srv/app");
-    assert!(
-        matches!(effects.as_slice(), [Effect::Fill(task)] if task.confidence == 0.9),
-        "{effects:?}"
-    );
 }
 
 #[test]
@@ -273,44 +214,40 @@ fn what_the_operator_denies_is_never_called() {
         approval: Approval::Deny,
         ..planned("wipe", json!({}), true)
     };
-    assert!(played.routed(Routed::Calls(vec![forbidden])).is_empty());
+    assert!(played.routed(calls_of(vec![forbidden])).is_empty());
     assert_eq!(played.last().status, TurnStatus::Failed);
     let problem = played.last().problem.as_ref().unwrap();
     assert_eq!(problem.code, Code::CallForbidden.to_string());
 }
 
 #[test]
-fn calls_behind_an_answer_are_listed_and_lead_to_no_tool() {
+fn calls_behind_an_answer_are_listed_within_one_write() {
     let mut played = Played::new();
-    played.say("what time is it in Tokyo?");
-    played.routed(call("now", json!({"timezone": "Asia/Tokyo"}), true));
-    played.answered("21:30");
     played.say("when do we close on Saturdays?");
-    let read = ReadCall {
+    let read = |text: &str| Read {
         server: "files".to_owned(),
         tool: "read".to_owned(),
         arguments: json!({"path": "/data/hours.md"}).as_object().unwrap().clone(),
-        result: json!({"content": [{"type": "text", "text": "Saturday: until noon"}]}),
+        result: json!({"content": [{"type": "text", "text": text}]}).into(),
         duration_ms: 3,
-        confidence: 0.8,
     };
-    let said = Routed::Said("In hours.md (`/data/hours.md`):\n\n> Saturday: until noon".to_owned());
-    let mut effects = played.state.found(vec![read]);
-    effects.extend(played.state.routed(said, at(0)));
-    assert!(played.play(effects).is_empty());
+    let long = "x".repeat(30_000);
+    let ending = Ending {
+        sources: vec![read("Saturday: until noon"), read(&long), read(&long)],
+        confidence: 0.8,
+        ..Ending::new(TurnStatus::Answered, "Until noon.".to_owned())
+    };
+    assert!(played.routed(Response::Ended(Box::new(ending))).is_empty());
     let turn = played.last();
-    assert_eq!((turn.status, turn.calls.len()), (TurnStatus::Answered, 1));
-    assert_eq!(turn.calls[0].duration_ms, Some(3));
+    let is_cut = |call: &ToolCall| call.result.as_ref().unwrap().get("_meta").is_some();
+    assert_eq!(
+        turn.calls.iter().map(is_cut).collect::<Vec<_>>(),
+        [false, false, true]
+    );
     let route = turn.route.as_ref().unwrap();
     assert_eq!(
         (route.tool.as_str(), route.confidence, route.by_search),
         ("read", 0.8, true)
     );
-    assert!(!turn.answer.contains("21:30"));
     assert_eq!(played.crashed().last(), turn);
-    let effects = played.say("and on Sundays?");
-    let [Effect::Route { context, .. }] = effects.as_slice() else {
-        panic!("{effects:?}")
-    };
-    assert!(!context.earlier.contains_key("path"), "{context:?}");
 }

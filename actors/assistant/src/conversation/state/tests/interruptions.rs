@@ -57,7 +57,7 @@ fn a_crash_at_any_other_step_goes_on_from_there() {
     played.say("look");
     let effects = played.crashed().state.resume(|_| false);
     assert!(
-        matches!(effects.as_slice(), [Effect::Route { .. }]),
+        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
         "{effects:?}"
     );
 

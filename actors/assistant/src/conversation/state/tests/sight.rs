@@ -15,7 +15,7 @@ fn shop() -> Box<ScreenContext> {
 
 impl Played {
     fn seen(&mut self, seen: Result<Box<ScreenContext>, Problem>) -> Vec<Effect> {
-        let effects = self.state.seen(seen, at(1_000));
+        let effects = self.state.seen(seen);
         self.play(effects)
     }
 }
@@ -23,7 +23,8 @@ impl Played {
 #[test]
 fn a_question_about_the_screen_goes_on_without_seeing_it_and_says_so() {
     let mut played = Played::new();
-    let effects = played.say("what am I looking at?");
+    played.say("what am I looking at?");
+    let effects = played.routed(Response::Look);
     assert!(matches!(effects.as_slice(), [Effect::Look(_)]), "{effects:?}");
     assert_eq!(
         played.crashed().state.resume(|_| false),
@@ -33,7 +34,7 @@ fn a_question_about_the_screen_goes_on_without_seeing_it_and_says_so() {
     let problem = Problem::new(Code::ContextUnavailable, "your screen cannot be seen");
     let effects = played.seen(Err(problem));
     assert!(
-        matches!(effects.as_slice(), [Effect::Route { .. }]),
+        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
         "{effects:?}"
     );
     let mut again = played.crashed();
@@ -42,11 +43,7 @@ fn a_question_about_the_screen_goes_on_without_seeing_it_and_says_so() {
         effects,
         "it is not looked at twice"
     );
-    again.routed(Routed::NoCall {
-        route: None,
-        decision: Decision::Nothing,
-        offered: Vec::new(),
-    });
+    again.routed(ending(TurnStatus::NothingFits, Vec::new()));
     assert_eq!(
         again.steps(),
         [
@@ -64,52 +61,14 @@ fn a_question_about_the_screen_goes_on_without_seeing_it_and_says_so() {
 }
 
 #[test]
-fn what_the_screen_answers_needs_no_tool() {
+fn the_screen_that_was_seen_survives_a_crash() {
     let mut played = Played::new();
-    played.say("what does the button at the bottom of the page say?");
-    assert!(played.seen(Ok(shop())).is_empty());
-    let last = played.last();
-    assert_eq!(
-        (last.status, last.answer.as_str()),
-        (
-            TurnStatus::Answered,
-            "The button at the bottom says “Send order”.\n\n(Screen capture 4 from cdp, 0.1 s old.)"
-        )
-    );
-    assert_eq!(last.screen, Some(shop()));
-    assert_eq!(
-        played.steps(),
-        [
-            "UserQueryReceived",
-            "GlazyrContextRequested",
-            "ContextReady",
-            "AnswerReady"
-        ]
-    );
-    // The node dies before the answer is written: the next one has it from what was seen, and does not look again.
-    played.written.pop();
+    played.say("what does the button say?");
+    played.routed(Response::Look);
+    assert!(!played.state.has_looked());
+    let effects = played.seen(Ok(shop()));
     let mut again = played.crashed();
-    let effects = again.state.resume(|_| false);
-    assert!(again.play(effects).is_empty());
-    assert_eq!(again.last().answer, played.last().answer);
-}
-
-#[test]
-fn rules_look_at_the_screen_when_the_model_fails() {
-    let mut played = Played::new().with_model();
-    assert_eq!(
-        played.say("what is on my screen?"),
-        [Effect::Think { may_call: true }]
-    );
-    let effects = played.thought(Thought::Failed {
-        said: String::new(),
-        note: "it did not answer".to_owned(),
-    });
-    assert!(matches!(effects.as_slice(), [Effect::Look(_)]), "{effects:?}");
-    played.seen(Ok(shop()));
-    assert!(
-        played.last().answer.starts_with("You are looking at “Shop”."),
-        "{}",
-        played.last().answer
-    );
+    assert_eq!(again.state.resume(|_| false), effects);
+    assert!(again.state.has_looked());
+    assert_eq!(again.last().screen, Some(shop()));
 }

@@ -2,16 +2,16 @@
 
 use super::*;
 
-fn wants(said: &str, planned: Vec<PlannedCall>) -> Thought {
-    Thought::Calls {
+fn wants(said: &str, planned: Vec<PlannedCall>) -> Response {
+    Response::Calls {
         said: said.to_owned(),
         planned,
         refused: Vec::new(),
     }
 }
 
-fn says(said: &str) -> Thought {
-    Thought::Answered {
+fn says(said: &str) -> Response {
+    Response::Answered {
         said: said.to_owned(),
     }
 }
@@ -73,7 +73,7 @@ fn a_model_that_repeats_a_call_has_to_answer() {
     let effects = played.call_answered(2, "running");
     assert_eq!(effects, [Effect::Think { may_call: false }]);
     let said = "I look.".to_owned();
-    played.thought(Thought::Silent { said });
+    played.thought(Response::Silent { said });
     let answer = &played.last().answer;
     assert!(
         answer.starts_with("I look.\n\n") && answer.contains("running"),
@@ -87,7 +87,7 @@ fn a_model_cannot_request_a_denied_call_again() {
     played.say("tell bob the time");
     played.thought(wants("", vec![asking("send")]));
     assert_eq!(played.last().status, TurnStatus::ApprovalNeeded);
-    assert_eq!(played.say("no, thanks"), [Effect::Think { may_call: false }]);
+    assert_eq!(played.say("no"), [Effect::Think { may_call: false }]);
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_model_judges_replies_to_an_approval_in_other_words() {
         played.say("tell bob the time");
         played.thought(wants("", vec![asking("send")]));
         assert_eq!(played.say("はい"), [Effect::Judge]);
-        let effects = played.thought(Thought::Judged(decision));
+        let effects = played.thought(Response::Judged(decision));
         assert_eq!(matches!(effects[0], Effect::Call { .. }), decision == Some(true));
         if decision == Some(true) {
             played.answered("sent");
@@ -114,10 +114,10 @@ fn a_model_judges_replies_to_an_approval_in_other_words() {
 }
 
 #[test]
-fn rules_answer_when_a_model_calls_only_what_is_not_there() {
+fn the_phrasebook_answers_when_a_model_calls_only_what_is_not_there() {
     let call = planned("wether", json!({}), true).proposed();
     let problem = Problem::new(Code::ToolNotFound, "unknown tool");
-    let mistake = Thought::Calls {
+    let mistake = Response::Calls {
         said: String::new(),
         planned: Vec::new(),
         refused: vec![(call, problem)],
@@ -126,9 +126,9 @@ fn rules_answer_when_a_model_calls_only_what_is_not_there() {
     played.say("what time is it?");
     assert_eq!(played.thought(mistake), [Effect::Think { may_call: true }]);
     let said = String::new();
-    let effects = played.thought(Thought::Silent { said });
+    let effects = played.thought(Response::Silent { said });
     assert!(
-        matches!(effects.as_slice(), [Effect::Route { .. }]),
+        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
         "{effects:?}"
     );
     played.routed(super::call("now", json!({}), true));
@@ -141,7 +141,7 @@ fn rules_answer_when_a_model_calls_only_what_is_not_there() {
 
 #[test]
 fn without_its_model_a_turn_ends_with_what_is_there() {
-    let failed = |said: &str| Thought::Failed {
+    let failed = |said: &str| Response::Failed {
         said: said.to_owned(),
         note: "it did not answer".to_owned(),
     };
@@ -149,8 +149,8 @@ fn without_its_model_a_turn_ends_with_what_is_there() {
     played.say("what time is it?");
     let effects = played.thought(failed(""));
     assert!(
-        matches!(effects.as_slice(), [Effect::Route { .. }]),
-        "by rules: {effects:?}"
+        matches!(effects.as_slice(), [Effect::Think { may_call: true }]),
+        "by the phrasebook: {effects:?}"
     );
 
     let mut played = Played::new().with_model();

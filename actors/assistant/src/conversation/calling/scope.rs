@@ -27,7 +27,7 @@ use troupe_gateway::registry::{VirtualServer, VirtualServersHandle};
 use troupe_runtime::Deadline;
 
 /// The router and the caller for turns of this scope. A virtual server that is gone has no tools.
-pub(super) fn within(
+pub(in crate::conversation) fn within(
     scope: &Scope,
     virtual_servers: &VirtualServersHandle,
     router: &RouterHandle,

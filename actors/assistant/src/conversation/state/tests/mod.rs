@@ -2,14 +2,15 @@
 
 use serde_json::json;
 use troupe_protocol::approval::Approval;
-use troupe_protocol::conversation::ToolOffer;
+use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
-use troupe_protocol::routing::{Candidate, PlannerKind, Route};
+use troupe_protocol::routing::{Candidate, Decision, PlannerKind, Route};
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
 use super::*;
+use crate::responder::{Ending, PlannedCall, Read, Response};
 
 mod calls;
 mod interruptions;
@@ -67,8 +68,24 @@ fn planned(tool: &str, arguments: Value, safe_to_repeat: bool) -> PlannedCall {
     }
 }
 
-fn call(tool: &str, arguments: Value, safe_to_repeat: bool) -> Routed {
-    Routed::Calls(vec![planned(tool, arguments, safe_to_repeat)])
+fn call(tool: &str, arguments: Value, safe_to_repeat: bool) -> Response {
+    calls_of(vec![planned(tool, arguments, safe_to_repeat)])
+}
+
+fn calls_of(planned: Vec<PlannedCall>) -> Response {
+    let (said, refused) = (String::new(), Vec::new());
+    Response::Calls {
+        said,
+        planned,
+        refused,
+    }
+}
+
+fn ending(status: TurnStatus, offers: Vec<ToolOffer>) -> Response {
+    Response::Ended(Box::new(Ending {
+        offers,
+        ..Ending::new(status, "The end.".to_owned())
+    }))
 }
 
 fn at(ms: i64) -> Timestamp {
@@ -95,17 +112,21 @@ impl Played {
 
     fn say(&mut self, text: &str) -> Vec<Effect> {
         self.turn_id = TurnId::from_ulid(Ulid::generate());
-        let effects = self.state.said(text, at(self.now_ms));
+        let effects = self.state.said(text, Vec::new(), at(self.now_ms));
         self.play(effects)
     }
 
-    /// Writes what is to be written; answers the rest.
+    /// Writes what is to be written, and has a phrasebook leave results as they are; answers the rest.
     fn play(&mut self, effects: Vec<Effect>) -> Vec<Effect> {
         let mut rest = Vec::new();
         for effect in effects {
             if effect == Effect::GoOn {
                 let effects = self.state.go_on();
                 rest.extend(self.play(effects));
+                continue;
+            }
+            if effect == (Effect::Think { may_call: false }) && !self.state.thinks() {
+                rest.extend(self.routed(Response::Silent { said: String::new() }));
                 continue;
             }
             let Effect::Write(step) = effect else {
@@ -125,13 +146,15 @@ impl Played {
         rest
     }
 
-    fn routed(&mut self, routed: Routed) -> Vec<Effect> {
-        let effects = self.state.routed(routed, at(self.now_ms));
+    fn routed(&mut self, response: Response) -> Vec<Effect> {
+        let effects = self.state.responded(response, None, at(self.now_ms));
         self.play(effects)
     }
 
-    fn thought(&mut self, thought: Thought) -> Vec<Effect> {
-        let effects = self.state.thought(thought, None, at(self.now_ms));
+    fn thought(&mut self, thought: Response) -> Vec<Effect> {
+        let effects = self
+            .state
+            .responded(thought, Some(ModelReply::default()), at(self.now_ms));
         self.play(effects)
     }
 
@@ -187,9 +210,7 @@ fn failure(may_have_had_effects: bool, is_retryable: bool) -> CallFailure {
 fn a_question_goes_through_its_steps_to_the_answer() {
     let mut played = Played::new();
     let effects = played.say("what time is it in Tokyo?");
-    assert!(
-        matches!(effects.as_slice(), [Effect::Route { question, .. }] if question == "what time is it in Tokyo?")
-    );
+    assert_eq!(effects, [Effect::Think { may_call: true }]);
     let effects = played.routed(call("now", json!({"timezone": "Asia/Tokyo"}), true));
     assert!(
         matches!(effects.as_slice(), [Effect::Call { tool, .. }] if tool == "now"),
@@ -219,80 +240,20 @@ fn a_question_goes_through_its_steps_to_the_answer() {
 }
 
 #[test]
-fn a_missing_argument_is_asked_for_and_the_reply_fills_it() {
-    let mut played = Played::new();
-    played.say("show the log");
-    let asked = Routed::Missing {
-        route: route("log", json!({"count": 3}), Decision::Call),
-        names: vec!["repo_path".to_owned()],
-        question: "Please tell me the repo path.".to_owned(),
-        offer: Box::new(offer("log", "Show the log")),
-    };
-    assert!(played.routed(asked).is_empty());
-    assert_eq!(played.last().status, TurnStatus::ArgumentNeeded);
-    for mut played in [played.crashed(), played] {
-        let effects = played.say("/srv/app");
-        let [Effect::Fill(task)] = effects.as_slice() else {
-            panic!("{effects:?}")
-        };
-        assert_eq!(
-            (task.tool.as_str(), task.question.as_str(), task.reply.as_str()),
-            ("log", "show the log", "/srv/app")
-        );
-        assert_eq!(
-            (&task.missing, task.arguments["count"].as_i64()),
-            (&vec!["repo_path".to_owned()], Some(3))
-        );
-        let effects = played.state.not_an_answer();
-        assert!(matches!(effects.as_slice(), [Effect::Route { question, .. }] if question == "/srv/app"));
-    }
-}
-
-#[test]
-fn an_offered_tool_is_picked_by_its_number() {
-    let mut played = Played::new();
-    played.say("do the thing");
-    let nearest = route("first", json!({}), Decision::OfferNearest);
-    let offered = vec![offer("first", "Does one thing"), offer("second", "Second")];
-    played.routed(Routed::NoCall {
-        route: Some(nearest),
-        decision: Decision::OfferNearest,
-        offered,
-    });
-    assert_eq!(played.last().status, TurnStatus::NothingFits);
-    assert!(
-        played.last().answer.contains("1. Does one thing (s/first)"),
-        "{}",
-        played.last().answer
-    );
-    let mut other = played.crashed();
-    let effects = played.say("2");
-    assert!(
-        matches!(effects.as_slice(), [Effect::Fill(task)] if task.tool == "second" && task.question == "do the thing")
-    );
-    let effects = other.say("something else");
-    assert!(
-        matches!(effects.as_slice(), [Effect::Route { .. }]),
-        "{effects:?}"
-    );
-}
-
-#[test]
 fn an_offered_form_comes_back_filled_in() {
     let mut played = Played::new();
     played.say("do the thing");
-    played.routed(Routed::NoCall {
-        route: None,
-        decision: Decision::OfferNearest,
-        offered: vec![offer("first", "Does one thing")],
-    });
+    played.routed(ending(
+        TurnStatus::NothingFits,
+        vec![offer("first", "Does one thing")],
+    ));
     for mut played in [played.crashed(), played] {
         assert_eq!(played.last().offers.len(), 1);
         for (message, is_offered) in [
             ("s/first {\"n\": 1}", true),
             ("s/other {\"what is on my screen\": 1}", false),
         ] {
-            let effects = played.state.said(message, at(0));
+            let effects = played.state.said(message, Vec::new(), at(0));
             let [_, Effect::Run(submission)] = effects.as_slice() else {
                 panic!("{effects:?}")
             };
@@ -302,32 +263,17 @@ fn an_offered_form_comes_back_filled_in() {
 }
 
 #[test]
-fn a_follow_up_keeps_the_tool() {
-    let mut played = Played::new();
-    played.say("what time is it in Tokyo?");
-    played.routed(call("now", json!({"timezone": "Asia/Tokyo"}), true));
-    played.answered("21:30");
-    let effects = played.say("and in Paris?");
-    let [Effect::Fill(task)] = effects.as_slice() else {
-        panic!("{effects:?}")
-    };
-    assert!(task.context.follows_up && task.missing.is_empty());
-    assert_eq!(task.context.earlier["timezone"], "Asia/Tokyo");
-}
-
-#[test]
 fn the_number_of_turns_is_bounded() {
     let mut played = Played::new();
     for number in 0..TURNS_MAX {
         played.say(&format!("question {number}"));
-        played.routed(Routed::NoCall {
-            route: None,
-            decision: Decision::Nothing,
-            offered: Vec::new(),
-        });
+        played.routed(ending(TurnStatus::NothingFits, Vec::new()));
     }
     let first = played.state.turns().next().unwrap().id;
-    assert_eq!(played.state.said("one more", at(0))[0], Effect::Drop(first));
+    assert_eq!(
+        played.state.said("one more", Vec::new(), at(0))[0],
+        Effect::Drop(first)
+    );
 }
 
 #[test]
@@ -371,9 +317,6 @@ fn a_turn_of_an_earlier_version_is_read() {
         serde_json::from_value(event).unwrap()
     };
     let mut state = ConversationState::rebuild(steps.iter().map(event).collect());
-    let effects = state.resume(|_| false);
-    assert!(
-        matches!(effects.as_slice(), [Effect::Write(FlowStep::AnswerReady { text, .. })] if text == "seen"),
-        "{effects:?}"
-    );
+    assert_eq!(state.resume(|_| false), [Effect::Think { may_call: false }]);
+    assert_eq!(state.last_turn().unwrap().calls[0].duration_ms, Some(5));
 }

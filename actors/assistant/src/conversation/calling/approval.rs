@@ -17,7 +17,7 @@ use crate::tools::document::ToolDocument;
 use crate::tools::effect::may_change_something;
 
 /// The error of a call that the operator denies.
-pub(super) const FORBIDDEN: &str =
+pub(in crate::conversation) const FORBIDDEN: &str =
     "the settings forbid this call in conversations (conversation.approval, conversation.approval_rules)";
 /// Why a call is not started that was planned before an access rule required its approval.
 const ASKED_SINCE: &str =
@@ -38,13 +38,13 @@ pub struct ApprovalPolicy {
 
 impl ApprovalPolicy {
     /// Why no conversation may call this tool, if the operator denies it.
-    pub(super) fn forbids(&self, tool: &ToolDocument) -> Option<CallFailure> {
+    pub(in crate::conversation) fn forbids(&self, tool: &ToolDocument) -> Option<CallFailure> {
         (self.of(tool) == Approval::Deny).then(|| CallFailure::not_done(Code::CallForbidden, FORBIDDEN))
     }
 
     /// Why a planned call must not start: the operator denies the tool, or an access rule that was added after the plan requires the
     /// approval of the caller.
-    pub(super) fn refuses_start(
+    pub(in crate::conversation) fn refuses_start(
         &self,
         tool: &ToolDocument,
         arguments: &Arguments,

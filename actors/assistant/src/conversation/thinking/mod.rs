@@ -6,6 +6,7 @@
 //! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`: results for a model
 //! - `system_text`, `offer`: the fixed start of each request; `budget`: the share of each part
 //! - `calls`: what the model requests; `answer_stream`: what it writes
+//! - [`services`]: what a model needs of the node
 //! - `consent`: approvals in any language; `metering`: tokens and their limits
 
 mod answer_stream;
@@ -16,6 +17,7 @@ mod consent;
 mod metering;
 mod offer;
 mod reading;
+pub mod services;
 mod system_text;
 mod transcript;
 
@@ -30,9 +32,8 @@ use troupe_protocol::id::ConversationId;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::routing::Candidate;
 
-use super::contents::Contents;
-use super::model_services::{Introduction, ModelServices};
 use super::state::TURNS_MAX;
+use super::storage::contents::Contents;
 use crate::chat::{
     ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool, ToolChoice,
 };
@@ -44,6 +45,7 @@ use budget::Budget;
 pub(super) use budget::beginning;
 use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL, READ_RESULT, Toolset};
 pub(super) use reading::{Reading, ResultId};
+use services::{Introduction, ModelServices};
 use system_text::Briefing;
 pub(super) use transcript::{Entry, Page, Reply, Transcript};
 use troupe_runtime::Deadline;

@@ -9,7 +9,7 @@ use crate::tools::form::{self, Submission};
 use crate::tools::schema;
 
 /// The call, or the form again if a value is invalid. Without such a tool, the message is an ordinary one.
-pub(super) fn response(submitted: &Submission, tools: &dyn Toolbox) -> Response {
+pub(in crate::conversation) fn response(submitted: &Submission, tools: &dyn Toolbox) -> Response {
     let Submission {
         server,
         tool,

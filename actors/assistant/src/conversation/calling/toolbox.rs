@@ -49,7 +49,7 @@ pub struct ToolboxServices {
     pub text_query: TextQuery,
 }
 
-pub(super) struct TurnTools {
+pub(in crate::conversation) struct TurnTools {
     pub router: RouterHandle,
     pub policy: ApprovalPolicy,
     pub principal: Principal,

@@ -19,7 +19,6 @@ use troupe_protocol::server::ServerName;
 
 use super::state::ConversationState;
 use super::*;
-use crate::router::planner::rules::RulesPlanner;
 use crate::router::sources::{LiveServer, ToolChange};
 use crate::router::{RouterHandle, RouterServices, ToolSource};
 use crate::tools::Arguments;
@@ -33,10 +32,10 @@ use troupe_runtime::store::{Store, WriteError};
 use troupe_runtime::testkit::{self, Crash, PATIENCE, eventually, soon};
 use troupe_runtime::{Deadline, Root, System, SystemConfig};
 
-mod documents;
 mod ephemeral;
 mod interruptions;
 mod nodes;
+mod phrases;
 mod replacing;
 mod saving;
 mod turns;
@@ -152,49 +151,15 @@ async fn node_with(
     cluster: ClusterHandle,
     settings: ConversationSettings,
 ) -> Node {
-    let servers = Arc::new(OneServer(tools()));
+    let servers: Arc<dyn ToolSource> = Arc::new(OneServer(tools()));
     let caller = Arc::clone(script) as Arc<dyn ToolCaller>;
-    node_serving(store, servers, caller, cluster, settings).await
-}
-
-async fn node_serving(
-    store: &Store,
-    servers: Arc<dyn ToolSource>,
-    caller: Arc<dyn ToolCaller>,
-    cluster: ClusterHandle,
-    settings: ConversationSettings,
-) -> Node {
-    node_with_models(store, servers, caller, cluster, settings, Vec::new()).await
-}
-
-async fn node_with_models(
-    store: &Store,
-    servers: Arc<dyn ToolSource>,
-    caller: Arc<dyn ToolCaller>,
-    cluster: ClusterHandle,
-    settings: ConversationSettings,
-    models: Vec<std::path::PathBuf>,
-) -> Node {
-    let has_documents = false;
-    node_with_documents(store, servers, caller, cluster, settings, models, has_documents).await
-}
-
-async fn node_with_documents(
-    store: &Store,
-    servers: Arc<dyn ToolSource>,
-    caller: Arc<dyn ToolCaller>,
-    cluster: ClusterHandle,
-    settings: ConversationSettings,
-    models: Vec<std::path::PathBuf>,
-    has_documents: bool,
-) -> Node {
     let system = System::new(SystemConfig::default());
     let servers_count = servers.live().len() as u32 + 1;
     let services = RouterServices {
         servers,
-        embedder: Embedder::start(OwnModel::English, models),
+        embedder: Embedder::start(OwnModel::English, Vec::new()),
         kept: None,
-        planner: Arc::new(RulesPlanner),
+        language_models: Arc::default(),
         policy: Arc::new(|_, _| true),
         tool_prior: Arc::new(|_| 0.0),
     };
@@ -210,8 +175,12 @@ async fn node_with_documents(
         settings,
         virtual_servers,
         cluster,
-        documents: Arc::new(move |_, name| has_documents && name.is_none()),
-        reranker: Reranker::new(Vec::new()),
+        phrasebook: Arc::new(phrases::Phrases),
+        for_tools: ToolboxServices {
+            documents: Arc::new(|_, _| false),
+            reranker: Reranker::new(Vec::new()),
+            calculation: Arc::new(|_| Box::pin(std::future::pending())),
+        },
     };
     let (conversations, spec) =
         ConversationsHandle::build(&system, ActorPath::new("node/conversations"), services).unwrap();

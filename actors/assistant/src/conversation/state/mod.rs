@@ -10,10 +10,11 @@
 //! - `effect`: what goes in and comes out
 //! - `approval`: calls that wait for a yes
 //! - `sight`: questions about what is on the screen
-//! - `thought`: what follows from a response
+//! - `response`: what follows from a response
 //! - `ending`: the answer made of the calls' outcomes; cancelling
 //! - `reading`: calls that have read what an answer says
 //! - `resumption`: turns that were interrupted
+//! - `wording`: what the loop itself says
 //! - `fold`: the turns, step by step
 //! - here: the way from the question to the calls and their outcomes
 
@@ -22,9 +23,10 @@ mod effect;
 mod ending;
 mod fold;
 mod reading;
+mod response;
 mod resumption;
 mod sight;
-mod thought;
+pub(super) mod wording;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -36,15 +38,16 @@ use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::time::Timestamp;
 
-use super::caller::CallFailure;
+use super::calling::caller::CallFailure;
 use crate::tools::form::Submission;
 use crate::tools::results;
 use approval::Waiting;
 pub use effect::Effect;
 use effect::Outcome;
+pub(super) use fold::standing;
+pub use response::ModelReply;
 use sight::Sight;
 pub use sight::{Glance, ScreenResult};
-pub use thought::ModelReply;
 
 /// Most turns that are kept; the oldest goes when another comes.
 pub const TURNS_MAX: usize = 200;

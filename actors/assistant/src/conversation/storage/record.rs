@@ -40,7 +40,7 @@ impl Owner {
     }
 
     /// The key of the owner's own record: a hash, since names of accounts may be longer than a key.
-    pub(super) fn key(&self) -> String {
+    pub(in crate::conversation) fn key(&self) -> String {
         hex::encode(Sha256::digest(&self.0))
     }
 }

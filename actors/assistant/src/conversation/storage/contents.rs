@@ -41,7 +41,7 @@ pub struct PreparedContent {
 
 /// What a value is, within its turn.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum ContentName {
+pub(in crate::conversation) enum ContentName {
     /// The page of the transcript that ends before the step of this number.
     Page(usize),
     /// The result of the call of this number.
@@ -51,7 +51,7 @@ pub(super) enum ContentName {
 }
 
 #[derive(Clone)]
-pub(super) struct Contents {
+pub(in crate::conversation) struct Contents {
     store: Store,
     pub tree: ReplicatedTree<Content>,
 }

@@ -4,6 +4,9 @@
 //! step is written only where there is none of its number: if a former owner is still at work, one of the two gets a conflict.
 //! State is **owned** by the conversation's actor, which rebuilds it from here.
 
+pub(super) mod contents;
+pub mod record;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -12,8 +15,8 @@ use serde::de::DeserializeOwned;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{ConversationId, TurnId};
 
-use super::contents::{Contents, PreparedContent};
-use super::record::{ConversationRecord, LastSaved, Owner, Unfinished};
+use contents::{Contents, PreparedContent};
+use record::{ConversationRecord, LastSaved, Owner, Unfinished};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
 use troupe_runtime::store::{Change, RecordBatch, ReplicatedTree, Store, StoreError, WriteError};

@@ -32,7 +32,7 @@ pub struct CallFailure {
 
 impl CallFailure {
     /// A failure before the tool ran, which would happen again.
-    pub(super) fn not_done(code: Code, detail: impl Into<String>) -> Self {
+    pub(in crate::conversation) fn not_done(code: Code, detail: impl Into<String>) -> Self {
         Self {
             problem: Problem::new(code, detail),
             may_have_had_effects: false,
