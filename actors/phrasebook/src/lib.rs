@@ -73,7 +73,7 @@ impl Phrasebook {
         let outcome = match request.may_call {
             true => match screen::answer(&ask, request.has_looked) {
                 Some(outcome) => outcome,
-                None => answering::answer(&ask, &*self.planner, false).await,
+                None => answering::answer(&ask, &*self.planner, request.has_model).await,
             },
             false => results::of_calls(&ask),
         };

@@ -187,6 +187,7 @@ proptest! {
                 now: &now(),
                 may_call: true,
                 has_looked: true,
+                has_model: false,
             };
             let step = futures::executor::block_on(phrasebook.respond(request));
             prop_assert!(matches!(&step.response, Response::Ended(ending) if !ending.text.is_empty()), "{step:?}");

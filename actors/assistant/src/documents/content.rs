@@ -159,9 +159,15 @@ impl DocumentsHandle {
         }
         let tables = match entry.record.is_sheet() {
             true => {
-                self.describe_tables(&[id], super::sql::named_with_ids, bytes_max, principal, deadline)
-                    .await?
-                    .text
+                self.describe_tables(
+                    &[id],
+                    super::querying::named_with_ids,
+                    bytes_max,
+                    principal,
+                    deadline,
+                )
+                .await?
+                .text
             }
             false => None,
         };

@@ -5,7 +5,7 @@ use troupe_protocol::error::{Code, Coded};
 
 use super::DOCUMENTS_MAX;
 use super::reading::{KindError, ReadError};
-use super::sql::QueryError;
+use super::sql::query::QueryError;
 use super::upload::NAME_BYTES_MAX;
 use troupe_runtime::store::{StoreError, WriteError};
 

@@ -16,7 +16,7 @@ use super::files::{Carrier, Files};
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
 use super::record::{CollectionRecord, DocumentRecord, DocumentTrees};
-use super::sql::Databases;
+use super::sql::cache::Databases;
 use super::view::{Entry, Segments, View};
 use super::work::{ReadPicture, Tools};
 use troupe_cluster::ClusterHandle;

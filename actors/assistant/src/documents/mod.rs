@@ -8,17 +8,14 @@
 //!
 //! # Layout
 //! - [`reading`]: files → text; [`parser_process`]: the process in which that happens
-//! - [`passages`]: text → passages; [`index`]: finding them; `rerank`: those that answer go first; [`cited`]: answering with them
+//! - [`passages`]: text → passages; [`index`]: finding them; `rerank`: those that answer go first; [`quoting`]: the statement that answers
 //! - `cell_value`: what a table's cell holds, apart from comments and footnotes; `units`: units and currencies in tables and texts;
-//!   `raised_cents`: 2.99 for "2⁹⁹ €"; `letters`: "Céline" for "celine"
-//! - `tables`: questions about figures; `computing`: which documents answer them; `table_cache`: tables that are kept for further
-//!   questions
-//! - `sql`: SQL over tables; `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text;
-//!   `lookup`: documents by name
-//! - `meaning`: comparison of vectors, by the node or a Qdrant server
+//!   `raised_cents`: 2.99 for "2⁹⁹ €"; `tables`: numbers, dates and totals in cells
+//! - `sql`: SQL over the tables of a text; `querying`: over those of documents; `table_list`: tables as structured content
+//! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
+//! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the blobs, and their way between nodes
-//! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions; `names`: misspelled
-//!   names in them
+//! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
 //! - `backup`: documents in backups
 //! - `work`: from a file to its index; [`bench`]: how well passages are found
 //! - here: the actor, which keeps the node's blobs and segments in line with the records
@@ -37,15 +34,18 @@ mod lookup;
 mod meaning;
 pub mod parser_process;
 pub mod passages;
+mod querying;
 pub mod quoting;
 mod raised_cents;
 pub mod reading;
 mod record;
 mod rerank;
 mod sql;
+mod table_list;
 pub(crate) mod tables;
 mod units;
 mod upload;
+mod vector_upkeep;
 mod view;
 mod work;
 
@@ -66,7 +66,8 @@ pub use files::Carrier;
 pub use finding::{Search, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
-pub use sql::{QueryError, Rows, TableSource};
+pub use querying::TableSource;
+pub use sql::query::{QueryError, Rows};
 pub use upload::NewDocument;
 pub use work::ReadPicture;
 
@@ -383,8 +384,11 @@ impl Actor for Documents {
                 let _ = mailbox.tell(DocumentsMessage::Again);
             }
         });
-        if let Some(upkeep) = Arc::clone(&self.shared.passages).upkeep(Arc::clone(&self.shared)) {
-            ctx.spawn("keep passages", upkeep);
+        if let Some(server) = Arc::clone(&self.shared.passages).server() {
+            ctx.spawn(
+                "keep passages",
+                vector_upkeep::keep(server, Arc::clone(&self.shared)),
+            );
         }
         ctx.send_after(REMOVE_PASSED_EVERY, DocumentsMessage::RemovePassed);
         self.read()?;

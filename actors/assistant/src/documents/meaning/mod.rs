@@ -2,14 +2,13 @@
 //!
 //! # Layout
 //! - here: the trait, and [`Exact`], the node itself
-//! - [`qdrant`]: the server; `keeping`: how it comes to have what the documents have, and no more
+//! - [`qdrant`]: the server
 //!
 //! The segments stay authoritative: one node keeps the Qdrant collection equal to them and checks it every half
 //! minute, so an emptied or replaced server is filled again. A search restricts Qdrant to the documents that the
 //! caller may read, and also asks for the scores of the best lexical matches, so that both scores can be added.
 
-mod keeping;
-mod qdrant;
+pub(super) mod qdrant;
 
 use std::sync::Arc;
 
@@ -17,7 +16,6 @@ use futures::future::BoxFuture;
 
 pub use qdrant::QdrantSettings;
 
-use super::handle::DocumentsContext;
 use super::index::{PassageMatch, SearchQuery, Segment, search};
 use qdrant::QdrantIndex;
 use troupe_runtime::store::BlobId;
@@ -41,8 +39,10 @@ pub(super) trait PassageIndex: Send + Sync {
         limit: usize,
     ) -> BoxFuture<'static, Vec<PassageMatch>>;
 
-    /// A background task for the lifetime of the documents actor, if the index needs one.
-    fn upkeep(self: Arc<Self>, documents: Arc<DocumentsContext>) -> Option<BoxFuture<'static, ()>>;
+    /// The server, whose vectors have to be kept equal to those of the documents.
+    fn server(self: Arc<Self>) -> Option<Arc<QdrantIndex>> {
+        None
+    }
 }
 
 /// The index that searches passages.
@@ -83,10 +83,6 @@ impl PassageIndex for Exact {
             let ranked = tokio::task::spawn_blocking(move || search(&all(&segments), &question, limit));
             ranked.await.unwrap_or_default()
         })
-    }
-
-    fn upkeep(self: Arc<Self>, _documents: Arc<DocumentsContext>) -> Option<BoxFuture<'static, ()>> {
-        None
     }
 }
 

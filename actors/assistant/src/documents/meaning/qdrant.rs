@@ -25,8 +25,7 @@ use secrecy::{ExposeSecret, SecretString};
 use url::Url;
 use uuid::Uuid;
 
-use super::{PassageIndex, Searched, all, keeping};
-use crate::documents::handle::DocumentsContext;
+use super::{PassageIndex, Searched, all};
 use crate::documents::index::{CANDIDATES, Near, PassageMatch, SearchQuery, Segment, Worded};
 use troupe_runtime::store::BlobId;
 
@@ -46,7 +45,7 @@ const CREATOR: &str = "troupe_cluster_";
 
 /// Why passages cannot be written.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum CollectionError {
+pub(in crate::documents) enum CollectionError {
     #[error("{}", in_words(.0))]
     Server(#[from] QdrantError),
     #[error(
@@ -74,7 +73,7 @@ pub struct QdrantSettings {
     pub timeout: Duration,
 }
 
-pub(super) struct QdrantIndex {
+pub(in crate::documents) struct QdrantIndex {
     client: Qdrant,
     collection: String,
     timeout: Duration,
@@ -82,7 +81,7 @@ pub(super) struct QdrantIndex {
 
 /// What stands for a segment there: the first 14 bytes of its SHA-256, and two that are zero.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) struct SegmentKey(u128);
+pub(in crate::documents) struct SegmentKey(u128);
 
 const PASSAGE_BITS: u32 = u16::BITS;
 
@@ -139,7 +138,10 @@ impl QdrantIndex {
 
     /// The segments that the server has, and whether with all their passages: these are written from the last to the first, so
     /// with the first there are all.
-    pub(super) async fn segments(&self, cluster: &str) -> Result<HashMap<SegmentKey, bool>, CollectionError> {
+    pub(in crate::documents) async fn segments(
+        &self,
+        cluster: &str,
+    ) -> Result<HashMap<SegmentKey, bool>, CollectionError> {
         let mut segments = HashMap::new();
         if self.existing(cluster).await?.is_none() {
             return Ok(segments);
@@ -170,7 +172,11 @@ impl QdrantIndex {
     }
 
     /// Creates the collection for vectors of this segment's size, and replaces the one that this cluster created for another model.
-    pub(super) async fn prepare(&self, like: &Segment, cluster: &str) -> Result<(), CollectionError> {
+    pub(in crate::documents) async fn prepare(
+        &self,
+        like: &Segment,
+        cluster: &str,
+    ) -> Result<(), CollectionError> {
         let dimensions = like.vector(0).map_or(0, |vector| vector.len() as u64);
         let existing = self.existing(cluster).await?;
         if existing
@@ -229,7 +235,11 @@ impl QdrantIndex {
     }
 
     /// Writes all passages of a segment, the first one last.
-    pub(super) async fn put(&self, key: SegmentKey, segment: &Segment) -> Result<(), QdrantError> {
+    pub(in crate::documents) async fn put(
+        &self,
+        key: SegmentKey,
+        segment: &Segment,
+    ) -> Result<(), QdrantError> {
         let last = segment.len().saturating_sub(1);
         let point = |number: usize| {
             let mut payload = Payload::new();
@@ -249,7 +259,7 @@ impl QdrantIndex {
         Ok(())
     }
 
-    pub(super) async fn remove(&self, keys: &[SegmentKey]) -> Result<(), QdrantError> {
+    pub(in crate::documents) async fn remove(&self, keys: &[SegmentKey]) -> Result<(), QdrantError> {
         let removed = DeletePointsBuilder::new(&self.collection)
             .points(of_segments(keys.iter().copied()))
             .wait(true);
@@ -346,8 +356,8 @@ impl PassageIndex for QdrantIndex {
         })
     }
 
-    fn upkeep(self: Arc<Self>, documents: Arc<DocumentsContext>) -> Option<BoxFuture<'static, ()>> {
-        Some(Box::pin(keeping::keep(self, documents)))
+    fn server(self: Arc<Self>) -> Option<Arc<Self>> {
+        Some(self)
     }
 }
 
@@ -357,7 +367,7 @@ fn of_segments(keys: impl Iterator<Item = SegmentKey>) -> Filter {
 }
 
 /// The server's error message, without response headers.
-pub(super) fn in_words(error: &QdrantError) -> String {
+pub(in crate::documents) fn in_words(error: &QdrantError) -> String {
     match error {
         QdrantError::ResponseError { status } => format!("{}: {}", status.code(), status.message()),
         error => error.to_string(),

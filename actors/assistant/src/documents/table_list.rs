@@ -5,14 +5,15 @@ use std::sync::Arc;
 use serde_json::{Value, json};
 use troupe_runtime::store::BlobId;
 
-use super::columns::ColumnType;
-use super::database::{Database, Table};
-use super::query::{self, Bound, QUERY_WITHIN, QueryError};
-use super::{TableSource, names};
-use crate::documents::error::DocumentError;
-use crate::documents::handle::DocumentsHandle;
-use crate::documents::reading::as_markdown;
-use crate::documents::view::Entry;
+use super::error::DocumentError;
+use super::handle::DocumentsHandle;
+use super::querying::TableSource;
+use super::reading::as_markdown;
+use super::sql::columns::ColumnType;
+use super::sql::database::{Database, Table};
+use super::sql::names;
+use super::sql::query::{self, Bound, QUERY_WITHIN, QueryError};
+use super::view::Entry;
 
 /// Tables of a list that come with the passage in which they begin.
 const PASSAGES_MAX: usize = 64;

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use qdrant_client::QdrantError;
 use troupe_protocol::cluster::{Address, EntityKind};
 
-use super::qdrant::{CollectionError, QdrantIndex, SegmentKey, in_words};
-use crate::documents::handle::{DocumentsContext, FETCH_WITHIN};
-use crate::documents::index::Segment;
-use crate::documents::record::DocumentRecord;
-use crate::documents::{AGAIN_AFTER, DocumentError};
+use super::handle::{DocumentsContext, FETCH_WITHIN};
+use super::index::Segment;
+use super::meaning::qdrant::{CollectionError, QdrantIndex, SegmentKey, in_words};
+use super::record::DocumentRecord;
+use super::{AGAIN_AFTER, DocumentError};
 use troupe_cluster::ActorLocation;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::BlobId;

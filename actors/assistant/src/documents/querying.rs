@@ -1,0 +1,345 @@
+//! Which documents an SQL statement needs, and their tables in words.
+
+use std::collections::HashSet;
+use std::fmt::Write;
+use std::sync::Arc;
+
+use serde::Serialize;
+use serde_json::Value;
+use troupe_protocol::access::Principal;
+use troupe_protocol::document::DocumentId;
+use troupe_protocol::text::{counted, shortened};
+
+use super::error::DocumentError;
+use super::handle::DocumentsHandle;
+use super::reading::Kind;
+use super::record::Stage;
+use super::sql::columns::ColumnType;
+use super::sql::database::Database;
+use super::sql::names;
+use super::sql::names::quoted;
+use super::sql::query::{self, QueryError, Rows};
+use super::sql::query::{Bound, QUERY_WITHIN};
+use super::table_list::Listing;
+use super::view::Entry;
+use troupe_runtime::Deadline;
+
+/// Documents that one statement may name.
+const DOCUMENTS_MAX: usize = 64;
+/// Size of the files that are loaded to list the tables of all documents. Further documents are only named.
+const LISTED_FILES_BYTES_MAX: u64 = 32 * 1024 * 1024;
+/// Length of the descriptions in a list of tables.
+const LIST_BYTES_MAX: usize = 20_000;
+/// Names that a list or an error gives.
+const NAMES_MAX: usize = 100;
+/// Rows that a description shows, and the length of their cells.
+const ROWS_SHOWN: usize = 3;
+const CELL_CHARS_MAX: usize = 60;
+/// Characters of a document's ID that tell it from others of the same name.
+const ID_CHARS: usize = 6;
+
+/// Where the rows of a table come from.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct TableSource {
+    pub table: String,
+    pub document_id: DocumentId,
+    /// The name of the document.
+    pub name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sheet: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub page: Option<u32>,
+    /// How the table differs from the document.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+}
+
+impl std::fmt::Display for TableSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Table {} is from {}", quoted(&self.table), self.name)?;
+        match (&self.sheet, self.page) {
+            (Some(sheet), _) => write!(f, ", sheet {sheet}.")?,
+            (None, Some(page)) => write!(f, ", page {page}.")?,
+            (None, None) => write!(f, ".")?,
+        }
+        self.notes.iter().try_for_each(|note| write!(f, " {note}"))
+    }
+}
+
+/// A document, with the part of its tables' names that stands for it.
+pub(super) type File = (String, Arc<Entry>);
+
+fn may_have_tables(entry: &Entry) -> bool {
+    !matches!(entry.record.kind(), Kind::Text | Kind::Picture)
+        && !matches!(entry.record.stage, Stage::Failed { .. })
+        && entry.segment.as_ref().is_none_or(|segment| segment.has_tables())
+}
+
+/// The name of a document whose plain name another one has.
+fn with_id(entry: &Entry) -> String {
+    let id = entry.record.id.to_string().to_lowercase();
+    let end = id.get(id.len().saturating_sub(ID_CHARS)..).unwrap_or_default();
+    format!("{}_{end}", names::of_file(&entry.record.name))
+}
+
+/// Names documents. Of those with the same name, the first keeps it.
+fn named(entries: Vec<Arc<Entry>>) -> Vec<File> {
+    let mut taken = HashSet::new();
+    let name = |entry: Arc<Entry>| match names::of_file(&entry.record.name) {
+        name if taken.insert(name.clone()) => (name, entry),
+        _ => (with_id(&entry), entry),
+    };
+    entries.into_iter().map(name).collect()
+}
+
+/// Names that stay with their documents when others of the same name arrive.
+pub(super) fn named_with_ids(entries: Vec<Arc<Entry>>) -> Vec<File> {
+    entries
+        .into_iter()
+        .map(|entry| (with_id(&entry), entry))
+        .collect()
+}
+
+/// The first of some names.
+fn listed(names: impl Iterator<Item = String>) -> String {
+    let mut names: Vec<String> = names.take(NAMES_MAX + 1).collect();
+    if let Some(last) = names.get_mut(NAMES_MAX) {
+        "…".clone_into(last);
+    }
+    names.join(", ")
+}
+
+impl DocumentsHandle {
+    /// Runs a statement over the tables that it names: those of these documents, or of any that the principal may read.
+    ///
+    /// # Errors
+    /// When the statement is refused or invalid, or a document cannot be read.
+    pub async fn query(
+        &self,
+        sql: &str,
+        documents: &[DocumentId],
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Result<(Rows, Vec<TableSource>), DocumentError> {
+        for id in documents {
+            self.text_of(*id, principal, deadline).await?;
+        }
+        let mut entries = self.with_tables(principal);
+        entries.retain(|entry| documents.is_empty() || documents.contains(&entry.record.id));
+        let files = named(entries);
+        let words = names::words(sql);
+        let mut wanted: HashSet<&str> = words.iter().map(|word| names::file_in(word)).collect();
+        // A name with an ID stays valid when the document that had the plain name is removed.
+        let by_id = files.iter().map(|(_, entry)| (with_id(entry), Arc::clone(entry)));
+        let needed = files.iter().cloned().chain(by_id);
+        let needed: Vec<File> = needed.filter(|(name, _)| wanted.remove(name.as_str())).collect();
+        if needed.len() > DOCUMENTS_MAX {
+            let reason = format!(
+                "the query names {} documents; the limit is {DOCUMENTS_MAX}",
+                needed.len()
+            );
+            return Err(QueryError::Invalid(reason).into());
+        }
+        let mut loaded = Vec::new();
+        for file in &needed {
+            let mut tables = self.tables_of(file, principal, deadline).await?;
+            let has_its_name = |(_, entry): &&File| names::of_file(&entry.record.name) == file.0;
+            if files.iter().filter(has_its_name).count() > 1 {
+                let note = "Other documents have this name, too. To choose one, put its ID into `documents`.";
+                tables
+                    .iter_mut()
+                    .for_each(|(_, source)| source.notes.push(note.to_owned()));
+            }
+            loaded.extend(tables);
+        }
+        let is_used = |(table, _): &&(Bound, TableSource)| words.contains(&table.name);
+        let (used, sources): (Vec<Bound>, Vec<TableSource>) = loaded.iter().filter(is_used).cloned().unzip();
+        let (statement, tables) = (sql.to_owned(), used.clone());
+        let job = move || query::run(&statement, &tables, QUERY_WITHIN);
+        let reason = match self.shared.databases.run(job).await {
+            Ok(rows) => return Ok((rows, sources)),
+            Err(QueryError::Invalid(reason)) => reason,
+            Err(refusal) => return Err(refusal.into()),
+        };
+        let help = if reason.starts_with("no such table") {
+            let is_other = |(name, entry): &&File| {
+                needed.iter().all(|(loaded, _)| loaded != name)
+                    && (entry.record.passing_until.is_none() || !documents.is_empty())
+            };
+            let others = files.iter().filter(is_other).map(|(name, _)| quoted(name));
+            match listed(loaded.iter().map(|(table, _)| quoted(&table.name)).chain(others)) {
+                names if names.is_empty() => "No document has a table".to_owned(),
+                names => format!("Omit `sql` to list the tables: {names}"),
+            }
+        } else if reason.starts_with("no such column") && !used.is_empty() {
+            let of_table = |table: &Bound| {
+                let columns = table.table().columns.iter().map(|(name, _)| quoted(name));
+                format!("Columns of {}: {}", quoted(&table.name), listed(columns))
+            };
+            used.iter().map(of_table).collect::<Vec<_>>().join(". ")
+        } else {
+            "Use the SQL of SQLite, with names in double quotes and texts in single quotes".to_owned()
+        };
+        Err(QueryError::Invalid(format!("{reason}. {help}")).into())
+    }
+
+    /// The tables of these documents, or of all that the principal may search.
+    ///
+    /// # Errors
+    /// When a document cannot be read.
+    pub async fn list_tables(
+        &self,
+        documents: &[DocumentId],
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Result<Listing, DocumentError> {
+        self.describe_tables(documents, named, LIST_BYTES_MAX, principal, deadline)
+            .await
+    }
+
+    /// As [`list_tables`](Self::list_tables), with these names and in about so many bytes.
+    pub(super) async fn describe_tables(
+        &self,
+        documents: &[DocumentId],
+        named: fn(Vec<Arc<Entry>>) -> Vec<File>,
+        bytes_max: usize,
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Result<Listing, DocumentError> {
+        for id in documents {
+            self.text_of(*id, principal, deadline).await?;
+        }
+        let mut files = named(self.with_tables(principal));
+        files.retain(|(_, entry)| match documents.is_empty() {
+            true => entry.record.passing_until.is_none(),
+            false => documents.contains(&entry.record.id),
+        });
+        let (mut text, mut file_bytes) = (String::new(), 0);
+        let (mut other_tables, mut other_files) = (Vec::new(), Vec::new());
+        let mut listing = Listing::default();
+        for file in &files {
+            let record = &file.1.record;
+            let is_cheap =
+                file.1.text().is_some() && file_bytes + record.size_bytes <= LISTED_FILES_BYTES_MAX;
+            if text.len() >= bytes_max || (documents.is_empty() && !is_cheap) {
+                other_files.push(record.name.clone());
+                continue;
+            }
+            file_bytes += record.size_bytes;
+            for (table, source) in self.tables_of(file, principal, deadline).await? {
+                self.add_to_listing(&mut listing, &file.1, table.table(), &source)
+                    .await?;
+                if text.len() >= bytes_max {
+                    other_tables.push(quoted(&table.name));
+                    continue;
+                }
+                let room = bytes_max - text.len();
+                let job = move || described(table, &source, room);
+                text.push_str(&self.shared.databases.run(job).await?);
+            }
+        }
+        if !other_tables.is_empty() {
+            let names = listed(other_tables.into_iter());
+            let _ = writeln!(
+                text,
+                "Further tables, whose columns `SELECT * … LIMIT 3` shows: {names}"
+            );
+        }
+        listing.is_cut = !other_files.is_empty();
+        if listing.is_cut {
+            let names = listed(other_files.into_iter());
+            let _ = writeln!(text, "Name these in `documents` to see their tables: {names}");
+        }
+        listing.text = Some(text.trim_end().to_owned()).filter(|text| !text.is_empty());
+        Ok(listing)
+    }
+
+    /// The documents that may have tables, in the order in which they get their names.
+    fn with_tables(&self, principal: &Principal) -> Vec<Arc<Entry>> {
+        let mut entries = self.view().nameable(principal);
+        entries.retain(|entry| may_have_tables(entry));
+        // A report often has the name of the workbook that it was made from.
+        entries.sort_by_cached_key(|entry| (!entry.record.giver.is(principal), !entry.record.is_sheet()));
+        entries
+    }
+
+    async fn tables_of(
+        &self,
+        (file, entry): &File,
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> Result<Vec<(Bound, TableSource)>, DocumentError> {
+        let (entry, text) = self.text_of(entry.record.id, principal, deadline).await?;
+        let database = match self.shared.databases.get(&text) {
+            Some(database) => database,
+            None => {
+                let bytes = self.shared.tools.files.get(&text, deadline).await?;
+                let shared = Arc::clone(&self.shared);
+                let load = move || {
+                    let database = Arc::new(Database::of(&String::from_utf8_lossy(&bytes))?);
+                    shared.databases.put(text, Arc::clone(&database));
+                    Ok(database)
+                };
+                self.shared.databases.run(load).await?
+            }
+        };
+        let has_sheets = entry.record.is_sheet() && entry.record.kind() != Kind::Csv;
+        let sheets = database.tables.iter().map(|table| table.heading.as_deref());
+        let sheets: Vec<Option<&str>> = sheets.map(|sheet| sheet.filter(|_| has_sheets)).collect();
+        let bound = |(number, name): (usize, String)| {
+            let table = &database.tables[number];
+            let source = TableSource {
+                table: name.clone(),
+                document_id: entry.record.id,
+                name: entry.record.name.clone(),
+                sheet: sheets[number].map(str::to_owned),
+                page: entry.page_at(table.at),
+                notes: table.notes.clone(),
+            };
+            let database = Arc::clone(&database);
+            (
+                Bound {
+                    name,
+                    database,
+                    number,
+                },
+                source,
+            )
+        };
+        let names = names::of_tables(file, &sheets);
+        Ok(names.into_iter().enumerate().map(bound).collect())
+    }
+}
+
+/// A table with its columns and, if they fit into so many bytes, its first rows. Blocks.
+fn described(bound: Bound, source: &TableSource, bytes_max: usize) -> Result<String, QueryError> {
+    let column = |(name, column): &(String, ColumnType)| {
+        let remark = match column {
+            ColumnType::Date => " (ISO date)".to_owned(),
+            ColumnType::Number { unit, .. } if !unit.is_empty() => format!(" (in {unit})"),
+            _ => String::new(),
+        };
+        format!("{} {}{remark}", quoted(name), column.in_sql())
+    };
+    let columns: Vec<String> = bound.table().columns.iter().map(column).collect();
+    let columns = shortened(&columns.join(", "), LIST_BYTES_MAX);
+    let text = format!(
+        "{source}\n{}. Columns: {columns}\n",
+        counted(bound.table().rows, "row")
+    );
+    let sql = format!("SELECT * FROM {} LIMIT {ROWS_SHOWN}", quoted(&bound.name));
+    // A table with a very long cell is listed, too.
+    let mut first = query::run(&sql, &[bound], QUERY_WITHIN).unwrap_or_default();
+    for value in first.rows.iter_mut().flatten() {
+        if let Value::String(cell) = value {
+            *cell = shortened(cell, CELL_CHARS_MAX);
+        }
+    }
+    let rows = first.as_markdown();
+    Ok(
+        match !first.rows.is_empty() && text.len() + rows.len() <= bytes_max {
+            true => format!("{text}First rows:\n{rows}\n"),
+            false => text + "\n",
+        },
+    )
+}
