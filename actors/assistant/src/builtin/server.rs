@@ -484,8 +484,8 @@ mod tests {
     #[test]
     fn general_tools_only_read_and_are_not_indexed() {
         let indexed = tools::document().tools;
-        assert!(!super::crate::tools::general::tools().is_empty());
-        for tool in super::crate::tools::general::tools() {
+        assert!(!crate::tools::general::tools().is_empty());
+        for tool in crate::tools::general::tools() {
             assert!(tool.hints.read_only, "{}", tool.name);
             assert!(
                 indexed.iter().all(|other| other.name != tool.name),

@@ -408,6 +408,4 @@ impl ChatClient {
 }
 
 #[cfg(test)]
-pub(crate) use parameters::tests::rules;
-#[cfg(test)]
 pub(crate) mod tests;

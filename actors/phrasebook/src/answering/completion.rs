@@ -33,6 +33,9 @@ enum Kind {
     Name,
 }
 
+/// Some words of a question, with their kind.
+type Value = (Kind, Range<usize>);
+
 pub fn completed(ask: &Ask<'_>) -> Option<Completed> {
     let before = Sentence::exact(&ask.memo.question, &ask.sentence.now);
     let is_usable = (1..=QUESTION_WORDS_MAX).contains(&before.words.len());
@@ -161,7 +164,7 @@ fn of_kind(question: &Sentence, kind: Kind, preposition: Option<&str>) -> Option
         preposition.is_some()
             && words.start.checked_sub(1).map(|at| &*question.words[at].lower) == preposition
     };
-    let only = |is_it: &dyn Fn(&(Kind, Range<usize>)) -> bool| {
+    let only = |is_it: &dyn Fn(&Value) -> bool| {
         let mut fitting = values.iter().filter(|value| is_it(value));
         fitting
             .next()

@@ -73,7 +73,7 @@ impl Outcome {
 
     /// With the calls that have read what the answer says, and how well it fits the question.
     #[must_use]
-    pub fn from_sources(mut self, sources: impl IntoIterator<Item = Read>, confidence: f32) -> Self {
+    pub fn with_sources(mut self, sources: impl IntoIterator<Item = Read>, confidence: f32) -> Self {
         if let Response::Ended(ending) = &mut self.response {
             ending.sources.extend(sources);
             ending.confidence = confidence;
@@ -133,7 +133,7 @@ impl From<Unread> for Outcome {
             unread.problem.detail.trim_end_matches('.')
         );
         let ending = Ending {
-            problem: Some(unread.problem),
+            problem: Some(*unread.problem),
             ..Ending::new(TurnStatus::Failed, text)
         };
         Self::from(ending).noting(|_| ())

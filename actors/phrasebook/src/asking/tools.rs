@@ -25,7 +25,7 @@ pub struct Tools<'a> {
 pub struct Unread {
     /// As an answer names it.
     pub source: String,
-    pub problem: Problem,
+    pub problem: Box<Problem>,
     /// Whether the tool itself answered with an error, as it does for a file that does not exist.
     pub is_of_tool: bool,
 }
@@ -74,7 +74,7 @@ impl<'a> Tools<'a> {
     pub async fn read(&self, tool: &ToolDocument, values: &[(&[&str], Value)]) -> Result<Read, Unread> {
         let unread = |problem, is_of_tool| Unread {
             source: format!("{}/{}", tool.server, escape_markdown(&tool.name)),
-            problem,
+            problem: Box::new(problem),
             is_of_tool,
         };
         let unfit = || {

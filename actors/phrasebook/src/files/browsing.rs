@@ -38,7 +38,7 @@ pub async fn show(request: &Request<'_>) -> Tried {
 async fn show_folder(request: &Request<'_>, folder: &File) -> Tried {
     let (entries, read) = folders::entries(request.ask.tools, folder).await?;
     let entries: Vec<_> = entries.iter().collect();
-    let outcome = listed(&format!("{folder} has"), &entries).from_sources([read], 1.0);
+    let outcome = listed(&format!("{folder} has"), &entries).with_sources([read], 1.0);
     Ok(outcome.noting(|memo| memo.keep(LISTED, &folder.thing())))
 }
 
@@ -80,7 +80,7 @@ pub async fn list(request: &Request<'_>) -> Tried {
         }
         _ => listed(start, &files),
     };
-    Ok(outcome.from_sources(request.listing.sources.clone(), confidence))
+    Ok(outcome.with_sources(request.listing.sources.clone(), confidence))
 }
 
 /// The size in bytes or the time of the last change in seconds, from lines such as `size: 1400`.

@@ -284,7 +284,7 @@ pub async fn entries(tools: &Tools<'_>, folder: &File) -> Result<(Vec<File>, Rea
 pub async fn ask(tools: &Tools<'_>, ability: Ability, file: &File) -> Result<Read, Unread> {
     let tool = tools.at(&file.server, ability).ok_or_else(|| Unread {
         source: file.shown(),
-        problem: Problem::new(Code::ArgumentsInvalid, "its server has no tool for that"),
+        problem: Problem::new(Code::ArgumentsInvalid, "its server has no tool for that").into(),
         is_of_tool: false,
     })?;
     tools.read(tool, &[(PATH, json!(file.path))]).await

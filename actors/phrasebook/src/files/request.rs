@@ -178,7 +178,7 @@ pub fn naming(outcome: Outcome, files: &[&File]) -> Outcome {
 }
 
 pub fn answered(text: String, file: &File, read: &Read) -> Outcome {
-    naming(Outcome::said(text).from_sources([read.clone()], 1.0), &[file])
+    naming(Outcome::said(text).with_sources([read.clone()], 1.0), &[file])
 }
 
 pub fn calling(call: Option<PlannedCall>, told: String, file: &File) -> Tried {

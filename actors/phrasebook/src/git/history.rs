@@ -78,7 +78,7 @@ pub async fn answer(repository: &Repository<'_>, found: &Found<'_>) -> Option<Ou
         false => listed(&format!("From {searched}:"), &lines),
     };
     let only = commits.pop().filter(|_| commits.is_empty());
-    let outcome = Outcome::said(text).from_sources([log.clone()], 1.0);
+    let outcome = Outcome::said(text).with_sources([log.clone()], 1.0);
     Some(outcome.noting(|memo| memo.date = only.map(|(_, day)| day)))
 }
 

@@ -16,7 +16,6 @@ use serde::de::DeserializeOwned;
 use super::pattern::Pattern;
 use super::search::{Grammar, Search, Slot};
 use super::sentence::Sentence;
-use super::values;
 
 /// Longest message that is matched, in words.
 const WORDS_MAX: usize = 1_000;
@@ -135,6 +134,7 @@ impl<Recipe: DeserializeOwned> Forms<Recipe> {
     }
 
     /// What is wrong with the file: unknown names, and examples that their form does not match.
+    #[cfg(test)]
     pub fn faults(&self, now: &jiff::Zoned) -> Vec<String> {
         let Grammar { rules, lists } = &self.grammar;
         let patterns = self.forms.iter().flat_map(|form| &form.says);
@@ -142,7 +142,7 @@ impl<Recipe: DeserializeOwned> Forms<Recipe> {
             .chain(rules.values())
             .chain(lists.values().flat_map(|list| list.keys()));
         let is_known = |name: &str| {
-            rules.contains_key(name) || lists.contains_key(name) || values::KINDS.contains(&name)
+            rules.contains_key(name) || lists.contains_key(name) || super::values::KINDS.contains(&name)
         };
         let unknown = patterns.flat_map(Pattern::names).filter(|name| !is_known(name));
         let mut faults: Vec<String> = unknown.map(|name| format!("{name} is not defined")).collect();

@@ -22,6 +22,7 @@ impl TryFrom<String> for Pattern {
     }
 }
 
+#[cfg(test)]
 impl Pattern {
     /// The names of the rules, lists and kinds that it uses.
     pub fn names(&self) -> Vec<&str> {

@@ -18,6 +18,7 @@ use troupe_assistant::words::places;
 use super::sentence::Sentence;
 use crate::english::moment::{self, Moment};
 
+#[cfg(test)]
 pub(super) const KINDS: [&str; 7] = ["word", "quoted", "number", "date", "time", "place", "file"];
 /// Longest value, in words.
 pub(super) const WORDS_MAX: usize = 7;

@@ -125,7 +125,7 @@ pub fn show(found: &Found<'_>, notes: &[Record]) -> Option<Outcome> {
     let outcome = Outcome::said(listed("Your notes say:", &lines));
     let (last, outcome) = (
         lines.pop()?,
-        outcome.from_sources([notes.first()?.read.clone()], 1.0),
+        outcome.with_sources([notes.first()?.read.clone()], 1.0),
     );
     Some(outcome.noting(|memo| memo.quote = lines.is_empty().then_some(last)))
 }

@@ -54,7 +54,7 @@ pub fn show(ask: &Ask<'_>, found: &Found<'_>, tasks: &[Record]) -> Option<Outcom
 fn with_list(heading: &str, tasks: &[&Record], outcome: fn(String) -> Outcome) -> Outcome {
     let lines: Vec<_> = tasks.iter().flat_map(|task| task.statements()).collect();
     let source = tasks.first().map(|task| task.read.clone());
-    let outcome = outcome(listed(heading, &lines)).from_sources(source, 1.0);
+    let outcome = outcome(listed(heading, &lines)).with_sources(source, 1.0);
     outcome.noting(|memo| memo.things = tasks.iter().filter_map(|task| task.task()).collect())
 }
 

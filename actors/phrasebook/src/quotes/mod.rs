@@ -93,6 +93,6 @@ async fn similar(ask: &Ask<'_>) -> Option<Outcome> {
     let picture = attached.rfind(|file| file.media_type.starts_with("image/"))?;
     let tool = ask.tools.built_in("find_similar_pictures")?;
     let read = ask.tools.read(&tool, &[(&["picture"], json!(picture.id))]).await;
-    let said = |read: Read| Outcome::said(escape_markdown(read.text())).from_sources([read], BY_FORM);
+    let said = |read: Read| Outcome::said(escape_markdown(read.text())).with_sources([read], BY_FORM);
     Some(read.map_or_else(Outcome::from, said))
 }

@@ -23,7 +23,7 @@ pub fn beginning(sources: Sources) -> Option<Outcome> {
     let Some((_, read, _)) = sources.all.into_iter().next() else {
         return sources.unread.map(Outcome::from);
     };
-    Some(Outcome::said(read.result["_meta"]["troupe/answer"].as_str()?).from_sources([read], BY_FORM))
+    Some(Outcome::said(read.result["_meta"]["troupe/answer"].as_str()?).with_sources([read], BY_FORM))
 }
 
 /// The only short file that has all terms, and the last of them in its name or its title.
@@ -39,7 +39,7 @@ pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
     });
     let (name, read, file) = files.next().filter(|_| files.next().is_none())?;
     let text = escape_markdown(&format!("{name} says:\n{}", read.text().trim())).replace('\n', "  \n> ");
-    let outcome = Outcome::said(text).from_sources([read.clone()], BY_FORM);
+    let outcome = Outcome::said(text).with_sources([read.clone()], BY_FORM);
     Some(outcome.noting(|memo| memo.things.extend(file.clone())))
 }
 
@@ -92,5 +92,5 @@ pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sour
         (_, text) => Outcome::declined(text.trim()),
     };
     let memo = Some(memo);
-    Outcome { memo, ..outcome }.from_sources(reads, confidence)
+    Outcome { memo, ..outcome }.with_sources(reads, confidence)
 }

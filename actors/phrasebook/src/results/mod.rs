@@ -87,3 +87,25 @@ pub fn in_words(result: &Value, question: &str) -> String {
     let worded = value.and_then(|value| values::in_words(&value, question));
     worded.unwrap_or_else(|| results::of_result(result))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    #[test]
+    fn results_are_worded_by_their_shape() {
+        let of = |texts: &[&str]| {
+            let blocks: Vec<_> = texts
+                .iter()
+                .map(|text| json!({"type": "text", "text": text}))
+                .collect();
+            super::in_words(&json!({ "content": blocks }), "")
+        };
+        assert_eq!(of(&[r#"{"entities": [], "relations": []}"#]), "Nothing found.");
+        assert_eq!(of(&[r#"{"a": 1}"#]), "A: 1.");
+        assert_eq!(
+            of(&[r#"{"id":1}"#, r#"{"id":2}"#]),
+            "| id |\n| --- |\n| 1 |\n| 2 |"
+        );
+    }
+}

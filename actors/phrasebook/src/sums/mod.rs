@@ -147,7 +147,7 @@ async fn told(ask: &Ask<'_>, mut sum: Sum) -> Outcome {
         sum.leaves.entry("total".to_owned()).or_insert(total);
     }
     Outcome::said(answer)
-        .from_sources([figure.source], 1.0)
+        .with_sources([figure.source], 1.0)
         .noting(|memo| {
             memo.amount = Some(amount);
             memo.keep(SUBJECT, &sum.leaves);

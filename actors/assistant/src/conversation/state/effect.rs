@@ -12,6 +12,7 @@ use troupe_gateway::guards::CHANGED_KEY;
 
 /// What is to be done, in order.
 #[derive(Debug, Clone, PartialEq)]
+#[allow(clippy::large_enum_variant, reason = "most effects are steps")]
 pub enum Effect {
     /// Write this step down, then apply it.
     Write(FlowStep),

@@ -98,3 +98,29 @@ pub fn title_of(question: &str) -> String {
         None => line.into_owned(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_question_for_approval_shows_every_argument() {
+        let call = ProposedCall {
+            server: "files".to_owned(),
+            tool: "write_file".to_owned(),
+            arguments: json!({"path": "a.txt", "content": "one\ntwo", "mode": 7}),
+            question: None,
+            safe_to_repeat: false,
+            needs_approval: true,
+            may_change: true,
+            replaces: None,
+        };
+        assert_eq!(
+            of_approval(&[call]),
+            "May I call this tool?\n\n- files/write_file\n  - path: a.txt\n  - content: `\"one\\ntwo\"`\n  - mode: `7`\n\n\
+             Reply yes or no."
+        );
+    }
+}

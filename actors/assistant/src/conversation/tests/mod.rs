@@ -179,6 +179,7 @@ async fn node_with(
         for_tools: ToolboxServices {
             documents: Arc::new(|_, _| false),
             reranker: Reranker::new(Vec::new()),
+            text_query: Arc::new(|_, _, _| Box::pin(std::future::pending())),
             calculation: Arc::new(|_| Box::pin(std::future::pending())),
         },
     };

@@ -81,7 +81,7 @@ mod tests {
         let stream = AnswerStream {
             turn_id: TurnId::from_ulid(ulid::Ulid(1)),
             streamed: Arc::default(),
-            events: EventSender::new(1),
+            events: tokio::sync::broadcast::Sender::new(1),
         };
         for (text, expected) in [
             ("I look.", "I look."),

@@ -214,7 +214,7 @@ fn plain(line: &str) -> String {
         .filter(|inner| !inner.contains('*'))
         .unwrap_or(line)
         .replace("![", "[");
-    if line.matches("**").count() % 2 == 0 {
+    if line.matches("**").count().is_multiple_of(2) {
         line = line.replace("**", "");
     }
     let unprotected = |line: String, sign: char| line.replace(&format!("\\{sign}"), &sign.to_string());

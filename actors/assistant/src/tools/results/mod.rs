@@ -165,7 +165,7 @@ pub fn cut(text: String) -> String {
     // Control characters are invisible and take six bytes each in JSON: an image that is read as text would exceed a record.
     let is_unprintable = |c: char| c.is_ascii_control() && !matches!(c, '\n' | '\r' | '\t');
     let text = match text.contains(is_unprintable) {
-        true => text.replace(is_unprintable, ""),
+        true => text.replace(is_unprintable),
         false => text,
     };
     if text.len() <= ANSWER_BYTES_MAX {
@@ -189,7 +189,7 @@ mod tests {
     use serde_json::json;
 
     fn of(blocks: Value) -> String {
-        of_result(&json!({ "content": blocks }), "")
+        of_result(&json!({ "content": blocks }))
     }
 
     #[test]
@@ -200,14 +200,9 @@ mod tests {
         );
         let time =
             json!({"timezone": "Asia/Tokyo", "datetime": "2026-11-22T21:30:00+09:00", "is_dst": false});
-        assert_eq!(
-            of(json!([{"type": "text", "text": time.to_string()}])),
-            "It is 21:30 in Tokyo (Sunday, 22 November)."
-        );
         assert!(
             of_whole_result(&json!({"content": [{"type": "text", "text": time.to_string()}]}))
-                .starts_with("- timezone: Asia/Tokyo\n- datetime: 2026-11-22T21:30:00+09:00"),
-            "a language model reads all of it"
+                .starts_with("- timezone: Asia/Tokyo\n- datetime: 2026-11-22T21:30:00+09:00")
         );
         assert_eq!(
             of(json!([{"type": "text", "text": r#"[{"name":"a|b","n":1},{"name":"c","n":null}]"#}])),
@@ -228,25 +223,8 @@ mod tests {
             ),
             "| name | rows |\n| --- | --- |\n| orders | 3 |\n| a\\|b | – |"
         );
-        assert_eq!(
-            of(json!([{"type": "text", "text": r#"{"entities": [], "relations": []}"#}])),
-            "Nothing found."
-        );
         assert!(of(json!([{"type": "text", "text": r#"{"a":[{"b":[1]}]}"#}])).starts_with("```json\n{"));
         assert_eq!(of(json!([{"type": "text", "text": "{not json"}])), "{not json");
-    }
-
-    #[test]
-    fn answer_to_an_incomplete_question_is_in_doubt() {
-        let searched = |confidence: f64| {
-            let meta = json!({ SHORT_ANSWER: "It is open.", CONFIDENCE: confidence });
-            json!({ "_meta": meta })
-        };
-        let doubted = in_doubt(searched(0.95));
-        assert_eq!(confidence(&doubted), Some(DOUBTED_CONFIDENCE));
-        let said = short(&doubted).unwrap();
-        assert!(said.starts_with("I am not sure"), "{said}");
-        assert_eq!(in_doubt(searched(0.15)), searched(0.15));
     }
 
     #[test]
@@ -261,31 +239,10 @@ mod tests {
             "[an image, image/png, 3 KB]\n\nOne: demo://1\n\ndemo://2:\ntwo"
         );
         assert_eq!(
-            of_result(&json!({"content": [], "structuredContent": {"a": 1}}), ""),
-            "A: 1."
+            of_result(&json!({"content": [], "structuredContent": {"a": 1}})),
+            "- a: 1"
         );
-        assert_eq!(of_result(&json!({}), ""), "The tool returned nothing.");
-        let objects = [r#"{"id":1}"#, r#"{"id":2}"#].map(|text| json!({"type": "text", "text": text}));
-        assert_eq!(of(json!(objects)), "| id |\n| --- |\n| 1 |\n| 2 |");
-    }
-
-    #[test]
-    fn a_question_for_approval_shows_every_argument() {
-        let call = ProposedCall {
-            server: "files".to_owned(),
-            tool: "write_file".to_owned(),
-            arguments: json!({"path": "a.txt", "content": "one\ntwo", "mode": 7}),
-            question: None,
-            safe_to_repeat: false,
-            needs_approval: true,
-            may_change: true,
-            replaces: None,
-        };
-        assert_eq!(
-            of_approval(&[call]),
-            "May I call this tool?\n\n- files/write_file\n  - path: a.txt\n  - content: `\"one\\ntwo\"`\n  - mode: `7`\n\n\
-             Reply yes or no."
-        );
+        assert_eq!(of_result(&json!({})), "The tool returned nothing.");
     }
 
     #[test]
@@ -303,10 +260,8 @@ mod tests {
 
     #[test]
     fn an_error_is_called_one_and_a_long_answer_is_cut() {
-        let failed = of_result(
-            &json!({"isError": true, "content": [{"type": "text", "text": "no such zone"}]}),
-            "",
-        );
+        let failed =
+            of_result(&json!({"isError": true, "content": [{"type": "text", "text": "no such zone"}]}));
         assert_eq!(failed, "The tool returned an error: no such zone");
         let long = of(json!([{"type": "text", "text": "ä".repeat(ANSWER_BYTES_MAX)}]));
         assert!(long.len() < ANSWER_BYTES_MAX + 100 && long.contains("Shortened"));

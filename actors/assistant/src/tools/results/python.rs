@@ -110,6 +110,12 @@ impl Reader<'_> {
                     'r' => '\r',
                     't' => '\t',
                     escaped @ ('\\' | '\'' | '"') => escaped,
+                    // Python writes what is not printable, such as a no-break space, as `\xa0`.
+                    kind @ ('x' | 'u' | 'U') => {
+                        let digits = letters.by_ref().take(2 << "xuU".find(kind)?);
+                        let digits: String = digits.map(|(_, digit)| digit).collect();
+                        char::from_u32(u32::from_str_radix(&digits, 16).ok()?)?
+                    }
                     _ => return None,
                 },
                 letter => letter,
@@ -134,6 +140,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn escaped_characters_are_read() {
+        assert_eq!(
+            literal(r"['5\xa0kg\u200b\U0001f600']"),
+            Some(json!(["5\u{a0}kg\u{200b}😀"]))
+        );
+    }
 
     #[test]
     fn python_literals_are_read() {

@@ -108,7 +108,7 @@ impl Finding {
             sources += &format!("\n[{number}] {origin}");
             reads.extend(other.reads.iter().cloned());
         }
-        let outcome = Outcome::said(format!("{text}\n\n{sources}")).from_sources(reads, CONFIDENCE);
+        let outcome = Outcome::said(format!("{text}\n\n{sources}")).with_sources(reads, CONFIDENCE);
         outcome.noting(|memo| *memo = self.memo)
     }
 }

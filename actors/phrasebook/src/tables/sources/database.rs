@@ -1,9 +1,8 @@
 //! SQLite servers: their tables, columns and keys.
 
 use futures::future::BoxFuture;
-use regex::{Captures, Regex};
 use serde_json::{Value, json};
-use troupe_assistant::tools::{ToolDocument, results};
+use troupe_assistant::tools::ToolDocument;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::text::{escape_markdown, shortened};
 
@@ -50,12 +49,11 @@ impl Source for Server<'_> {
         Box::pin(async move {
             let read = self.tools.read(self.tool, &[(SQL, json!(sql))]).await?;
             // Servers report the errors of statements as ordinary text.
-            let value = read.value().filter(Value::is_array);
-            let Some(Value::Array(rows)) = value.or_else(|| unescaped(read.text())) else {
+            let Some(Value::Array(rows)) = read.value() else {
                 let detail = escape_markdown(&shortened(read.text(), ERROR_CHARS_MAX));
                 return Err(Unread {
                     source: format!("the database {}", self.tool.server),
-                    problem: Problem::new(Code::UpstreamError, detail),
+                    problem: Problem::new(Code::UpstreamError, detail).into(),
                     is_of_tool: true,
                 });
             };
@@ -65,17 +63,6 @@ impl Source for Server<'_> {
             Ok(Rows { rows, is_cut, read })
         })
     }
-}
-
-/// The rows in a text in which Python has escaped characters such as the no-break space: `\xa0`.
-fn unescaped(text: &str) -> Option<Value> {
-    let escapes = Regex::new(r"\\(?:\\|x\w{2}|u\w{4}|U\w{8})").ok()?;
-    let text = escapes.replace_all(text, |found: &Captures<'_>| {
-        let code = u32::from_str_radix(&found[0][2..], 16).ok();
-        code.and_then(char::from_u32)
-            .map_or(found[0].to_owned(), String::from)
-    });
-    results::only_value(&json!({"content": [{"type": "text", "text": text}]}))
 }
 
 /// The tables of each database, or why it has not answered. A server that refuses the dialect is left out.

@@ -35,7 +35,7 @@ impl Sheet<'_> {
         let result = tools.node.query_text(text.file.own_name(), text.text(), sql);
         result.await.map_err(|problem| Unread {
             source: text.file.shown(),
-            problem,
+            problem: problem.into(),
             is_of_tool: true,
         })
     }
