@@ -12,8 +12,9 @@ use troupe_protocol::text::{counted, shortened};
 
 use super::columns::{ColumnType, Tally};
 use super::names::{Taken, quoted};
-use crate::documents::cell_value::values_of;
+use crate::documents::cell_value::{RAISED_DIGITS, values_of};
 use crate::documents::passages::{Block, blocks};
+use crate::documents::raised_cents;
 use crate::documents::tables::markdown::cells;
 use crate::documents::tables::notation::Notation;
 use crate::documents::tables::rows::{Row, sampled};
@@ -22,6 +23,8 @@ use crate::documents::tables::values::{DecimalSign, quantity_of};
 
 /// The column with the number of each row in its table, from 1.
 const ROW_COLUMN: &str = "_row";
+/// What the names of columns with prices have.
+const PRICES: [&str; 9] = ["charge", "cost", "fare", "fee", "price", "tariff", "€", "$", "£"];
 /// Tables of one document.
 const TABLES_MAX: usize = 1_000;
 /// Columns of one table. Each may need a second one, and SQLite allows 2,000.
@@ -185,10 +188,47 @@ impl Written<'_> {
     fn rows<'t>(&self, text: &'t str) -> impl Iterator<Item = Row<'t>> {
         let lines = self.parts.iter().flat_map(move |part| text[part.clone()].lines());
         let lines = lines.filter(move |line| line.trim() != self.header);
-        (1..).zip(lines).map(|(at, line)| Row {
-            at,
-            cells: values_of(cells(line)),
+        let prices = self.prices(text);
+        (1..).zip(lines).map(move |(at, line)| {
+            let mut cells = cells(line);
+            for (cell, context) in cells.iter_mut().zip(&prices) {
+                if let Cow::Owned(price) = raised_cents::written_out(cell, context) {
+                    *cell = Cow::Owned(price);
+                }
+            }
+            Row {
+                at,
+                cells: values_of(cells),
+            }
         })
+    }
+
+    /// What raised digits mean in each column: "2⁹⁹" is 2.99 among prices. Empty if no cell has any.
+    fn prices(&self, text: &str) -> Vec<raised_cents::Context> {
+        let lines = || self.parts.iter().flat_map(|part| text[part.clone()].lines());
+        if !lines().any(|line| !line.is_ascii() && line.contains(RAISED_DIGITS)) {
+            return Vec::new();
+        }
+        let rows: Vec<Row<'_>> = lines()
+            .map(|line| Row {
+                at: 0,
+                cells: cells(line),
+            })
+            .collect();
+        let names = cells(self.header);
+        let columns = sampled(&rows, names.len().min(COLUMNS_MAX));
+        let has_comma = Notation::of(&columns).sign == DecimalSign::Comma
+            || columns
+                .iter()
+                .flatten()
+                .any(|cell| raised_cents::has_decimal_comma(cell));
+        let context = |(name, cells): (&Cow<'_, str>, &Vec<&str>)| raised_cents::Context {
+            is_price: PRICES.iter().any(|price| name.to_lowercase().contains(price))
+                || cells.iter().any(|cell| cell.contains(['€', '$', '£', '¥'])),
+            has_marks: cells.iter().any(|cell| raised_cents::has_marks(cell)),
+            decimal_sign: if has_comma { ',' } else { '.' },
+        };
+        names.iter().zip(&columns).map(context).collect()
     }
 
     fn survey(&self, text: &str, columns: usize) -> Survey {
