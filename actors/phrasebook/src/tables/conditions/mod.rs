@@ -2,9 +2,10 @@
 //!
 //! # Layout
 //! - `tokens`: what each word is in one table; `times`: days, months and years
-//! - `reading`: tokens as conditions
+//! - `reading`, `numbers`: tokens as conditions
 //! - here: what goes in and comes out, and the words that remain
 
+mod numbers;
 mod reading;
 mod times;
 mod tokens;
