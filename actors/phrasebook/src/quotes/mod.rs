@@ -67,7 +67,7 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
             _ => choice::choose(ask, question, candidates::of(question, &sources)).await,
         };
         // Nothing before says what "and the bakery?" asks for.
-        let is_sure = is_sure && !begins("continuing", text);
+        let is_sure = is_sure && (!begins("continuing", text) || begins("asking_on", text));
         let Some(best) = quoted.first() else { continue };
         let is_near = best.share() >= CLOSEST_SHARE_MIN || best.logit > Some(0.0) || best.own.is_empty();
         if is_sure || ((is_near || is_attached || abroad.is_some()) && is_question && !changes) {
