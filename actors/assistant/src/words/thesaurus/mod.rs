@@ -6,8 +6,6 @@
 //! - `groups`: phrases by their stems; `vocabulary`: the phrases that a text or a table has
 //! - `translation`: a question in the words of what it searches
 //! - `synonyms`: single words that may stand for each other without a look at the text
-//! - `rows`: phrases for the states of rows, and verbs for what tables record or list as work
-//! - `professions`: what people are called by what they do
 //! - `words`: the spelling of all words
 //!
 //! | file | translates questions | synonyms |
@@ -15,16 +13,12 @@
 //! | `general.txt` | yes | yes |
 //! | `home.txt`, `trade.txt`, `community.txt`, `mobility.txt`, `rules.txt` | yes | no: many members are synonyms in one trade only |
 //! | `related.txt` | no: "dog" and "animal" | yes |
-//! | `notes.txt` | no | only beside people's notes: "open" and "hours" |
-//! | `verbs.txt` | no | only beside people's notes, and for who does something: "swept" and "sweep" |
-//! | `records.txt`, `states.txt`, `work.txt` | no | only beside the rows of a table: "gave" and "donations" |
-//! | `professions.txt` | no | no: "who fixes the tap" asks for the plumber |
+//! | `notes.txt` | no | only in quotations: "open" and "hours" |
+//! | `verbs.txt` | no | only in quotations and tasks: "swept" and "sweep" |
 //! | `foreign.txt` | no | only in German and French documents |
 
 mod foreign;
 mod groups;
-mod professions;
-mod rows;
 mod synonyms;
 #[cfg(test)]
 mod tests;
@@ -33,10 +27,8 @@ mod vocabulary;
 mod words;
 
 pub use foreign::foreign;
-pub use professions::professions;
-pub use rows::{records, state_phrases, work};
 pub use synonyms::{are_alike_in_notes, are_forms, synonyms};
-pub use translation::{other_phrases, search_terms, translated, translations};
+pub use translation::{other_phrases, search_terms, translated};
 pub use vocabulary::Vocabulary;
 pub use words::knows;
 
@@ -51,11 +43,7 @@ const TRADES: [&str; 5] = [
 ];
 const RELATED: &str = include_str!("related.txt");
 const NOTES: &str = include_str!("notes.txt");
-const PROFESSIONS: &str = include_str!("professions.txt");
-const RECORDS: &str = include_str!("records.txt");
-const STATES: &str = include_str!("states.txt");
 const VERBS: &str = include_str!("verbs.txt");
-const WORK: &str = include_str!("work.txt");
 
 /// The groups of a file.
 fn lines(file: &'static str) -> impl Iterator<Item = Vec<&'static str>> {

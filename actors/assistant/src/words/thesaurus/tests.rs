@@ -12,7 +12,7 @@ fn vocabulary(names: &[&str], texts: &[&str]) -> Vocabulary {
 
 #[test]
 fn groups_have_several_different_members_that_say_something() {
-    let files = [FOREIGN, GENERAL, RELATED, NOTES, RECORDS, STATES, VERBS];
+    let files = [FOREIGN, GENERAL, RELATED, NOTES, VERBS];
     for file in files.into_iter().chain(TRADES) {
         for members in lines(file) {
             let distinct: HashSet<&str> = members.iter().copied().collect();
@@ -87,12 +87,7 @@ fn question_has_a_translation_for_each_word_that_is_there() {
         &["Cancel the order. Members terminate the lease. They terminate it in May."],
     );
     let question = "how do we get out of the lease?";
-    let found = translations(question, &there, 3);
-    assert_eq!(
-        found,
-        ["how do we cancel the lease?", "how do we terminate the lease?"]
-    );
-    assert_eq!(translated(question, &there), found[0]);
+    assert_eq!(translated(question, &there), "how do we cancel the lease?");
 }
 
 #[test]

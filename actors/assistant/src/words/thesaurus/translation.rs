@@ -31,25 +31,6 @@ const PHRASE_WORDS_MAX: usize = 7;
 /// A question in the words of a vocabulary: "flat tyre" becomes "puncture" where only this word is known. Names, numbers, quotations and
 /// what the vocabulary has itself stay.
 pub fn translated<'q>(question: &'q str, vocabulary: &Vocabulary) -> Cow<'q, str> {
-    with_choice(question, vocabulary, 0)
-}
-
-/// The same with each of the words that a vocabulary has for a phrase, the likeliest first: "get out of" is "cancel" in one clause and "terminate"
-/// in another.
-pub fn translations(question: &str, vocabulary: &Vocabulary, count_max: usize) -> Vec<String> {
-    let mut found: Vec<String> = Vec::new();
-    for choice in 0..count_max {
-        if let Cow::Owned(translated) = with_choice(question, vocabulary, choice)
-            && !found.contains(&translated)
-        {
-            found.push(translated);
-        }
-    }
-    found
-}
-
-/// `choice`: which of the words for a phrase is taken; the last if there are fewer.
-fn with_choice<'q>(question: &'q str, vocabulary: &Vocabulary, choice: usize) -> Cow<'q, str> {
     let mut replaced: Vec<(Range<usize>, &str)> = Vec::new();
     take_phrases(question, |range, phrase| {
         if vocabulary.has(phrase) {
@@ -58,8 +39,7 @@ fn with_choice<'q>(question: &'q str, vocabulary: &Vocabulary, choice: usize) ->
         let is_known = question
             .get(range.clone())
             .is_some_and(|phrase| has_words(vocabulary, phrase));
-        let others = vocabulary.others_for(phrase);
-        let other = others.get(choice).or(others.last()).copied();
+        let other = vocabulary.others_for(phrase).first().copied();
         let other = other.filter(|_| !is_known);
         replaced.extend(other.map(|other| (range, other)));
         other.is_some()

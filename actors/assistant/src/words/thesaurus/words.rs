@@ -3,12 +3,12 @@
 use std::collections::HashSet;
 use std::sync::LazyLock;
 
-use super::{GENERAL, NOTES, RECORDS, RELATED, STATES, TRADES, VERBS, lines};
+use super::{GENERAL, NOTES, RELATED, TRADES, VERBS, lines};
 use crate::words::analysis;
 
 /// Their stems.
 static WORDS: LazyLock<HashSet<String>> = LazyLock::new(|| {
-    let files = [GENERAL, RELATED, NOTES, RECORDS, STATES, VERBS];
+    let files = [GENERAL, RELATED, NOTES, VERBS];
     let files = files.into_iter().chain(TRADES);
     let members = files.flat_map(|file| lines(file).flatten());
     let stems = members.flat_map(analysis::stems);
