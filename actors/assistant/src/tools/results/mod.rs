@@ -165,7 +165,7 @@ pub fn cut(text: String) -> String {
     // Control characters are invisible and take six bytes each in JSON: an image that is read as text would exceed a record.
     let is_unprintable = |c: char| c.is_ascii_control() && !matches!(c, '\n' | '\r' | '\t');
     let text = match text.contains(is_unprintable) {
-        true => text.replace(is_unprintable),
+        true => text.replace(is_unprintable, ""),
         false => text,
     };
     if text.len() <= ANSWER_BYTES_MAX {
