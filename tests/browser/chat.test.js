@@ -88,7 +88,7 @@ test("without a suitable tool, the answer says so", async () => {
   const page = await loggedIn(browser, node);
   const article = await ask(page, "please book me a table for two at the trattoria");
   assert.equal(await article.locator("details").filter({ hasText: "Arguments" }).count(), 0, "nothing was called");
-  assert.match(await article.innerText(), /no tool/i);
+  assert.match(await article.innerText(), /did not understand/i);
   assertNoComplaints(page, "nothing fits");
 });
 

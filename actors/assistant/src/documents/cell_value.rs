@@ -97,11 +97,6 @@ fn without_remarks(cell: &str) -> &str {
     begin.map_or(cell, |begin| cell[..begin].trim_end())
 }
 
-/// The comments and notes behind the value of a cell: `[Comment by Ada Berg: Too dear?]`. Empty without any.
-pub fn remarks_of(cell: &str) -> &str {
-    cell[without_remarks(cell).len()..].trim_start()
-}
-
 /// Links as their words, without references to footnotes, and with raised digits as characters of their own.
 fn without_links(text: &str) -> Cow<'_, str> {
     let (mut plain, mut rest) = (String::new(), text);
@@ -229,11 +224,6 @@ mod tests {
         ] {
             assert_eq!(value_of(cell), value, "{cell}");
         }
-        assert_eq!(
-            remarks_of("7 [Comment: new] [Note: old]"),
-            "[Comment: new] [Note: old]"
-        );
-        assert_eq!(remarks_of("Weight [kg]"), "");
         for cell in [
             "",
             "10⁶",

@@ -61,18 +61,6 @@ fn is_name(names: &str, word: &str) -> bool {
     names.split(' ').any(|name| name == word)
 }
 
-/// Which unit of tables a word in lower case names.
-pub fn unit_of(word: &str) -> Option<usize> {
-    UNITS.iter().position(|(_, names)| is_name(names, word))
-}
-
-/// Whether a unit of tables is a currency.
-pub fn is_currency(unit: usize) -> bool {
-    UNITS
-        .get(unit)
-        .is_some_and(|(measure, _)| *measure == Measure::Money)
-}
-
 /// The names of the unit that a word in lower case names in a text, if it measures this.
 fn names_of(measure: Measure, word: &str) -> Option<&'static str> {
     let mut units = UNITS.iter().chain(OF_TEXTS);

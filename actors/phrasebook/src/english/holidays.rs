@@ -13,8 +13,6 @@ use super::{phrases, tense};
 /// Most words of a name: "first Sunday of Advent".
 const NAME_WORDS_MAX: usize = 4;
 
-/// Any year with a 29 February.
-const LEAP_YEAR: i16 = 2024;
 /// Most years between two days with a name: 29 February.
 const YEARS_APART_MAX: i16 = 8;
 
@@ -187,68 +185,9 @@ fn is_one_of(names: &[&str], name: &str) -> bool {
         .any(|known| *known == name || Some(*known) == without_day)
 }
 
-/// A text with the dates of the days that it names, as tables have them: "24 December" for "Christmas Eve". A day that moves, such as Easter,
-/// needs a year behind its name. Without one, it is the next after `today`, or the last if the text looks back. Nothing if the text names no
-/// day with a known date.
-pub fn dated(text: &str, today: Option<Date>) -> Option<String> {
-    let (words, looks_back) = (phrases::words(text), tense::looks_back(text));
-    let (mut dated, mut end, mut first) = (String::new(), 0, 0);
-    while first < words.len() {
-        let mut counts = (1..=NAME_WORDS_MAX.min(words.len() - first)).rev();
-        let named = counts.find_map(|count| {
-            let span = words[first].span.start..words[first + count - 1].span.end;
-            let year = words.get(first + count).and_then(|next| year(&next.text));
-            let date = date_in_words(text.get(span.clone())?, year, looks_back, today)?;
-            Some((count, span, date))
-        });
-        let Some((count, span, date)) = named else {
-            first += 1;
-            continue;
-        };
-        dated.push_str(&on_day(&text[end..span.start]));
-        dated.push_str(&date);
-        end = span.end;
-        first += count;
-    }
-    (end > 0).then(|| dated + &text[end..])
-}
-
-/// Whether a text names a day whose date depends on the year, such as Easter, without a year.
-pub fn has_moving_day(text: &str) -> bool {
-    dated(text, Date::new(LEAP_YEAR, 1, 1).ok()) != dated(text, None)
-}
-
-/// The text before the name of a day as it stands before a date: "on" for "over" in "over New Year's Eve".
-fn on_day(before: &str) -> Cow<'_, str> {
-    let words = before.trim_end();
-    let rest = ["over", "during"].iter().find_map(|word| {
-        let rest = words.strip_suffix(word)?;
-        (rest.is_empty() || rest.ends_with(' ')).then_some(rest)
-    });
-    match rest {
-        Some(rest) => Cow::Owned(format!("{rest}on ")),
-        None => Cow::Borrowed(before),
-    }
-}
-
 /// A year in digits.
 pub fn year(word: &str) -> Option<i16> {
     word.parse().ok().filter(|year| (1900..=2200).contains(year))
-}
-
-/// The date of a named day. A year that follows the name stays in the text.
-fn date_in_words(name: &str, year: Option<i16>, looks_back: bool, today: Option<Date>) -> Option<String> {
-    if let Some((month, day)) = fixed(&plain(name)) {
-        let date = Date::new(LEAP_YEAR, month, day).ok()?;
-        return Some(date.strftime("%-d %B").to_string());
-    }
-    match year {
-        Some(year) => Some(in_year(name, year)?.strftime("%-d %B").to_string()),
-        None => {
-            let date = meant(name, None, looks_back, today?)?;
-            Some(date.strftime("%-d %B %Y").to_string())
-        }
-    }
 }
 
 /// A remark if the day has another date in other countries.
@@ -347,52 +286,6 @@ mod tests {
             "Christmas Eve 2026-12-24, New Year's Day 2027-01-01"
         );
         assert_eq!(days("open day: what to bring on the day"), "");
-    }
-
-    #[test]
-    fn named_days_become_dates() {
-        let today = Some(Date::constant(2026, 12, 22));
-        for (text, today, wanted) in [
-            (
-                "who's arriving on christmas eve?",
-                None,
-                Some("who's arriving on 24 December?"),
-            ),
-            (
-                "orders from Boxing Day to New Year's Day",
-                None,
-                Some("orders from 26 December to 1 January"),
-            ),
-            (
-                "who came on halloween 2025",
-                None,
-                Some("who came on 31 October 2025"),
-            ),
-            ("who came at Easter 2026", None, Some("who came at 5 April 2026")),
-            (
-                "who is staying over New Year’s Eve?",
-                None,
-                Some("who is staying on 31 December?"),
-            ),
-            ("who comes at Easter", today, Some("who comes at 28 March 2027")),
-            ("who came at Easter", today, Some("who came at 5 April 2026")),
-            ("who comes at Easter", None, None),
-            ("who comes on Friday", today, None),
-        ] {
-            assert_eq!(dated(text, today).as_deref(), wanted, "{text}");
-        }
-    }
-
-    #[test]
-    fn only_days_that_move_need_a_year() {
-        for (text, is_moving) in [
-            ("who is off on Good Friday?", true),
-            ("who is off on Good Friday 2027?", false),
-            ("who is off on Boxing Day?", false),
-            ("who is off on Friday?", false),
-        ] {
-            assert_eq!(has_moving_day(text), is_moving, "{text}");
-        }
     }
 
     #[test]

@@ -21,7 +21,6 @@ use troupe_assistant::tools::{SERVER_NAME, ToolDocument, results};
 use troupe_assistant::words::analysis;
 use troupe_protocol::routing::{Decision, PlannerKind};
 
-pub(crate) use arguments::FORMS;
 pub use choosing::called;
 pub(crate) use replies::{consent, reply};
 

@@ -71,6 +71,7 @@ impl Statement {
 
 /// The statements of a text in Markdown or plain lines. `above`: the headings that it stands below.
 pub fn statements(source: usize, name: &str, above: Option<&str>, text: &str) -> Vec<Statement> {
+    let text = &*crate::documents::raised_cents::in_sentences(text);
     let above = above.into_iter().flat_map(|above| above.split(BETWEEN_HEADINGS));
     let mut reader = Reader::default();
     reader.next.source = source;

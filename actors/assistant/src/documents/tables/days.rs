@@ -43,15 +43,6 @@ pub fn day_and_month(text: &str, is_day_first: bool) -> Option<(i8, i8)> {
     }
 }
 
-/// Whether dates with slashes among these texts begin with the day: "12/22" begins with the month.
-pub fn are_day_first<'a>(mut texts: impl Iterator<Item = &'a str>) -> bool {
-    !texts.any(|text| {
-        let mut numbers = text.split('/').map(|part| part.trim().parse::<u8>().ok());
-        let [first, second] = [numbers.next().flatten(), numbers.next().flatten()];
-        matches!((first, second), (Some(1..=12), Some(13..=31)))
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -76,7 +67,5 @@ mod tests {
         }
         assert_eq!(day_and_month("8/12", true), Some((8, 12)));
         assert_eq!(day_and_month("8/12", false), Some((12, 8)));
-        assert!(are_day_first(["1/12", "8/12"].into_iter()));
-        assert!(!are_day_first(["12/1", "12/15"].into_iter()));
     }
 }

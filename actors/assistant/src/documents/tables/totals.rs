@@ -58,15 +58,6 @@ pub fn is_total(row: &Row<'_>) -> bool {
     is_longer || TOTALS.contains(&first.as_str())
 }
 
-/// Whether a row has the averages of others.
-pub fn is_average(row: &Row<'_>) -> bool {
-    let first = row.cells.iter().find(|cell| !cell.is_empty());
-    first.is_some_and(|first| {
-        let first = first.trim_matches(['*', ':', ' ']).to_lowercase();
-        has("average mean median durchschnitt", &first)
-    })
-}
-
 /// Removes the rows that sum up some of those above them. What their names leave open, their figures show.
 pub fn remove_sums(rows: &mut Vec<Row<'_>>) {
     if let Some(are_sums) = sums(rows) {

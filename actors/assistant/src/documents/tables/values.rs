@@ -33,70 +33,8 @@ pub struct Number(i128);
 impl Number {
     pub const ZERO: Self = Self(0);
 
-    pub fn of(count: usize) -> Self {
-        Self(count as i128 * PARTS)
-    }
-
     pub fn plus(self, other: Self) -> Self {
         Self(self.0.saturating_add(other.0))
-    }
-
-    pub fn minus(self, other: Self) -> Self {
-        Self(self.0.saturating_sub(other.0))
-    }
-
-    /// How many percent of another number it is; nothing if that is 0.
-    pub fn percent_of(self, whole: Self) -> Option<Self> {
-        let parts = self.0.checked_mul(100 * PARTS)?;
-        parts.checked_div(whole.0).map(Self)
-    }
-
-    pub fn times(self, factor: u32) -> Self {
-        Self(self.0.saturating_mul(i128::from(factor)))
-    }
-
-    pub fn multiplied(self, other: Self) -> Self {
-        Self(self.0.saturating_mul(other.0) / PARTS)
-    }
-
-    /// Its whole part.
-    pub fn whole(self) -> i128 {
-        self.0 / PARTS
-    }
-
-    /// Divided by a count, rounded to the last decimal.
-    pub fn over(self, count: usize) -> Self {
-        let count = count.max(1) as i128;
-        let half = count / 2 * self.0.signum();
-        Self((self.0 + half) / count)
-    }
-
-    /// With at most so many decimals, rounded, and thousands separated if wanted.
-    pub fn in_words(self, decimals: usize, sign: DecimalSign, is_grouped: bool) -> String {
-        let decimals = decimals.min(DECIMALS);
-        let unit = 10_i128.pow((DECIMALS - decimals) as u32);
-        let rounded = (self.0.abs() + unit / 2) / unit;
-        let parts = 10_i128.pow(decimals as u32);
-        let (point, comma) = match sign {
-            DecimalSign::Point => ('.', ','),
-            DecimalSign::Comma => (',', '.'),
-        };
-        let whole = (rounded / parts).to_string();
-        let mut text = String::new();
-        if self.0 < 0 && rounded > 0 {
-            text.push('-');
-        }
-        for (at, digit) in whole.chars().enumerate() {
-            if is_grouped && at > 0 && (whole.len() - at).is_multiple_of(3) {
-                text.push(comma);
-            }
-            text.push(digit);
-        }
-        if decimals > 0 {
-            text.push(point);
-            text.push_str(&format!("{:0decimals$}", rounded % parts));
-        }
-        text
     }
 }
 
@@ -166,20 +104,6 @@ pub fn quantity_of(cell: &str, sign: DecimalSign) -> Option<Quantity<'_>> {
     })
 }
 
-/// The hours of a duration such as `7:30`.
-pub fn duration_of(cell: &str) -> Option<Quantity<'_>> {
-    let (hours, minutes) = cell.trim().split_once(':')?;
-    let minutes = minutes.strip_suffix(":00").unwrap_or(minutes);
-    let minutes = minutes.parse::<usize>().ok().filter(|_| minutes.len() == 2)?;
-    let hours = hours.parse::<usize>().ok().filter(|_| hours.len() <= 6)?;
-    (minutes < 60).then(|| Quantity {
-        number: Number::of(60 * hours + minutes).over(60),
-        decimals: 2,
-        unit: "h",
-        is_grouped: false,
-    })
-}
-
 /// Whether a cell holds a value, as a number, a date or a time, rather than words.
 pub fn is_value(cell: &str) -> bool {
     let first = cell.chars().find(|letter| letter.is_alphanumeric());
@@ -198,11 +122,6 @@ pub fn is_period(cell: &str) -> bool {
 pub fn year_of(text: &str) -> Option<i16> {
     let year: i16 = text.trim().parse().ok()?;
     (text.trim().len() == 4 && (1800..=2200).contains(&year)).then_some(year)
-}
-
-/// The date with which a cell begins, or the first day of the month that it is.
-pub fn date_of(cell: &str, is_day_first: bool) -> Option<Date> {
-    day_in(cell, is_day_first).or_else(|| month_alone(cell))
 }
 
 /// The date with which a cell begins. Between slashes the month stands first, unless `is_day_first`.
@@ -242,26 +161,6 @@ pub fn day_in(cell: &str, is_day_first: bool) -> Option<Date> {
 /// A year of which only the last two digits are written.
 fn whole_year(year: i16) -> i16 {
     year + if year > SHORT_YEAR_MAX { 1900 } else { 2000 }
-}
-
-/// The first day of a month that stands alone: `March 2026`, `Mar-26`, `2026-03` or `03/2026`.
-fn month_alone(cell: &str) -> Option<Date> {
-    let cell = cell.trim();
-    let (first, second) = cell.split_once([' ', '-', '/', '.'])?;
-    let (first, second) = (first.to_lowercase(), second.trim());
-    let in_digits = |text: &str| {
-        let month = text.parse::<i8>().ok().filter(|month| (1..=12).contains(month));
-        month.filter(|_| cell.contains(['-', '/']))
-    };
-    let (year, month) = match (year_of(&first), year_of(second)) {
-        (Some(year), None) if second.len() == 2 => (year, in_digits(second)?),
-        (None, Some(year)) => (year, month_in_cell(&first).or_else(|| in_digits(&first))?),
-        (None, None) if second.len() == 2 && cell.contains('-') => {
-            (whole_year(second.parse().ok()?), month_in_cell(&first)?)
-        }
-        _ => return None,
-    };
-    Date::new(year, month, 1).ok()
 }
 
 /// A date with the name of its month: `9 March 2024`, `Mar 9, 2024` or `09-Mar-24`.
@@ -313,12 +212,8 @@ mod tests {
 
     fn read(cell: &str, sign: DecimalSign) -> Option<(String, &str)> {
         let quantity = quantity_of(cell, sign)?;
-        Some((
-            quantity
-                .number
-                .in_words(quantity.decimals, DecimalSign::Point, false),
-            quantity.unit,
-        ))
+        let number = quantity.number.0 as f64 / PARTS as f64;
+        Some((format!("{number:.*}", quantity.decimals), quantity.unit))
     }
 
     #[test]
@@ -363,15 +258,6 @@ mod tests {
     }
 
     #[test]
-    fn sums_and_means_are_exact() {
-        let tenth = quantity_of("0.1", DecimalSign::Point).unwrap().number;
-        let sum = (0..1_000_000).fold(Number::ZERO, |sum, _| sum.plus(tenth));
-        assert_eq!(sum.in_words(2, DecimalSign::Point, true), "100,000.00");
-        assert_eq!(sum.over(3).in_words(2, DecimalSign::Comma, true), "33.333,33");
-        assert_eq!(Number(-1).in_words(2, DecimalSign::Point, false), "0.00");
-    }
-
-    #[test]
     fn dates_are_read_in_any_notation() {
         let date = Date::new(2024, 3, 9).unwrap();
         for cell in [
@@ -385,7 +271,7 @@ mod tests {
             "Sa, 09.03.2024",
             "9. März 2024",
         ] {
-            assert_eq!(date_of(cell, false), Some(date), "{cell}");
+            assert_eq!(day_in(cell, false), Some(date), "{cell}");
         }
         for cell in [
             "9 March 12:30",
@@ -395,10 +281,10 @@ mod tests {
             "10-20-30",
             "Lamp 2024",
         ] {
-            assert_eq!(date_of(cell, false), None, "{cell}");
+            assert_eq!(day_in(cell, false), None, "{cell}");
         }
         for (cell, is_day_first) in [("3/9/24", false), ("09/03/24", true), ("09.03.24", false)] {
-            assert_eq!(date_of(cell, is_day_first), Some(date), "{cell}");
+            assert_eq!(day_in(cell, is_day_first), Some(date), "{cell}");
         }
         for cell in [
             "Mar 2024",
@@ -408,10 +294,8 @@ mod tests {
             "03/2024",
             "Mar. 2024",
         ] {
-            let month = Date::new(2024, 3, 1).unwrap();
-            assert_eq!(date_of(cell, false), Some(month), "{cell}");
             assert_eq!(day_in(cell, false), None, "{cell}");
         }
-        assert_eq!(date_of("9/3/2024", true), Some(date));
+        assert_eq!(day_in("9/3/2024", true), Some(date));
     }
 }

@@ -54,10 +54,6 @@ pub const CALL_CONFIDENCE_MIN: f32 = 0.5;
 pub const OFFER_CONFIDENCE_MIN: f32 = 0.2;
 /// Two tools whose scores differ by less than this share are as good as each other.
 const TIE_SHARE: f32 = 0.02;
-/// How many tools are offered when none is called.
-const OFFERED_TOOLS: usize = 3;
-/// Less likely tools are not offered beside others: they have a word in common with the question by chance.
-const OFFERED_BESIDE_CONFIDENCE_MIN: f32 = 0.15;
 
 #[derive(Debug, Clone)]
 pub struct Ranked {
@@ -173,12 +169,6 @@ fn first(mut scored: Vec<(f32, &Signals)>, limit: usize) -> Vec<(f32, &Signals)>
     }
     scored.sort_unstable_by(order);
     scored
-}
-
-/// How many tools of a ranking are offered when none is called, by how likely each is.
-pub fn offered(confidences: impl Iterator<Item = f32>) -> usize {
-    let is_likely = |confidence: &f32| *confidence >= OFFERED_BESIDE_CONFIDENCE_MIN;
-    confidences.take(OFFERED_TOOLS).take_while(is_likely).count()
 }
 
 /// What follows from a ranking.

@@ -18,7 +18,7 @@ use jiff::Zoned;
 use jiff::civil::Date;
 use regex::Captures;
 
-pub use clock::{ClockTime, clock_times, duration, hour_alone, with_bare_hours};
+pub use clock::{clock_times, duration, hour_alone, with_bare_hours};
 pub use named::with_named_days;
 
 /// A date, or a moment, in a question.
@@ -75,11 +75,6 @@ impl Moment {
     /// As `2026-11-22`.
     pub fn to_date(&self) -> String {
         self.at.date().to_string()
-    }
-
-    /// As `2026-11-22T15:30:00Z`.
-    pub fn to_rfc3339(&self) -> String {
-        self.at.timestamp().to_string()
     }
 
     /// The first day that is meant.

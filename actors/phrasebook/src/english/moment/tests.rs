@@ -86,8 +86,8 @@ fn periods_have_a_first_and_a_last_day() {
 #[test]
 fn exact_moments_keep_their_time() {
     let found = moments("2 hours ago and at 2026-01-02T03:04Z", &now());
-    assert_eq!(found[0].to_rfc3339(), "2026-11-22T10:30:00Z");
-    assert_eq!(found[1].to_rfc3339(), "2026-01-02T03:04:00Z");
+    assert_eq!(found[0].at.timestamp().to_string(), "2026-11-22T10:30:00Z");
+    assert_eq!(found[1].at.timestamp().to_string(), "2026-01-02T03:04:00Z");
     assert!(found.iter().all(|moment| moment.has_time));
 }
 
