@@ -136,6 +136,11 @@ pub async fn among(ask: &Ask<'_>, mut tables: Vec<Table<'_>>) -> Option<Outcome>
     found.sort_by_key(|(_, finding)| -finding.fit);
     let Some(((table, best), others)) = found.split_first() else {
         let named = tables.iter().find(|table| table.is_named && asks_for_figure(ask));
+        // A row of a spreadsheet without stock does not say what is left.
+        let lacks_column = ask.has_new_attachments() && !recipes::implied(&ask.sentence).is_empty();
+        let is_sheet = |title: &str| names::list("format").iter().any(|end| names::has(title, end));
+        let sheet = |table: &&Table<'_>| lacks_column && table.is_alone && is_sheet(&table.title);
+        let named = named.or(tables.iter().find(sheet));
         let too_hard = |table: &Table<'_>| {
             format!(
                 "This question about {} is too hard for me: I did not understand all of its words.",
@@ -190,6 +195,9 @@ async fn in_any_words(ask: &Ask<'_>, table: &Table<'_>, tables: &[Table<'_>]) ->
     let translated = thesaurus::translated(text, &names::vocabulary(table));
     let mut texts = vec![text, &translated];
     texts.dedup();
+    for word in names::list("exact") {
+        texts.retain(|text| names::has(text, word) || !names::has(question, word));
+    }
     for text in texts.into_iter().filter(|text| *text != question) {
         if let Ok(mut finding) = attempt(&ask.with(text), table, tables).await {
             finding.text.extend(
@@ -206,10 +214,21 @@ async fn in_any_words(ask: &Ask<'_>, table: &Table<'_>, tables: &[Table<'_>]) ->
 }
 
 async fn attempt(ask: &Ask<'_>, table: &Table<'_>, tables: &[Table<'_>]) -> Attempt {
-    match Box::pin(recipes::answer(ask, table, tables)).await {
-        Err(Miss::Unfit) => Box::pin(figures::answer(table, &ask.sentence, &Hints::default())).await,
-        attempt => attempt,
+    let (attempt, sentence) = (Box::pin(recipes::answer(ask, table, tables)).await, &ask.sentence);
+    if !matches!(attempt, Err(Miss::Unfit)) {
+        return attempt;
     }
+    // What needs a recipe without "not" needs one with it: "not overdue" is not "paid".
+    let length = sentence.words.len();
+    for at in 0..length {
+        if let Some(("not", end)) = FORMS.entry("word", sentence, at)
+            && let rest = ask.with(&[sentence.written(0..at), sentence.written(end..length)].join(" "))
+            && Box::pin(recipes::answer(&rest, table, tables)).await.is_ok()
+        {
+            return Err(Miss::Unclear("I cannot apply the negation.".to_owned()));
+        }
+    }
+    Box::pin(figures::answer(table, sentence, &Hints::default())).await
 }
 
 /// A question about the rows of the last answer.

@@ -63,10 +63,9 @@ impl Finding {
                 conditions,
             },
         );
-        let text = table
-            .notes
-            .iter()
-            .fold(text, |text, note| format!("{text}\n\n{}", escape_markdown(note)));
+        let reworded = |note: &String| reworded(note, table, selection, &text);
+        let notes = table.notes.iter().filter_map(reworded);
+        let text = notes.fold(text.clone(), |all, note| all + "\n\n" + &escape_markdown(&note));
         Self {
             text,
             memo,
@@ -111,6 +110,26 @@ impl Finding {
         let outcome = Outcome::said(format!("{text}\n\n{sources}")).with_sources(reads, CONFIDENCE);
         outcome.noting(|memo| *memo = self.memo)
     }
+}
+
+/// A note of the table. The one about "34,446" says what was read, and only if the result depends on such numbers.
+fn reworded(note: &str, table: &Table<'_>, selection: &Selection, text: &str) -> Option<String> {
+    let Some((start, sign)) = note.split_once(" are ambiguous; they were read with a decimal ") else {
+        return Some(note.to_owned());
+    };
+    let has_separator = |end: &Value| end.is_f64() || end.as_f64().is_some_and(|end| end.abs() >= 1000.0);
+    let is_recipe = selection.tokens.iter().any(|token| token.is("taken"));
+    let is_used = table.visible().any(|(at, column)| {
+        let is_result = text.starts_with(&column.said()) || text.contains(&format!("of {}", column.said()));
+        let is_read = is_result || is_recipe || selection.selects_by(at);
+        is_read && column.is_measure() && column.range.iter().any(has_separator)
+    });
+    let thousands = if sign.starts_with("comma") { '.' } else { ',' };
+    let read = match start.split_once(" as ") {
+        Some((_, cell)) if cell.contains(thousands) => cell.replace(thousands, ""),
+        _ => "numbers with decimal places".to_owned(),
+    };
+    is_used.then(|| format!("{start} were read as {read}."))
 }
 
 /// A value with its unit, escaped.
@@ -281,9 +300,11 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
         }
     };
     let mut finding = Finding::new(table, selection, text, &found);
-    let (person, label) = (table.person(), table.label());
-    let label = places.iter().position(|at| Some(*at) == label);
-    let kind = if person.is_some() && person == table.label() {
+    // After "who is the owner of the kayak?", "her" is the owner.
+    let people = names::people(table);
+    let person = asked.first().copied().filter(|at| people.contains(at));
+    let label = places.iter().position(|at| Some(*at) == person.or(table.label()));
+    let kind = if person.is_some() || (label.is_some() && table.person() == table.label()) {
         ThingKind::Person
     } else {
         ThingKind::Entry

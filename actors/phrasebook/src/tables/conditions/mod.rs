@@ -175,7 +175,12 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
     let fit = tokens.iter().map(fit).sum::<i32>() + 3 * i32::from(tokens.iter().any(|token| token.is_title));
     let is_about_table =
         fit > 0 || !hints.conditions.is_empty() || !hints.taken.is_empty() || sentence.words.is_empty();
-    if tokens.iter().any(|token| token.is("unknown")) {
+    // "Her" before any name or noun is somebody whom the question does not name.
+    let is_named = |token: &&Token| token.is("value column title people who");
+    let named = tokens.iter().find(is_named).map(|token| token.words.start);
+    let has_pronoun = (0..named.unwrap_or(sentence.words.len()))
+        .any(|at| FORMS.longest("pronoun", sentence, at).is_some() && !hints.taken.contains(&(at..at + 1)));
+    if has_pronoun || tokens.iter().any(|token| token.is("unknown")) {
         return Err(Miss::Unfit);
     }
     let selection = Selection {

@@ -422,8 +422,11 @@ impl Reader<'_> {
         (!token.columns.is_empty()).then_some(token)
     }
 
-    /// A country by another of its names.
+    /// A state or a country by another of its names.
     fn alike(&self, at: usize) -> Option<Token> {
+        if let Some((values, end)) = FORMS.entry("value", self.sentence, at) {
+            return self.among(at..end, &names::split(values));
+        }
         let group = |end| Some((names::group("country", self.sentence.written(at..end))?, end));
         let (group, end) = group(at + 2)
             .or_else(|| group(at + 1))

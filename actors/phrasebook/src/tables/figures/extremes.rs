@@ -27,8 +27,14 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
     let is_beside = target
         .as_ref()
         .is_some_and(|target| target.words.start == word.words.end);
+    // Ranks and times have an order, but no sum. "The highest rank" may be either end.
+    let is_plain = function.is_none() && !is_amount && word.names.is_empty();
+    let is_ordered = |column: &Column| {
+        let is_place = column.kind == Kind::Number && word.is("best worst");
+        column.is_measure() || (is_plain && names::is(column, "rank") && (is_place || has_times(column)))
+    };
     let adjacent = behind
-        .map(|at| question.columns_at(at, Column::is_measure))
+        .map(|at| question.columns_at(at, is_ordered))
         .unwrap_or_default();
     let counts_rows = is_amount
         && adjacent.is_empty()
@@ -53,9 +59,7 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
     let column = match behind {
         Some(behind) if !adjacent.is_empty() && (word.names.is_empty() || is_beside) => {
             is_named = true;
-            question
-                .take_column(behind, Column::is_measure)?
-                .ok_or(Miss::Unfit)?
+            question.take_column(behind, is_ordered)?.ok_or(Miss::Unfit)?
         }
         _ if word.names == ["age"] && implied.is_empty() => {
             is_max = !is_max;
@@ -88,7 +92,8 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
         // School grades go from 1, the best, to 6 in some countries, and the other way in others.
         let is_grade = compared.range[0].as_f64() >= Some(1.0)
             && compared.range[1].as_f64() <= Some(6.0)
-            && !names::is(compared, "stars");
+            && !names::is(compared, "stars")
+            && !names::is(compared, "rank");
         if is_grade || names::is(compared, "amount") {
             return Err(Miss::Unclear(format!(
                 "I cannot tell whether a high or a low value of “{}” is better.",
@@ -99,7 +104,7 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
     }
     let adds_up = !names::is(compared, "rate") && (is_amount || (is_named && names::is(compared, "amount")));
     match subject {
-        Some((group, false)) if function.is_some() || adds_up => {
+        Some((group, false)) if function.is_some() || (adds_up && compared.is_measure()) => {
             let figure = Figure::of(
                 function
                     .filter(|function| *function != "median")
@@ -112,6 +117,18 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
         _ if function.is_some_and(|function| function != "sum") && subject.is_none() => Err(Miss::Unfit),
         _ => by_row(question, column, is_max).await,
     }
+}
+
+/// Whether all cells are like 39:05 or 1:02:30.5, so that they have the order of the numbers without the colons.
+fn has_times(column: &Column) -> bool {
+    let has_hours = column.values.iter().any(|value| value.matches(':').count() > 1);
+    let fits = |(at, part): (usize, &str)| {
+        let (number, digits) = (part.parse::<f64>(), part.find('.').unwrap_or(part.len()));
+        let is_number = number.is_ok_and(|number| number < 60.0 || (at == 0 && !has_hours));
+        is_number && !part.starts_with(['+', '-']) && (at == 0 || digits == 2)
+    };
+    let is_time = |value: &String| value.contains(':') && value.split(':').enumerate().all(fits);
+    column.distinct > 0 && column.values.len() == column.distinct && column.values.iter().all(is_time)
 }
 
 /// What "which" or "who" asks for before a token, and whether each row has another one.
@@ -235,11 +252,11 @@ async fn by_row(mut question: Question<'_>, at: usize, is_max: bool) -> Attempt 
     if column.is_mixed || matches!(question.head, "count" | "often") {
         return Err(Miss::Unfit);
     }
-    let extreme = format!(
-        "{}(nullif({}, ''))",
-        if is_max { "max" } else { "min" },
-        column.sql()
-    );
+    let mut cell = format!("nullif({}, '')", column.sql());
+    if has_times(column) {
+        cell = format!("replace({cell}, ':', '') + 0");
+    }
+    let extreme = format!("{}({cell})", if is_max { "max" } else { "min" });
     let found = select(
         table,
         &question.selection,
@@ -260,8 +277,7 @@ async fn by_row(mut question: Question<'_>, at: usize, is_max: bool) -> Attempt 
         (false, false) => "smallest",
     };
     let sql = format!(
-        "{} = (SELECT {extreme} FROM {} WHERE {})",
-        column.sql(),
+        "{cell} = (SELECT {extreme} FROM {} WHERE {})",
         table.from,
         question.selection.sql()
     );

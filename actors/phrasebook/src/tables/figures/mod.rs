@@ -21,6 +21,11 @@ use crate::tables::schema::{Miss, Table};
 /// # Errors
 /// When a word has no place, or the source cannot be read.
 pub async fn answer(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> Attempt {
+    // Columns are named by letters if no header was found. Then the first row may be one.
+    let names = table.visible().map(|(_, column)| column.name.as_str());
+    if names.take(2).eq(["A", "B"]) {
+        return Err(Miss::Unfit);
+    }
     let mut question = Question::read(table, sentence, hints)?;
     // A table with one row for each member fits "which members" better than one that only mentions them.
     let lists_noun = question

@@ -1,11 +1,12 @@
 //! Counts, sums, averages and shares, of all selected rows or for each group.
 
 use serde_json::Value;
+use troupe_assistant::words::nouns;
 use troupe_protocol::text::{counted, escape_markdown};
 
 use super::question::{Group, Question, SUMS};
 use crate::tables::answers::{self, Attempt, Finding, ROWS_MAX, scope, select, shown};
-use crate::tables::conditions::{Condition, Rank, Selection};
+use crate::tables::conditions::{Condition, Rank, Selection, Token};
 use crate::tables::schema::{Column, Kind, Miss, names};
 
 /// Half a cent.
@@ -206,7 +207,8 @@ pub fn counted_figure(question: &mut Question<'_>) -> Result<Figure, Miss> {
                 .any(|at| names::is(question.column(*at), "person"))
     }) {
         question.take_at(at);
-        let sql = format!("count(DISTINCT nullif({}, ''))", column.sql());
+        let (cell, blanks) = (column.sql(), names::list("blank").join("', '"));
+        let sql = format!("count(DISTINCT CASE WHEN lower({cell}) NOT IN ('', '{blanks}') THEN {cell} END)");
         return Ok(Figure {
             sql,
             said: format!("number of different values of {}", column.said()),
@@ -237,9 +239,24 @@ pub fn counted_figure(question: &mut Question<'_>) -> Result<Figure, Miss> {
 }
 
 pub async fn count(mut question: Question<'_>) -> Attempt {
+    let says_distinct = question.find("distinct").is_some();
     let figure = counted_figure(&mut question)?;
     question.finish()?;
     let Question { table, selection, .. } = &question;
+    let (tokens, noun) = (&selection.tokens, question.noun.as_ref());
+    // "How many are in service?" may ask for rows or for pieces.
+    let is_bare = (tokens.windows(2)).any(|pair| pair[0].is("count") && pair[1].is("be"));
+    let has_pieces = |(at, column): (usize, &Column)| {
+        column.is_measure() && (names::is(column, "quantity") || selection.selects_by(at))
+    };
+    // Cells that only mention a name need not be about it.
+    let is_loose = |token: &Token| {
+        let is_part = matches!(token.rank, Rank::PartOfValue | Rank::PartOfName);
+        is_part && token.values.concat().len() > 1 && noun.is_none_or(|noun| noun.words != token.words)
+    };
+    if (is_bare && table.visible().any(has_pieces)) || tokens.iter().any(is_loose) {
+        return Err(Miss::Unfit);
+    }
     let found = select(
         table,
         selection,
@@ -247,6 +264,18 @@ pub async fn count(mut question: Question<'_>) -> Attempt {
         "",
     )
     .await?;
+    let named = noun.iter().flat_map(|noun| &noun.columns);
+    for at in named.filter(|_| figure.sql.starts_with("count(DISTINCT")) {
+        let (column, name) = (question.column(*at), question.column(*at).said());
+        // A cell of "Streets" may list several, and so may the cell of a row that is selected by its name.
+        let is_plural = name.ends_with('s') && !nouns::singular(&name).ends_with('s');
+        let is_cell = found.count(1) == 1 && table.label().is_some_and(|at| selection.selects_by(at));
+        let is_clear = !is_cell && (says_distinct || found.value(0) == found.value(1));
+        if (is_plural && table.label() != Some(*at)) || !(is_clear || names::is(column, "individual")) {
+            let reason = format!("“{name}” may mean rows, different values or what a cell lists.");
+            return Err(Miss::Unclear(reason));
+        }
+    }
     // A noun that the table does not have may be a number in a row ("how many medals has France?"), or something else.
     if selection
         .tokens
