@@ -3,15 +3,17 @@
 //! # Layout
 //! Each module knows only those below it.
 //! - [`builtin`]: the MCP server `troupe` that every node offers
+//! - [`documents`]: files that people add, and search in them
 //! - [`conversation`]: one actor per conversation, with the loop of calls and answers
 //! - [`responder`]: what leads that loop
-//! - [`documents`]: files that people add, and search in them; [`screen`]: the content of people's screens
+//! - [`screen`]: the content of people's screens
 //! - [`router`]: the index of all tools, and their ranking
-//! - [`chat`]: the client of language models
+//! - [`calls`]: calling a tool; [`chat`]: the client of language models
 //! - [`tools`]: a tool's description, schema, effect, form and results
 //! - [`words`]: stems, synonyms and places
 
 pub mod builtin;
+pub mod calls;
 pub mod chat;
 pub mod conversation;
 pub mod documents;

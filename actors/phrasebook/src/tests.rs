@@ -54,7 +54,7 @@ fn every_example_matches_its_form() {
     assert!(faults.is_empty(), "{faults:#?}");
 }
 
-/// The quoted sentences and phrases in the tables of a page. Names of columns begin with a capital, or are one word.
+/// The quoted sentences and phrases in the tables of a page. Names of columns begin with a capital, or are one word; legends have a `=`.
 fn documented(page: &str) -> Vec<String> {
     let page = std::fs::read_to_string(path("../../docs").join(page)).unwrap();
     let rows = page.lines().filter(|line| line.starts_with('|'));
@@ -62,6 +62,7 @@ fn documented(page: &str) -> Vec<String> {
     let is_sentence = |text: &&str| {
         (text.starts_with(|first: char| !first.is_uppercase()) || text.starts_with("I "))
             && text.contains(' ')
+            && !text.contains('=')
     };
     quoted
         .filter(is_sentence)

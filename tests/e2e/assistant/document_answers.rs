@@ -53,7 +53,7 @@ async fn tables_are_counted_added_up_and_cited() {
         (
             &usage,
             "what was the usage in March 2026?",
-            "Usage kWh: 401 kWh (Month: Mar 2026)",
+            "Month: Mar 2026, Usage kWh: 401 kWh",
         ),
     ] {
         let said = answer(api, question, Some(document)).await;
@@ -98,7 +98,7 @@ async fn table_is_found_by_its_columns_values_and_name() {
         ),
         (
             "What was our largest expense?",
-            "The largest Amount is 900.00 (Day: 2026-03-02",
+            "Day: 2026-03-02, Partner: Harbour Homes, Amount: -900",
             "account.csv",
         ),
         ("How much does the sauna cost?", "I did not understand", ""),

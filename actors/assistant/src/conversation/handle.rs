@@ -14,7 +14,6 @@ use troupe_protocol::text::with_visible_marks;
 use troupe_protocol::wire::AsJson;
 use ulid::Ulid;
 
-use super::calling::caller::ToolCaller;
 use super::calling::toolbox::ToolboxServices;
 use super::error::ConversationError;
 use super::keeper::Keeper;
@@ -26,6 +25,7 @@ use super::shared::{ConversationContext, EventReceiver};
 use super::storage::record::{ConversationKind, ConversationRecord, Owner};
 use super::thinking::beginning;
 use super::thinking::services::ModelServices;
+use crate::calls::ToolCaller;
 use crate::responder::Responder;
 use crate::router::RouterHandle;
 use crate::screen::Eyes;

@@ -40,13 +40,19 @@ impl ConversationsHandle {
         self.begin_with(id, Transcript::of(entries.collect())).await
     }
 
+    /// Copies what a responder knows of a conversation up to this turn.
     pub(super) async fn copy_transcript(
         &self,
         from: TurnPosition,
         to: ConversationId,
     ) -> Result<(), WriteError> {
+        let contents = &self.shared.trees.contents;
+        let memo_of = |id| Contents::key(id, from.turn_id, ContentName::Memo);
+        if let Some(memo) = contents.get::<serde_json::Value>(&memo_of(from.conversation_id)) {
+            contents.put(memo_of(to), &memo).await?;
+        }
         let transcript = Transcript::load(
-            &self.shared.trees.contents,
+            contents,
             from.conversation_id,
             |turn| turn <= from.turn_id,
             |_| true,

@@ -7,10 +7,10 @@ use troupe_protocol::conversation::{CallProgress, Conversation, ConversationSumm
 use troupe_protocol::document::Attachment;
 use troupe_protocol::id::{CorrelationId, TurnId};
 
-use super::calling::caller::CallFailure;
 use super::error::ConversationError;
 use super::state::{ModelReply, ScreenResult};
 use super::storage::contents::PreparedContent;
+use crate::calls::CallFailure;
 use crate::responder::Response;
 use troupe_runtime::{Message, Reply};
 

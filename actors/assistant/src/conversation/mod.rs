@@ -54,8 +54,8 @@ mod work;
 
 use troupe_protocol::time::Timestamp;
 
+pub use crate::calls::{CallFailure, ToolCaller};
 pub use calling::approval::ApprovalPolicy;
-pub use calling::caller::{CallFailure, ToolCaller};
 pub use calling::toolbox::ToolboxServices;
 pub use ephemeral::{NewTurn, TurnStream};
 pub use error::ConversationError;

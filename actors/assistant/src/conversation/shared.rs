@@ -13,7 +13,6 @@ use troupe_protocol::id::ConversationId;
 
 use super::awake::{AwakeActor, AwakeActors};
 use super::calling::approval::ApprovalPolicy;
-use super::calling::caller::ToolCaller;
 use super::calling::scope;
 use super::calling::toolbox::TurnTools;
 use super::handle::{ANSWER_WITHIN, ConversationServices};
@@ -21,6 +20,7 @@ use super::keeper::KeeperMessage;
 use super::messages::ConversationMessage;
 use super::storage::ConversationTrees;
 use super::storage::record::ConversationRecord;
+use crate::calls::ToolCaller;
 use crate::router::RouterHandle;
 use troupe_runtime::store::StoreError;
 use troupe_runtime::store::replicated::{TreeChange, TreeFeed};

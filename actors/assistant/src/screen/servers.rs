@@ -11,7 +11,7 @@ use troupe_protocol::time::Timestamp;
 
 use super::payload::{self, PayloadError};
 use super::source::{Look, Sighting, Source, SourceError};
-use crate::conversation::{CallFailure, ToolCaller};
+use crate::calls::{CallFailure, ToolCaller};
 use crate::router::RouterHandle;
 use crate::tools::Arguments;
 use crate::tools::SERVER_NAME;

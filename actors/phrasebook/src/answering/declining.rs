@@ -16,6 +16,8 @@ use crate::talk;
 pub const NOT_UNDERSTOOD: &str = "I did not understand this sentence.";
 const CONNECT: &str =
     "For free wording, an administrator can connect a language model: `troupe llm connect`.";
+/// A shorter example is a condition, not a sentence.
+const WORDS_MIN: usize = 4;
 const NEAREST_MAX: usize = 3;
 /// The share of an example's terms that a message has to have.
 const SHARED_MIN: f32 = 0.3;
@@ -104,7 +106,10 @@ fn nearest(ask: &Ask<'_>) -> String {
             FORMS.longest("refers", &sentence, at).is_some() && (at == 0 || sentence.words[at].lower != "and")
         };
         // An example that was just declined lacks its file or table.
-        !(0..sentence.words.len()).any(refers) && !sentence.whole().eq_ignore_ascii_case(ask.sentence.whole())
+        FORMS.longest("preposition", &sentence, 0).is_none()
+            && sentence.words.len() >= WORDS_MIN
+            && !(0..sentence.words.len()).any(refers)
+            && !sentence.whole().eq_ignore_ascii_case(ask.sentence.whole())
     };
     let works = |need: &Need| match need {
         Need::Nothing => true,

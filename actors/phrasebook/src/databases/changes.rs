@@ -43,7 +43,7 @@ fn change(ask: &Ask<'_>, row: &Row<'_>, set: Option<(&Field, Cell)>) -> Reading 
         escape_markdown(&text),
     );
     let sql = format!("UPDATE {table} SET {column} = {value} WHERE {key} = {id}");
-    let told = format!("Set the {role} to {text} in the table {name}.");
+    let told = format!("Set {role} to {text} in the row of {name} that had {shown}.");
     write(ask, row.0, &sql, &format!("changes the row with {shown}"), told)
 }
 

@@ -1,6 +1,5 @@
 //! Holidays and other days with a name: those with a fixed date, those that move with Easter, and those on a weekday of a month. Pure.
 
-use std::borrow::Cow;
 use std::collections::HashSet;
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -8,7 +7,7 @@ use std::sync::LazyLock;
 use jiff::ToSpan;
 use jiff::civil::{Date, Weekday};
 
-use super::{phrases, tense};
+use super::phrases;
 
 /// Most words of a name: "first Sunday of Advent".
 const NAME_WORDS_MAX: usize = 4;

@@ -30,6 +30,7 @@ const READINGS_MAX: usize = 4;
 const CLOSEST_SHARE_MIN: f32 = 0.45;
 const SCORE_MIN: f32 = 0.3;
 const NO_PASSAGE: &str = "I found no passage with the words or the dates of your question.";
+const NOT_UNDERSTOOD: &str = "I did not understand this question, or no passage has its words.";
 
 pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
     let (text, found) = (ask.sentence.whole(), FORMS.matching(&ask.sentence));
@@ -82,7 +83,8 @@ pub async fn answer(ask: &Ask<'_>) -> Option<Outcome> {
         let opening = weighed(&[], sources.statements.iter().take(1).cloned().collect());
         return Some(wording::quoted(ask, first, &opening, &sources, reason));
     }
-    let nothing = ((is_attached || is_closed) && abroad.is_none()).then(|| Outcome::declined(NO_PASSAGE));
+    let reason = if is_closed { NO_PASSAGE } else { NOT_UNDERSTOOD };
+    let nothing = ((is_attached || is_closed) && abroad.is_none()).then(|| Outcome::declined(reason));
     let unread = sources.unread.filter(|_| is_question);
     unread.map(Outcome::from).or(nothing)
 }

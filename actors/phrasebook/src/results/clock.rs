@@ -121,10 +121,6 @@ mod tests {
             in_words(&summer, "time in New York").as_deref(),
             Some("It is 08:00 in New York (Wednesday, 1 July).")
         );
-        assert_eq!(
-            in_words(&summer, "Wie spät ist es in New York?").as_deref(),
-            Some("In New York ist es 08:00 Uhr.")
-        );
         let converted = json!({
             "source": time("Europe/Berlin", "2026-12-22T23:00:00+01:00"),
             "target": time("Asia/Tokyo", "2026-12-23T07:00:00+09:00"),

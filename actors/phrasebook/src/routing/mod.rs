@@ -13,18 +13,19 @@ mod replies;
 #[cfg(test)]
 mod tests;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
 use troupe_assistant::router::selection::Ranked;
-use troupe_assistant::tools::{SERVER_NAME, ToolDocument, results};
+use troupe_assistant::tools::{Arguments, SERVER_NAME, ToolDocument, form, results};
 use troupe_assistant::words::analysis;
 use troupe_protocol::routing::{Decision, PlannerKind};
 
 pub use choosing::called;
 pub(crate) use replies::{consent, reply};
 
-use crate::asking::{Ask, Outcome};
+use crate::asking::{self, Ask, Outcome};
 use arguments::{Known, Question, Reading, WORDS, is_changing};
 use choosing::{Candidate, Choice};
 use planner::{Plan, PlanContext, PlanRequest, Planner};
@@ -44,6 +45,12 @@ fn is_for_quotes(tool: &ToolDocument) -> bool {
 
 /// Calls or forms. Nothing if no tool is near.
 pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Routed> {
+    if let Some(outcome) = by_name(ask) {
+        return Some(Routed {
+            outcome,
+            is_certain: true,
+        });
+    }
     let (question, node) = (Question::read(&ask.sentence)?, ask.tools.node);
     let mut known = Known {
         earlier: ask.memo.lasting.clone(),
@@ -103,6 +110,31 @@ pub(crate) async fn answer(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Route
             true => offers::calls(tool, reading, route),
             false => offers::form(tool, reading, route),
         },
+    })
+}
+
+/// "Run list_orders": the only tool of this name, or its form if it needs arguments.
+fn by_name(ask: &Ask<'_>) -> Option<Outcome> {
+    let sentence = &ask.sentence;
+    let at = arguments::FORMS
+        .longest("by_name", sentence, 0)
+        .filter(|at| at + 1 == sentence.words.len())?;
+    let name = sentence.written(at..at + 1);
+    let is_it = |tool: &&Arc<ToolDocument>| {
+        tool.name == name || name.split_once('/') == Some((&tool.server, &tool.name))
+    };
+    let mut named = ask.tools.node.tools().iter().filter(is_it);
+    let tool = named.next().filter(|_| named.next().is_none())?;
+    let (none, subject) = (Arguments::new(), "this tool");
+    let missing = form::of(tool, &none, 1.0).missing;
+    Some(match missing.is_empty() {
+        true => Outcome::calls(vec![asking::call(tool, none, subject)]),
+        false => Outcome::form(
+            arguments::ask_for(&tool.input_schema.read(), &missing),
+            tool,
+            none,
+            subject,
+        ),
     })
 }
 

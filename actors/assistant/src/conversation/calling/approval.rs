@@ -11,7 +11,7 @@ use troupe_protocol::approval::{Approval, ApprovalRule};
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 
-use super::caller::CallFailure;
+use crate::calls::CallFailure;
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;
 use crate::tools::effect::may_change_something;

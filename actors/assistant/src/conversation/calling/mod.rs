@@ -1,13 +1,11 @@
 //! Calling tools for a turn.
 //!
 //! # Layout
-//! - [`caller`]: a call; `progress`: the progress that servers report; `scope`: the tools of a virtual server
+//! - `scope`: the tools of a virtual server
 //! - [`approval`]: which calls need an approval; `submission`: the call of a form
 //! - `toolbox`: the tools as a responder gets them
 
 pub mod approval;
-pub mod caller;
-pub(super) mod progress;
 pub(super) mod scope;
 pub(super) mod submission;
 pub(super) mod toolbox;

@@ -17,8 +17,8 @@ use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 
-use super::caller::{CallFailure, ToolCaller};
-use super::progress::ProgressReport;
+use crate::calls::ProgressReport;
+use crate::calls::{CallFailure, ToolCaller};
 use crate::router::{RouterHandle, ToolLens};
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;

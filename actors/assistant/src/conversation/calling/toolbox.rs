@@ -12,7 +12,7 @@ use troupe_protocol::approval::Approval;
 use troupe_protocol::error::{Code, Problem};
 
 use super::approval::ApprovalPolicy;
-use super::caller::ToolCaller;
+use crate::calls::ToolCaller;
 use crate::responder::{Read, Toolbox};
 use crate::router::RouterHandle;
 use crate::router::selection::Ranked;

@@ -88,12 +88,12 @@ impl ConversationState {
         }
     }
 
-    /// What follows from a message that may decide on the calls that wait. Clients send exactly `yes` or `no`.
+    /// What follows from a message that may decide on the calls that wait. `yes` and `no` are part of the API.
     pub(super) fn decision(&self, text: &str, at: Timestamp) -> Option<Vec<Effect>> {
         let waiting = self.waiting.as_ref()?;
         let is_new = self.running.as_ref().is_some_and(|running| running.replies == 0);
-        match text {
-            "yes" | "no" => Some(self.decided(waiting, text == "yes", at)),
+        match text.to_lowercase().trim_end_matches('.') {
+            word @ ("yes" | "no") => Some(self.decided(waiting, word == "yes", at)),
             _ => (is_new && text.chars().count() <= REPLY_CHARS_MAX).then(|| vec![Effect::Judge]),
         }
     }

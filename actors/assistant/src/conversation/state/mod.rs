@@ -38,7 +38,7 @@ use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::time::Timestamp;
 
-use super::calling::caller::CallFailure;
+use crate::calls::CallFailure;
 use crate::tools::form::Submission;
 use crate::tools::results;
 use approval::Waiting;

@@ -17,10 +17,15 @@ impl Responder for Phrases {
             let address = question.split(' ').find(|word| word.contains('@'));
             let zones = places::places(question).into_iter();
             let mut planned: Vec<_> = zones
-                .map(|place| call(request, "get_current_time", json!({"timezone": place.zone})))
+                .filter_map(|place| call(request, "get_current_time", json!({"timezone": place.zone})))
                 .collect();
-            planned.extend(address.map(|address| call(request, "send_mail", json!({"email": address}))));
+            planned.extend(address.and_then(|address| call(request, "send_mail", json!({"email": address}))));
             let mail = request.tools.tool("s", "send_mail").unwrap();
+            let is_complete = form::of(&mail, &Arguments::new(), 1.0).missing.is_empty();
+            planned.extend(
+                call(request, "send_mail", json!({}))
+                    .filter(|_| is_complete && question == "send a mail message"),
+            );
             let ending = match question {
                 _ if !request.may_call => return Response::Silent { said }.into(),
                 _ if !planned.is_empty() => {
@@ -47,7 +52,8 @@ impl Responder for Phrases {
                         ..Ending::new(TurnStatus::Answered, "Read.".to_owned())
                     }
                 }
-                _ => Ending::new(TurnStatus::Answered, "Hello.".to_owned()),
+                "hello there" => Ending::new(TurnStatus::Answered, "Hello.".to_owned()),
+                _ => Ending::new(TurnStatus::NothingFits, "Not understood.".to_owned()),
             };
             Step {
                 response: Response::Ended(Box::new(ending)),
@@ -61,7 +67,7 @@ impl Responder for Phrases {
     }
 }
 
-fn call(request: Request<'_>, tool: &str, arguments: Value) -> PlannedCall {
+fn call(request: Request<'_>, tool: &str, arguments: Value) -> Option<PlannedCall> {
     let route = Route {
         server: "s".to_owned(),
         tool: tool.to_owned(),
@@ -74,7 +80,7 @@ fn call(request: Request<'_>, tool: &str, arguments: Value) -> PlannedCall {
         why: String::new(),
         by_search: false,
     };
-    PlannedCall::new(route, &request.tools.tool("s", tool).unwrap())
+    Some(PlannedCall::new(route, &*request.tools.tool("s", tool)?))
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ fn texts(text: &str) -> Vec<String> {
 
 /// The best statement of a text, and whether it is sure.
 fn quoted(question: &str, text: &str) -> Option<(String, bool)> {
-    let candidates = candidates(question, statements(0, "a.md", None, text));
+    let candidates = candidates(question, statements(0, "text.md", None, text));
     best(candidates.iter()).map(|best| (best.statement.text.clone(), best.confidence() >= SURE_MIN))
 }
 

@@ -1,5 +1,7 @@
 //! Calling a tool on behalf of a person. A trait, so that tests of conversations need no server.
 
+mod progress;
+
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
@@ -14,8 +16,9 @@ use troupe_protocol::mcp::meta::PROGRESS_TOKEN;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::{Audience, ServerName};
 
-use super::progress::{NOTIFICATIONS_MAX, ProgressReport, reporting};
 use crate::tools::Arguments;
+pub use progress::ProgressReport;
+use progress::{NOTIFICATIONS_MAX, reporting};
 use troupe_gateway::policy::{CallContext, CallSource};
 use troupe_gateway::upstream::{CallOptions, OnBehalfOf, UpstreamError, UpstreamsHandle};
 use troupe_runtime::Deadline;
@@ -32,7 +35,7 @@ pub struct CallFailure {
 
 impl CallFailure {
     /// A failure before the tool ran, which would happen again.
-    pub(in crate::conversation) fn not_done(code: Code, detail: impl Into<String>) -> Self {
+    pub(crate) fn not_done(code: Code, detail: impl Into<String>) -> Self {
         Self {
             problem: Problem::new(code, detail),
             may_have_had_effects: false,

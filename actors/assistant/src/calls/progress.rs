@@ -15,12 +15,12 @@ use troupe_protocol::mcp::method;
 pub type ProgressReport = Arc<dyn Fn(CallProgress) + Send + Sync>;
 
 /// Notifications that wait to be read; what does not fit is dropped.
-pub(in crate::conversation) const NOTIFICATIONS_MAX: usize = 16;
+pub(crate) const NOTIFICATIONS_MAX: usize = 16;
 /// The shortest pause between two reports. Of several notifications in that time, the last is reported.
 const REPORT_EVERY: Duration = Duration::from_millis(250);
 
 /// Waits for a request, and reports the progress that comes meanwhile.
-pub(in crate::conversation) async fn reporting<T>(
+pub(crate) async fn reporting<T>(
     request: impl Future<Output = T>,
     mut notifications: mpsc::Receiver<RawMessage>,
     report: ProgressReport,
