@@ -13,7 +13,7 @@ use crate::asking::{Ability, Ask, Outcome};
 use crate::matcher::{Forms, Sentence};
 use crate::talk;
 
-pub const NOT_UNDERSTOOD: &str = "I did not understand this sentence.";
+const NOT_UNDERSTOOD: &str = "I did not understand this sentence.";
 const CONNECT: &str =
     "For free wording, an administrator can connect a language model: `troupe llm connect`.";
 /// A shorter example is a condition, not a sentence.

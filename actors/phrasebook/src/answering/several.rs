@@ -5,7 +5,6 @@ use troupe_assistant::tools::results::of_parts;
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::text::escape_markdown;
 
-use super::declining::NOT_UNDERSTOOD;
 use super::follow_ups::FORMS;
 use crate::asking::{Ask, Memo, Outcome};
 use crate::matcher::Sentence;
@@ -16,7 +15,7 @@ const QUESTIONS_MAX: usize = 6;
 /// A shorter part, such as "and why?", belongs to the question before.
 const WORDS_MIN: usize = 3;
 
-/// The questions of a message; none if it has only one.
+/// The questions of a message; none if it has only one, or if a later one depends on the first.
 pub fn questions(sentence: &Sentence) -> Vec<&str> {
     let (mut questions, mut start, end) = (Vec::new(), 0, sentence.words.len());
     let is_request = |at| FORMS.longest("request", sentence, at).is_some();
@@ -25,6 +24,9 @@ pub fn questions(sentence: &Sentence) -> Vec<&str> {
             .longest("joint", sentence, at)
             .filter(|next| is_request(*next) && next + WORDS_MIN <= end);
         if let Some(next) = next.filter(|_| at >= start + WORDS_MIN) {
+            if (next..end).any(|at| FORMS.longest("dependent", sentence, at).is_some()) {
+                return Vec::new();
+            }
             questions.push(sentence.written(start..at));
             start = next;
         }
@@ -37,20 +39,24 @@ pub fn questions(sentence: &Sentence) -> Vec<&str> {
     }
 }
 
-/// One outcome for all parts; nothing if none was understood. `memo` is that of the last part.
+/// One outcome for all parts; nothing unless all were understood: the others may narrow the first. `memo` is that of the last part.
 pub async fn joined(parts: Vec<(&str, Option<Outcome>)>, memo: Memo, ask: &Ask<'_>) -> Option<Outcome> {
-    parts
-        .iter()
-        .find(|(_, outcome)| outcome.as_ref().is_some_and(Outcome::is_sure))?;
-    let calls = parts
-        .iter()
-        .map(|(question, outcome)| match &outcome.as_ref()?.response {
-            Response::Calls { planned, .. } => Some(planned.iter().cloned().map(|mut call| {
-                call.question.get_or_insert_with(|| (*question).to_owned());
-                call
-            })),
-            _ => None,
-        });
+    let is_understood = |outcome: &Outcome| {
+        outcome
+            .ending()
+            .is_none_or(|ending| ending.status != TurnStatus::NothingFits)
+    };
+    let understood =
+        |(question, outcome): (_, Option<Outcome>)| Some((question, outcome.filter(is_understood)?));
+    let parts: Vec<(&str, Outcome)> = parts.into_iter().map(understood).collect::<Option<_>>()?;
+    parts.iter().find(|(_, outcome)| outcome.is_sure())?;
+    let calls = parts.iter().map(|(question, outcome)| match &outcome.response {
+        Response::Calls { planned, .. } => Some(planned.iter().cloned().map(|mut call| {
+            call.question.get_or_insert_with(|| (*question).to_owned());
+            call
+        })),
+        _ => None,
+    });
     if let Some(calls) = calls.collect::<Option<Vec<_>>>() {
         return Some(
             Outcome::calls(calls.into_iter().flatten().collect()).noting(|own| own.question = memo.question),
@@ -58,19 +64,18 @@ pub async fn joined(parts: Vec<(&str, Option<Outcome>)>, memo: Memo, ask: &Ask<'
     }
     let (mut all, mut texts) = (Ending::new(TurnStatus::Answered, String::new()), Vec::new());
     for (question, outcome) in parts {
-        let text = match outcome.map(|outcome| outcome.response) {
-            Some(Response::Ended(ending))
+        let text = match outcome.response {
+            Response::Ended(ending)
                 if ending.offers.is_empty() && ending.status != TurnStatus::ArgumentNeeded =>
             {
                 all.sources.extend(ending.sources);
                 all.confidence = all.confidence.min(ending.confidence);
                 ending.text
             }
-            Some(Response::Calls { planned, .. }) => read(&planned, question, &mut all, ask)
+            Response::Calls { planned, .. } => read(&planned, question, &mut all, ask)
                 .await
                 .unwrap_or_else(separately),
-            Some(_) => separately(),
-            None => NOT_UNDERSTOOD.to_owned(),
+            _ => separately(),
         };
         texts.push((escape_markdown(question), text));
     }
