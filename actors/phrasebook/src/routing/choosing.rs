@@ -114,7 +114,7 @@ impl Candidate {
     fn is_near(&self, is_alone: bool, is_only: bool) -> bool {
         let (reading, ranked) = (&self.reading, &self.ranked);
         if &*ranked.tool.server == SERVER_NAME {
-            return reading.subjects > 0
+            return self.is_named_if_built_in()
                 && (reading.unplaced_words == 0 || (reading.named > 0 && reading.unplaced_words < 2));
         }
         let known = reading.subjects + reading.named + reading.typed + usize::from(reading.has_verb);
@@ -123,6 +123,14 @@ impl Candidate {
         ranked.dense.is_some_and(|cosine| cosine >= cosine_min)
             || is_named
             || (known > 0 && (is_only || known >= reading.unplaced_words))
+    }
+
+    /// Every node has the built-in tools, and `find_tools` takes any text: a word of their descriptions is no reason for them.
+    fn is_named_if_built_in(&self) -> bool {
+        let reading = &self.reading;
+        &*self.ranked.tool.server != SERVER_NAME
+            || reading.named > 0
+            || (reading.subjects > 0 && reading.typed > 0)
     }
 
     /// Whether nothing but the arguments speaks against a call.
@@ -135,6 +143,7 @@ impl Candidate {
         };
         self.ranked.confidence >= EVIDENT_CONFIDENCE_MIN
             && is_named
+            && self.is_named_if_built_in()
             && (!reading.acts || reading.has_verb)
             && (reading.unsaid == 0 || !effect::destroys(&self.ranked.tool))
     }

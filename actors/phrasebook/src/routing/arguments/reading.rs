@@ -164,8 +164,9 @@ impl Reading {
         let described: Vec<String> = analysis::terms(&profile.purpose).into_iter().take(1).collect();
         let is_own = |term: &String| profile.head.contains(term) || is_among(term, &described);
         let is_own_verb = analysis::terms(question.verb).iter().any(is_own);
+        let is_done = is_own_verb || (self.has_verb && profile.may_change);
         self.is_opposed = (profile.acts && question.asks)
-            || (is_other_verb && !question.asks && !(self.has_verb && profile.may_change) && !is_own_verb)
+            || (is_other_verb && !question.asks && !is_done)
             || (effect::destroys(tool) && !question.starts_with("removing"))
             || (profile.overwrites && !question.starts_with("writing"));
     }
