@@ -222,7 +222,7 @@ fn the_assistant_and_the_phrasebook_stay_small() {
 #[test]
 fn modules_of_the_assistant_and_the_phrasebook_use_only_those_below_them() {
     let assistant = "words tools chat calls router screen responder conversation documents builtin";
-    let phrasebook = "english matcher asking results talk sums dates files notes git screen tables databases quotes routing answering";
+    let phrasebook = "english matcher asking results sums dates talk files notes git screen tables databases quotes routing answering";
     for (folder, order) in [
         ("actors/assistant/src", assistant),
         ("actors/phrasebook/src", phrasebook),

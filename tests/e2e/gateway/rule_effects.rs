@@ -72,7 +72,7 @@ async fn with_desk() -> Node {
 
 /// The answer of the model `desk` to a question for the tool `identity`.
 async fn chat_at_desk(node: &Node, key: &str) -> String {
-    let message = json!({ "role": "user", "content": "whoami: which process answers?" });
+    let message = json!({ "role": "user", "content": "run whoami" });
     let body = json!({ "model": "desk", "messages": [message] });
     let answer = node
         .api

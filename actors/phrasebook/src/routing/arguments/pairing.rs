@@ -184,7 +184,7 @@ impl Sheet<'_> {
                     || (required && matches!(before, "for" | "of" | "from" | "to")))
             }
             (Role::Prose | Role::Text, Kind::Dictated) => !required,
-            (Role::Prose | Role::Text, _) if is_quoted => !required,
+            (Role::Prose | Role::Text, _) if is_quoted => !required && self.slots.len() > 1,
             (Role::Code, Kind::Number(_)) => return Some((text.trim_start_matches('#').into(), !required)),
             (Role::Code, Kind::Code) => !required,
             (Role::Code, Kind::Name) if !text.contains(char::is_lowercase) => !required,
