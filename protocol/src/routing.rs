@@ -129,6 +129,24 @@ pub struct Route {
     pub by_search: bool,
 }
 
+impl Route {
+    /// A call that rules chose with certainty, without other candidates.
+    pub fn call(server: &str, tool: &str, arguments: Value, why: String) -> Self {
+        Self {
+            server: server.to_owned(),
+            tool: tool.to_owned(),
+            arguments,
+            confidence: 1.0,
+            decision: Decision::Call,
+            candidates: Vec::new(),
+            planner: PlannerKind::Rules,
+            sources: Vec::new(),
+            why,
+            by_search: false,
+        }
+    }
+}
+
 /// State of a model.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
 #[serde(rename_all = "snake_case")]

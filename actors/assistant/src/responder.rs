@@ -1,5 +1,5 @@
 //! What leads a turn: a language model, or the phrasebook that stands in for one. The transcript and the tools go in; calls, forms or
-//! an answer come out. Approvals, calls and storage are the loop's, whoever responds.
+//! an answer come out. The loop handles approvals, calls and storage for every responder.
 
 use std::sync::Arc;
 

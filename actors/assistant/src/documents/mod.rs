@@ -67,6 +67,7 @@ pub use finding::{Search, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
 pub use querying::TableSource;
+pub use sql::names::quoted as quoted_sql_name;
 pub use sql::query::{QueryError, Rows};
 pub use upload::NewDocument;
 pub use work::ReadPicture;

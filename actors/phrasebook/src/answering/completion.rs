@@ -8,7 +8,7 @@ use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::text::escape_markdown;
 
 use super::follow_ups::{FORMS, Recipe};
-use crate::asking::{Ask, ThingKind};
+use crate::asking::{Ask, ThingKind, only};
 use crate::matcher::{Found, Sentence, values};
 
 /// Longest value of a follow-up, and longest question that it changes, in words.
@@ -164,16 +164,12 @@ fn of_kind(question: &Sentence, kind: Kind, preposition: Option<&str>) -> Option
         preposition.is_some()
             && words.start.checked_sub(1).map(|at| &*question.words[at].lower) == preposition
     };
-    let only = |is_it: &dyn Fn(&Value) -> bool| {
-        let mut fitting = values.iter().filter(|value| is_it(value));
-        fitting
-            .next()
-            .filter(|_| fitting.next().is_none())
-            .map(|(_, words)| words.clone())
+    let sole = |is_it: &dyn Fn(&Value) -> bool| {
+        only(values.iter().filter(|value| is_it(value))).map(|(_, words)| words.clone())
     };
-    only(&|(_, words)| is_behind(words))
-        .or_else(|| only(&|(other, _)| *other == kind))
-        .or_else(|| only(&|_| true))
+    sole(&|(_, words)| is_behind(words))
+        .or_else(|| sole(&|(other, _)| *other == kind))
+        .or_else(|| sole(&|_| true))
 }
 
 /// The words with a meaning that follow the last such preposition, or else the last article.

@@ -5,7 +5,7 @@ use troupe_assistant::words::{analysis, thesaurus};
 use troupe_protocol::text::{counted, escape_markdown};
 
 use super::follow_ups::{FORMS, Recipe};
-use crate::asking::{Ask, Memo, Outcome};
+use crate::asking::{Ask, Memo, Outcome, only};
 use crate::english::moment;
 
 pub fn answer(ask: &Ask<'_>) -> Option<Outcome> {
@@ -91,10 +91,10 @@ fn field(words: &str, memo: &Memo) -> Option<String> {
         .map(|word| word.trim_matches(|sign: char| !sign.is_alphanumeric()))
         .collect();
     let is_label = |word: &str| word.starts_with(|first: char| first.is_numeric() || first.is_uppercase());
-    let mut named = quoted
+    let named = quoted
         .windows(2)
         .filter(|pair| analysis::terms(pair[0]) == wanted && is_label(pair[1]));
-    let name = named.next().filter(|_| named.next().is_none())?.join(" ");
+    let name = only(named)?.join(" ");
     Some(format!(
         "{}.",
         escape_markdown(&troupe_assistant::tools::results::capitalised(&name))

@@ -50,16 +50,15 @@ async fn of_several(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
 
 /// A follow-up, or else a search.
 async fn without_form(ask: &Ask<'_>, planner: &dyn Planner) -> Option<Outcome> {
-    let is_fresh = ask.has_new_attachments();
-    if let Some(outcome) = details::answer(ask).filter(|_| !is_fresh) {
+    if ask.has_new_attachments() {
+        return by_search(ask, planner).await;
+    }
+    if let Some(outcome) = details::answer(ask) {
         return Some(outcome);
     }
     let measured = sums::with_other_measure(ask).await;
     let measured = measured.map(|question| completion::Completed { question, note: None });
-    if let Some(completed) = measured
-        .or_else(|| completion::completed(ask))
-        .filter(|_| !is_fresh)
-    {
+    if let Some(completed) = measured.or_else(|| completion::completed(ask)) {
         let ask = ask.with(&completed.question);
         let outcome = match by_form(&ask).await {
             Some(outcome) => Some(outcome),

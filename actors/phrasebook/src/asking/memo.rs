@@ -73,10 +73,7 @@ impl Memo {
         let thing = match ordinal {
             Some("last") => self.things.last(),
             Some(place) => self.things.get(place.parse::<usize>().ok()?.checked_sub(1)?),
-            None => {
-                let mut of_kind = self.things.iter().filter(|thing| thing.kind == kind);
-                of_kind.next().filter(|_| of_kind.next().is_none())
-            }
+            None => super::only(self.things.iter().filter(|thing| thing.kind == kind)),
         };
         thing.filter(|thing| thing.kind == kind)
     }

@@ -15,7 +15,7 @@ use troupe_protocol::document::Attachment;
 
 pub use abilities::Ability;
 pub use memo::{Memo, Thing, ThingKind, Told};
-pub use outcome::{Outcome, call, route};
+pub use outcome::{Outcome, call};
 pub use tools::{Tools, Unread};
 
 use crate::matcher::Sentence;
@@ -55,4 +55,10 @@ impl<'a> Ask<'a> {
     pub fn has_new_attachments(&self) -> bool {
         self.turns.last().is_some_and(|turn| !turn.attachments.is_empty())
     }
+}
+
+/// The one item. Where several fit, a subject does not guess.
+pub fn only<T>(items: impl IntoIterator<Item = T>) -> Option<T> {
+    let mut items = items.into_iter();
+    items.next().filter(|_| items.next().is_none())
 }

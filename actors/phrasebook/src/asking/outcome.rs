@@ -4,7 +4,7 @@ use serde_json::Value;
 use troupe_assistant::responder::{Ending, PlannedCall, Read, Response};
 use troupe_assistant::tools::{Arguments, ToolDocument, form};
 use troupe_protocol::conversation::TurnStatus;
-use troupe_protocol::routing::{Decision, PlannerKind, Route};
+use troupe_protocol::routing::Route;
 
 use super::memo::{Memo, Told};
 use super::tools::Unread;
@@ -141,19 +141,9 @@ impl From<Unread> for Outcome {
 }
 
 /// The choice of a tool for a sentence about this subject: "a list".
-pub fn route(tool: &ToolDocument, arguments: Arguments, subject: &str) -> Route {
-    Route {
-        server: tool.server.to_string(),
-        tool: tool.name.clone(),
-        arguments: Value::Object(arguments),
-        confidence: 1.0,
-        decision: Decision::Call,
-        candidates: Vec::new(),
-        planner: PlannerKind::Rules,
-        sources: Vec::new(),
-        why: format!("The question is about {subject}."),
-        by_search: false,
-    }
+fn route(tool: &ToolDocument, arguments: Arguments, subject: &str) -> Route {
+    let why = format!("The question is about {subject}.");
+    Route::call(&tool.server, &tool.name, Value::Object(arguments), why)
 }
 
 pub fn call(tool: &ToolDocument, arguments: Arguments, subject: &str) -> PlannedCall {

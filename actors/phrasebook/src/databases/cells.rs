@@ -6,10 +6,11 @@ use troupe_protocol::text::escape_markdown;
 
 use super::forms::FORMS;
 use super::rows::{self, Place, Row};
+use crate::asking::only;
 use crate::english::moment::hour_alone;
 use crate::matcher::{Sentence, values};
 use crate::tables::schema::{Miss, Source, literal, plain, quoted};
-use crate::tables::sources::database::{Field, only};
+use crate::tables::sources::database::Field;
 use crate::tables::sources::words::{plays, singular};
 
 /// Different values of a column that show its form.

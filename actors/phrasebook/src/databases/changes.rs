@@ -7,10 +7,10 @@ use super::cells::{self, Cell, Column, Shape};
 use super::forms::FORMS;
 use super::rows::{self, Place, Row};
 use crate::asking::abilities::{self, SQL};
-use crate::asking::{Ability, Ask, Outcome, call};
+use crate::asking::{Ability, Ask, Outcome, call, only};
 use crate::matcher::Sentence;
 use crate::tables::schema::{Miss, literal, quoted};
-use crate::tables::sources::database::{Field, only};
+use crate::tables::sources::database::Field;
 use crate::tables::sources::words::{is_synonym, plays, split};
 
 pub type Reading = Result<Outcome, Miss>;

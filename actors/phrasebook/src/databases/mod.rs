@@ -13,10 +13,10 @@ mod rows;
 use serde_json::json;
 
 use crate::asking::abilities::{self, TABLE};
-use crate::asking::{Ability, Ask, Outcome, call};
+use crate::asking::{Ability, Ask, Outcome, call, only};
 use crate::matcher::Found;
 use crate::tables::schema::Miss;
-use crate::tables::sources::database::{self, only};
+use crate::tables::sources::database;
 use crate::tables::sources::words::{is_synonym, singular};
 use changes::Reading;
 pub use forms::FORMS;

@@ -7,10 +7,9 @@ use super::cells::{self, Cell, Column, Shape};
 use super::changes::{Reading, write};
 use super::forms::Recipe;
 use super::rows::{self, Place};
-use crate::asking::{Ask, Outcome};
+use crate::asking::{Ask, Outcome, only};
 use crate::matcher::{Found, Sentence};
 use crate::tables::schema::{Miss, names, quoted};
-use crate::tables::sources::database::only;
 use crate::tables::sources::words::{is_synonym, plays};
 
 /// The memo has the message whose row lacks a reference, up to the place of the reply.

@@ -4,9 +4,10 @@ use serde_json::Value;
 use troupe_protocol::text::{escape_markdown, shortened};
 
 use super::forms::FORMS;
+use crate::asking::only;
 use crate::matcher::Sentence;
 use crate::tables::schema::{Column, Kind, Miss, literal, plain, quoted};
-use crate::tables::sources::database::{Relation, only};
+use crate::tables::sources::database::Relation;
 use crate::tables::sources::joins::{Hits, joined, padded, pattern};
 use crate::tables::sources::words::{Asked, is_synonym, plays, singular};
 

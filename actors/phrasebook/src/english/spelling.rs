@@ -9,6 +9,8 @@ use std::sync::LazyLock;
 use serde::Deserialize;
 use troupe_assistant::words::places;
 
+use crate::matcher::parsed;
+
 /// Longer texts are no quickly typed questions, in bytes.
 const QUESTION_BYTES_MAX: usize = 300;
 /// Shorter words are corrected only where two letters are swapped, in bytes …
@@ -16,13 +18,7 @@ const SHORT_BYTES: usize = 5;
 /// … and shorter ones never.
 const CORRECTED_BYTES_MIN: usize = 4;
 
-#[allow(
-    clippy::expect_used,
-    reason = "the file is part of the program, and tests read it"
-)]
-static WORDS: LazyLock<Words> = LazyLock::new(|| {
-    toml::from_str(include_str!("../../sentences/spelling.toml")).expect("spelling.toml is well formed")
-});
+static WORDS: LazyLock<Words> = LazyLock::new(|| parsed(include_str!("../../sentences/spelling.toml")));
 
 #[derive(Deserialize)]
 struct Words {

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::folders::name_terms;
+use crate::asking::only;
 
 pub struct Entry<'t> {
     /// The bytes of the line with its end.
@@ -105,6 +106,5 @@ pub fn only_place(text: &str, words: &str) -> Option<Range<usize>> {
     }
     let (lower, wanted) = (text.to_ascii_lowercase(), words.to_ascii_lowercase());
     let places = lower.match_indices(&wanted).map(|(at, _)| at..at + words.len());
-    let mut whole = places.filter(|at| ends(text[..at.start].chars().rev()) && ends(text[at.end..].chars()));
-    whole.next().filter(|_| whole.next().is_none())
+    only(places.filter(|at| ends(text[..at.start].chars().rev()) && ends(text[at.end..].chars())))
 }

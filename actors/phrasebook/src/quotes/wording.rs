@@ -9,7 +9,7 @@ use super::choice::{self, LISTED_MAX};
 use super::question::{Question, begins};
 use super::sources::Sources;
 use super::values;
-use crate::asking::{Ask, Memo, Outcome, ThingKind};
+use crate::asking::{Ask, Memo, Outcome, ThingKind, only};
 
 /// The confidence in an answer that its form decides, in one that another text gives as well, and in the closest passage.
 pub const BY_FORM: f32 = 0.8;
@@ -30,14 +30,14 @@ pub fn beginning(sources: Sources) -> Option<Outcome> {
 pub fn whole(question: &Question, sources: &Sources) -> Option<Outcome> {
     let (terms, is_asked) = (&question.terms, question.key("show") == "whole");
     let subject = terms.last().filter(|_| is_asked)?;
-    let mut files = sources.all.iter().filter(|(name, read, file)| {
+    let files = sources.all.iter().filter(|(name, read, file)| {
         let (text, title) = (read.text(), read.text().lines().next().unwrap_or_default());
         let has = |text, term: &Term| term.place_in(&Stems::of(&format!("{name} {text}"))) >= SURE_MIN;
         let is_file = file.as_ref().is_some_and(|file| file.kind == ThingKind::File);
         let is_about = is_file && text.len() <= WHOLE_BYTES_MAX && has(title, subject);
         is_about && terms.iter().all(|term| has(text, term))
     });
-    let (name, read, file) = files.next().filter(|_| files.next().is_none())?;
+    let (name, read, file) = only(files)?;
     let text = escape_markdown(&format!("{name} says:\n{}", read.text().trim())).replace('\n', "  \n> ");
     let outcome = Outcome::said(text).with_sources([read.clone()], BY_FORM);
     Some(outcome.noting(|memo| memo.things.extend(file.clone())))
@@ -48,10 +48,10 @@ pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sour
     let (mut cited, mut reads, mut memo) = (BTreeMap::new(), Vec::new(), Memo::default());
     let (mut lines, today) = (vec![doubt.to_owned()], ask.sentence.now.date());
     ask.sentence.whole().clone_into(&mut memo.question);
-    if let ([only], "") = (all, doubt) {
-        let (said, mut amounts) = (&only.statement, values::amounts(&only.statement.text));
+    if let ([best], "") = (all, doubt) {
+        let (said, mut amounts) = (&best.statement, values::amounts(&best.statement.text));
         (memo.quote, memo.fields) = (Some(said.shortened()), said.fields.clone());
-        let day = |is_past| choice::day(only, is_past, today);
+        let day = |is_past| choice::day(best, is_past, today);
         memo.date = day(asked.key("show") == "last").or(day(true));
         memo.amount = amounts.pop().filter(|_| amounts.is_empty()).map(|(value, unit)| {
             let unit = unit.split(' ').next().filter(|unit| begins("unit", unit));
@@ -83,7 +83,7 @@ pub fn quoted(ask: &Ask<'_>, asked: &Question, all: &[Candidate], sources: &Sour
     lines.extend((all.len() > LISTED_MAX).then(|| format!("There are {} more.", all.len() - LISTED_MAX)));
     let confidence = match all {
         _ if !doubt.is_empty() => CLOSEST,
-        [only] => only.confidence().max(BY_FORM),
+        [best] => best.confidence().max(BY_FORM),
         _ => WITH_RIVAL,
     };
     lines.push(cited.into_values().collect::<Vec<_>>().join("\n"));

@@ -25,7 +25,7 @@ use troupe_protocol::routing::{Decision, PlannerKind};
 pub use choosing::called;
 pub(crate) use replies::{consent, reply};
 
-use crate::asking::{self, Ask, Outcome};
+use crate::asking::{self, Ask, Outcome, only};
 use arguments::{Known, Question, Reading, WORDS, is_changing};
 use choosing::{Candidate, Choice};
 use planner::{Plan, PlanContext, PlanRequest, Planner};
@@ -123,8 +123,7 @@ fn by_name(ask: &Ask<'_>) -> Option<Outcome> {
     let is_it = |tool: &&Arc<ToolDocument>| {
         tool.name == name || name.split_once('/') == Some((&tool.server, &tool.name))
     };
-    let mut named = ask.tools.node.tools().iter().filter(is_it);
-    let tool = named.next().filter(|_| named.next().is_none())?;
+    let tool = only(ask.tools.node.tools().iter().filter(is_it))?;
     let (none, subject) = (Arguments::new(), "this tool");
     let missing = form::of(tool, &none, 1.0).missing;
     Some(match missing.is_empty() {

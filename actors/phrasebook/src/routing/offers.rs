@@ -9,7 +9,7 @@ use troupe_protocol::text::{escape_markdown, shortened};
 
 use super::arguments::{Reading, ValueSource, ask_for, explained};
 use super::choosing::{Candidate, Choice};
-use crate::asking::{self, Outcome};
+use crate::asking::Outcome;
 
 /// Candidates that a route lists.
 const EXPLAINED_TOOLS_MAX: usize = 5;
@@ -21,8 +21,12 @@ pub fn route(tool: &ToolDocument, reading: &Reading, why: String, confidence: f3
     Route {
         sources: explained(&reading.sources, &reading.arguments),
         confidence,
-        why,
-        ..asking::route(tool, reading.arguments.clone(), "")
+        ..Route::call(
+            &tool.server,
+            &tool.name,
+            Value::Object(reading.arguments.clone()),
+            why,
+        )
     }
 }
 

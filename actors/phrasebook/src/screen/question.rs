@@ -4,13 +4,9 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-#[allow(
-    clippy::expect_used,
-    reason = "the file is part of the program, and tests read it"
-)]
-static PHRASES: LazyLock<Phrases> = LazyLock::new(|| {
-    toml::from_str(include_str!("../../sentences/screen.toml")).expect("screen.toml is well formed")
-});
+use crate::matcher::parsed;
+
+static PHRASES: LazyLock<Phrases> = LazyLock::new(|| parsed(include_str!("../../sentences/screen.toml")));
 
 #[derive(Deserialize)]
 struct Phrases {

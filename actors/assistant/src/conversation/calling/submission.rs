@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use troupe_protocol::conversation::TurnStatus;
-use troupe_protocol::routing::{ArgumentSource, Decision, PlannerKind, Route};
+use troupe_protocol::routing::{ArgumentSource, Route};
 
 use crate::responder::{Ending, PlannedCall, Response, Toolbox};
 use crate::tools::form::{self, Submission};
@@ -23,17 +23,10 @@ pub(in crate::conversation) fn response(submitted: &Submission, tools: &dyn Tool
         argument: argument.clone(),
         found: format!("your reply: {value}"),
     };
+    let why = "You selected this tool.".to_owned();
     let route = Route {
-        server: server.clone(),
-        tool: tool.clone(),
-        arguments: Value::Object(arguments.clone()),
-        confidence: 1.0,
-        decision: Decision::Call,
-        candidates: Vec::new(),
-        planner: PlannerKind::Rules,
         sources: arguments.iter().map(source).collect(),
-        why: "You selected this tool.".to_owned(),
-        by_search: false,
+        ..Route::call(server, tool, Value::Object(arguments.clone()), why)
     };
     let input_schema = known.input_schema.read();
     let faults = schema::faults(&input_schema, arguments);

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use troupe_protocol::event::FlowStep;
-use troupe_protocol::routing::{Decision, PlannerKind, Route};
+use troupe_protocol::routing::Route;
 use troupe_protocol::text::shortened;
 
 use super::{Effect, RESULT_BYTES_KEY, Running};
@@ -62,16 +62,15 @@ impl Running {
 }
 
 fn route(read: &Read, confidence: f32) -> Route {
+    let why = "The result of this tool has the answer.".to_owned();
     Route {
-        server: read.server.clone(),
-        tool: read.tool.clone(),
-        arguments: Value::Object(read.arguments.clone()),
         confidence,
-        decision: Decision::Call,
-        candidates: Vec::new(),
-        planner: PlannerKind::Rules,
-        sources: Vec::new(),
-        why: "The result of this tool has the answer.".to_owned(),
         by_search: true,
+        ..Route::call(
+            &read.server,
+            &read.tool,
+            Value::Object(read.arguments.clone()),
+            why,
+        )
     }
 }

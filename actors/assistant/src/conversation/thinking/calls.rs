@@ -3,7 +3,7 @@
 use serde_json::Value;
 use troupe_protocol::conversation::ProposedCall;
 use troupe_protocol::error::{Code, Problem};
-use troupe_protocol::routing::{Decision, PlannerKind, Route};
+use troupe_protocol::routing::{PlannerKind, Route};
 
 use super::budget::beginning;
 use super::offer::{FIND_TOOLS, function_name};
@@ -148,20 +148,15 @@ fn route(tool: &ToolDocument, arguments: Value, attempt: &Attempt<'_>) -> Route 
     let candidate =
         candidates.find(|candidate| candidate.server == *tool.server && candidate.tool == tool.name);
     let (model, offered) = (attempt.model.name(), attempt.transcript.tools.len());
+    let why = format!(
+        "{model} chose {}/{} from {offered} tools.",
+        tool.server, tool.name
+    );
     Route {
-        server: tool.server.to_string(),
-        tool: tool.name.clone(),
-        arguments,
         confidence: candidate.map_or(1.0, |candidate| candidate.confidence),
-        decision: Decision::Call,
         candidates: attempt.candidates.clone(),
         planner: PlannerKind::Endpoint,
-        sources: Vec::new(),
-        why: format!(
-            "{model} chose {}/{} from {offered} tools.",
-            tool.server, tool.name
-        ),
-        by_search: false,
+        ..Route::call(&tool.server, &tool.name, arguments, why)
     }
 }
 

@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Zoned};
 use super::question::{Kind, Mention};
 use super::sheet::Sheet;
 use super::vocabulary::Role;
+use crate::asking::only;
 use crate::english::moment::{self, Moment};
 
 const END_OF_DAY: Time = Time::constant(23, 59, 59, 0);
@@ -35,12 +36,7 @@ impl Sheet<'_> {
         }
         let open = self.open(&[Role::Date, Role::DateTime]).into_iter();
         let (ends, starts): (Vec<usize>, Vec<usize>) = open.partition(|slot| self.slots[*slot].follows("to"));
-        let only = |slots: Vec<usize>| {
-            Some(self.foremost(slots))
-                .filter(|slots| slots.len() == 1)
-                .map(|slots| slots[0])
-        };
-        let (start, end) = (only(starts), only(ends));
+        let (start, end) = (only(self.foremost(starts)), only(self.foremost(ends)));
         if self.slots[start.or(end)?].role == Role::Date {
             clocks.clear();
         }

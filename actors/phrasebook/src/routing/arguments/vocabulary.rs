@@ -7,17 +7,12 @@ use serde::Deserialize;
 use troupe_assistant::tools::effect;
 use troupe_assistant::words::analysis;
 
-use crate::matcher::Forms;
+use crate::matcher::{Forms, parsed};
 
 const FILE: &str = include_str!("../../../sentences/routing.toml");
 
 pub static FORMS: LazyLock<Forms<toml::Table>> = LazyLock::new(|| Forms::of(FILE));
-#[allow(
-    clippy::expect_used,
-    reason = "the file is part of the program, and tests read it"
-)]
-pub static DATA: LazyLock<Data> =
-    LazyLock::new(|| toml::from_str(FILE).expect("routing.toml is well formed"));
+pub static DATA: LazyLock<Data> = LazyLock::new(|| parsed(FILE));
 pub static WORDS: LazyLock<&Words> = LazyLock::new(|| &DATA.words);
 
 static SYNONYMS: LazyLock<HashMap<String, Vec<String>>> = LazyLock::new(|| {

@@ -18,6 +18,7 @@ use troupe_protocol::text::escape_markdown;
 pub use times::Period;
 pub use tokens::{Rank, Token};
 
+use crate::asking::only;
 use crate::matcher::Sentence;
 use crate::tables::schema::names::{self, FORMS};
 use crate::tables::schema::{Miss, Table, literal};
@@ -175,7 +176,7 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
     let fit = tokens.iter().map(fit).sum::<i32>() + 3 * i32::from(tokens.iter().any(|token| token.is_title));
     let is_about_table =
         fit > 0 || !hints.conditions.is_empty() || !hints.taken.is_empty() || sentence.words.is_empty();
-    // "Her" before any name or noun is somebody whom the question does not name.
+    // "Her" before any name or noun refers to a person that the question does not name.
     let is_named = |token: &&Token| token.is("value column title people who");
     let named = tokens.iter().find(is_named).map(|token| token.words.start);
     let has_pronoun = (0..named.unwrap_or(sentence.words.len()))
@@ -194,7 +195,7 @@ pub fn with_operators(table: &Table<'_>, sentence: &Sentence, hints: &Hints) -> 
     let mut selection = reading::conditions(table, sentence, hints, selection)
         .map_err(|miss| if is_about_table { miss } else { Miss::Unfit })?;
     // The status of a row answers "is it ready?" also if no row is.
-    let status = names::only(&table.called(&names::list("state")))
+    let status = only(table.called(&names::list("state")))
         .filter(|_| selection.tokens.first().is_some_and(|token| token.is("be")));
     let last = selection.tokens.last_mut().filter(|token| token.is("state"));
     if let Some((token, status)) = last.zip(status) {

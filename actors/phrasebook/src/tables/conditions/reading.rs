@@ -4,6 +4,7 @@ use troupe_protocol::text::escape_markdown;
 
 use super::tokens::{Rank, Token};
 use super::{Condition, Hints, Selection, among, one_of};
+use crate::asking::only;
 use crate::matcher::Sentence;
 use crate::tables::schema::names::{self, FORMS};
 use crate::tables::schema::{Column, Kind, Miss, ROW, Table, literal};
@@ -302,7 +303,7 @@ impl Reader<'_> {
 
     /// A column as a condition: "paid orders", "no days left", "without a phone".
     fn flag(&self, at: usize, token: &Token) -> Option<Condition> {
-        let index = names::only(&token.columns)?;
+        let index = *only(&token.columns)?;
         let (column, tokens) = (&self.table.columns[index], &self.found.tokens);
         let (yes, no) = (names::list("yes"), names::list("no"));
         let is_in = |list: &[&str], value: &String| list.contains(&value.to_lowercase().as_str());

@@ -5,6 +5,7 @@ use troupe_assistant::words::nouns;
 use troupe_protocol::text::{counted, escape_markdown};
 
 use super::question::{Group, Question, SUMS};
+use crate::asking::only;
 use crate::tables::answers::{self, Attempt, Finding, ROWS_MAX, scope, select, shown};
 use crate::tables::conditions::{Condition, Rank, Selection, Token};
 use crate::tables::schema::{Column, Kind, Miss, names};
@@ -187,7 +188,7 @@ pub fn counted_figure(question: &mut Question<'_>) -> Result<Figure, Miss> {
         if named.is_some() || !quantities.is_empty() {
             return Figure::of(
                 "sum",
-                question.column(named.or(names::only(&quantities)).ok_or(Miss::Unfit)?),
+                question.column(named.or(only(&quantities).copied()).ok_or(Miss::Unfit)?),
             );
         }
     }
@@ -198,7 +199,7 @@ pub fn counted_figure(question: &mut Question<'_>) -> Result<Figure, Miss> {
         .position(|token| token.words == noun.words && token.tag == noun.tag)
         .unwrap_or_default();
     let columns = question.columns_at(at, |column| !column.is_measure() || is_distinct);
-    if let Some(column) = names::only(&columns).map(|at| question.column(at)).filter(|_| {
+    if let Some(column) = only(&columns).copied().map(|at| question.column(at)).filter(|_| {
         !noun.is_title
             || is_distinct
             || noun

@@ -21,6 +21,7 @@ use troupe_protocol::text::{escape_markdown, shortened};
 
 use super::grid;
 use super::roles::{self, Recipe, TERMS};
+use crate::asking::only;
 use crate::matcher::{Found, Sentence};
 use crate::tables::answers;
 use crate::tables::conditions::{self, Condition, Hints, Selection};
@@ -149,8 +150,12 @@ impl<'s> Scope<'s> {
             "booked" => self.column(roles::key(table, self.list)?.1),
             "label" => self.column(table.label()?),
             "amount" => self.column(table.amount()?),
-            "named" => self.column(names::only(named)?),
-            "measure" => self.column(names::only(named).filter(|at| table.columns[*at].is_measure())?),
+            "named" => self.column(only(named).copied()?),
+            "measure" => self.column(
+                only(named)
+                    .copied()
+                    .filter(|at| table.columns[*at].is_measure())?,
+            ),
             "chosen" if self.selection.conditions.is_empty() => return None,
             "where" | "chosen" => part(self.selection.sql(), "", None),
             "products" => self.products()?,

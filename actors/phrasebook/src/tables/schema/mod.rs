@@ -18,8 +18,9 @@ use troupe_assistant::responder::Read;
 
 pub use listing::{ROW, listed};
 pub use survey::day;
+pub use troupe_assistant::documents::quoted_sql_name as quoted;
 
-use crate::asking::Unread;
+use crate::asking::{Unread, only};
 
 /// What runs a `SELECT` in the dialect of SQLite.
 pub trait Source: Send + Sync {
@@ -192,7 +193,7 @@ impl<'a> Table<'a> {
 
     /// The one column that "how much" means.
     pub fn amount(&self) -> Option<usize> {
-        names::only(&names::amounts(self))
+        only(names::amounts(self))
     }
 }
 
@@ -223,11 +224,6 @@ impl Column {
     pub fn is_measure(&self) -> bool {
         names::is_measure(self)
     }
-}
-
-/// A name in SQL.
-pub fn quoted(name: &str) -> String {
-    format!("\"{}\"", name.replace('"', "\"\""))
 }
 
 /// A text in SQL.

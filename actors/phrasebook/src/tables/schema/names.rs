@@ -7,6 +7,7 @@ use serde::Deserialize;
 use troupe_assistant::words::{analysis, letters, nouns, thesaurus};
 
 use super::{Column, Kind, Table};
+use crate::asking::only;
 use crate::matcher::Forms;
 
 const FILE: &str = include_str!("../../../sentences/tables.toml");
@@ -141,11 +142,7 @@ pub(super) fn column(table: &Table<'_>, words: &str) -> Option<usize> {
         .filter(|word| !analysis::terms(word).is_empty());
     let words = words.collect::<Vec<_>>().join(" ");
     let translated = thesaurus::translated(&words, &vocabulary(table));
-    only(&first_called(table, &[&words, &translated], |_| true))
-}
-
-pub fn only(columns: &[usize]) -> Option<usize> {
-    columns.first().copied().filter(|_| columns.len() == 1)
+    only(first_called(table, &[&words, &translated], |_| true))
 }
 
 pub fn vocabulary(table: &Table<'_>) -> thesaurus::Vocabulary {

@@ -8,7 +8,7 @@ use troupe_protocol::text::{escape_markdown, shortened};
 
 use super::words::{plays, singular, split};
 use crate::asking::abilities::SQL;
-use crate::asking::{Ability, Tools, Unread};
+use crate::asking::{Ability, Tools, Unread, only};
 use crate::tables::schema::{Rows, Source, plain};
 
 const SERVERS_MAX: usize = 4;
@@ -156,9 +156,4 @@ impl Field {
         let end = if self.parent.is_some() { " id" } else { "" };
         name.strip_suffix(end).unwrap_or(&name).to_owned()
     }
-}
-
-pub fn only<T>(items: impl IntoIterator<Item = T>) -> Option<T> {
-    let mut items = items.into_iter();
-    items.next().filter(|_| items.next().is_none())
 }
