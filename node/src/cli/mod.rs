@@ -18,6 +18,7 @@ mod call;
 pub mod client;
 mod client_config;
 mod connect;
+mod demo;
 mod doctor;
 mod document;
 pub mod error;
@@ -210,6 +211,12 @@ enum Command {
     /// Calculate an expression from standard input; the node starts this command for each calculation.
     #[command(name = calculator::COMMAND, hide = true)]
     Calculate,
+    /// Serve MCP as an example server; the nodes of `troupe up --demo` start this command.
+    #[command(name = demo::server::COMMAND, hide = true)]
+    DemoServer {
+        /// Name of the server.
+        name: String,
+    },
     /// End the server processes of a node that was killed; a shell runs this command after the node ends.
     #[command(name = orphans::COMMAND, hide = true)]
     EndOrphans {
@@ -252,6 +259,7 @@ pub fn run() -> ExitCode {
             };
         }
         Some(Command::Calculate) => return calculator::serve_process(),
+        Some(Command::DemoServer { name }) => in_runtime(demo::server::run(&name)),
         Some(Command::EndOrphans { run }) => {
             orphans::end_orphans_of_run(&run);
             return ExitCode::SUCCESS;
@@ -334,6 +342,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         | Command::Bench(_)
         | Command::ReadDocument { .. }
         | Command::Calculate
+        | Command::DemoServer { .. }
         | Command::EndOrphans { .. } => Ok(ExitCode::SUCCESS),
     };
     // With `--json`, the standard error of a failed command is one document.

@@ -43,6 +43,10 @@ const STOP_ACTORS_WITHIN: Duration = Duration::from_secs(18);
 
 #[derive(Debug, Default, Args)]
 pub struct UpArgs {
+    /// Try Troupe: start three temporary nodes with example servers and traffic, and open the console. The demo needs no
+    /// network, ignores your settings and data, and deletes its own data when it ends.
+    #[arg(long)]
+    demo: bool,
     /// Settings file [default: ./cluster.toml, if present].
     #[arg(long, env = "TROUPE_CONFIG", value_name = "FILE")]
     config: Option<PathBuf>,
@@ -75,6 +79,9 @@ pub struct UpArgs {
 }
 
 pub fn run(target: &Target, args: UpArgs) -> Result<ExitCode, CliError> {
+    if args.demo {
+        return super::in_runtime(super::demo::run(args.listen));
+    }
     let flags = Flags {
         config: args.config,
         data: target.data.clone(),
@@ -304,7 +311,7 @@ fn gave_up(reason: &ExitReason) -> ExitCode {
 }
 
 /// Resolves at the first stop signal after this call.
-fn stop_signal() -> impl Future<Output = &'static str> {
+pub fn stop_signal() -> impl Future<Output = &'static str> {
     #[cfg(unix)]
     {
         use tokio::signal::unix::{SignalKind, signal};

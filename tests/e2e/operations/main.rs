@@ -3,6 +3,7 @@
 mod backup;
 mod cli;
 mod data_folders;
+mod demo;
 mod disk_full;
 mod first_run;
 mod kills;
