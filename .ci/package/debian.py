@@ -4,18 +4,18 @@ import hashlib
 from pathlib import Path
 
 from archives import Entry, ar, tar_gz
-from release import NAME, SUMMARY, Release
+from release import NAME, SUMMARY, Linux, Release
 
 FOLDER = Path(__file__).with_name("deb")
 
 
-def package(built: Release) -> tuple[str, bytes]:
+def package(built: Release, linux: Linux) -> tuple[str, bytes]:
     version = built.version.replace("-", "~")  # 1.0.0~rc.1 is older than 1.0.0
     # One file, because slim container images drop all others of its folder.
     licences = built.text("LICENSE") + b"\n" + built.third_party
     files = [
         Entry("usr/bin/troupe", built.program, 0o755),
-        Entry("usr/lib/systemd/system/troupe.service", built.unit),
+        Entry("usr/lib/systemd/system/troupe.service", linux.unit),
         Entry("etc/troupe/cluster.toml", (FOLDER / "cluster.toml").read_bytes()),
         Entry("usr/share/troupe/cluster.toml", built.text("cluster.toml")),
         Entry(f"usr/share/doc/{NAME}/copyright", licences),
@@ -23,10 +23,10 @@ def package(built: Release) -> tuple[str, bytes]:
     control = [
         f"Package: {NAME}",
         f"Version: {version}",
-        f"Architecture: {built.machine.debian}",
+        f"Architecture: {linux.machine.debian}",
         "Maintainer: Troupe developers",
         f"Installed-Size: {sum(len(file.content) for file in files) // 1024}",
-        f"Depends: libc6 (>= {built.glibc}), libgcc-s1, libstdc++6, adduser, ca-certificates",  # libstdc++: ONNX Runtime
+        f"Depends: libc6 (>= {linux.glibc}), libgcc-s1, libstdc++6, adduser, ca-certificates",  # libstdc++: ONNX Runtime
         "Section: net",
         "Priority: optional",
         *([f"Homepage: {built.homepage}"] if built.homepage else []),
@@ -47,4 +47,4 @@ def package(built: Release) -> tuple[str, bytes]:
         Entry("control.tar.gz", tar_gz(about, built.time, 9)),
         Entry("data.tar.gz", tar_gz(files, built.time, built.level)),
     ]
-    return f"{NAME}_{version}_{built.machine.debian}.deb", ar(members, built.time)
+    return f"{NAME}_{version}_{linux.machine.debian}.deb", ar(members, built.time)

@@ -4,14 +4,14 @@ import json
 from pathlib import Path
 
 from archives import Entry, tar_gz
-from release import MACHINES, NAME, SUMMARY, Release
+from release import MACHINES, NAME, SUMMARY, Linux, Release
 
 
-def program(built: Release) -> tuple[str, bytes]:
+def program(built: Release, linux: Linux) -> tuple[str, bytes]:
     """The program for one architecture. npm installs it only where it runs."""
-    manifest = {"os": ["linux"], "cpu": [built.machine.node], "libc": ["glibc"], "preferUnplugged": True}
+    manifest = {"os": ["linux"], "cpu": [linux.machine.node], "libc": ["glibc"], "preferUnplugged": True}
     files = [Entry("package/troupe", built.program, 0o755), Entry("package/THIRD-PARTY.txt", built.third_party)]
-    return _package(built, f"{NAME}-linux-{built.machine.node}", manifest, files)
+    return _package(built, f"{NAME}-linux-{linux.machine.node}", manifest, files)
 
 
 def launcher(built: Release) -> tuple[str, bytes]:

@@ -20,7 +20,7 @@ gateway, the assistant, the web UI and the command line.
 def wheel(built: Release) -> tuple[str, bytes]:
     version = re.sub(r"-(a|b|rc)[a-z]*\.?(\d+)$", r"\1\2", built.version)  # 1.0.0-rc.1 is 1.0.0rc1 in Python
     stem = f"{NAME.replace('-', '_')}-{version}"
-    tag = f"py3-none-manylinux_{built.glibc.replace('.', '_')}_{built.machine.python}"
+    tag = f"py3-none-{built.wheel_platform}"
     metadata = [
         "Metadata-Version: 2.4",
         f"Name: {NAME}",

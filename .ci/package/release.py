@@ -22,6 +22,17 @@ class Machine(NamedTuple):
 
 # The keys are the numbers of the architectures in ELF files.
 MACHINES = {62: Machine("x86_64", "x64", "amd64"), 183: Machine("aarch64", "arm64", "arm64")}
+# The first bytes of a Mach-O file for arm64, and the oldest macOS that Rust builds such programs for.
+MACOS_ARM = bytes.fromhex("cffaedfe0c000001")
+MACOS_TAG = "macosx_11_0_arm64"
+
+
+class Linux(NamedTuple):
+    """What only the packages for Linux need."""
+
+    machine: Machine
+    glibc: str  # the oldest version that the program runs with, such as 2.28
+    unit: bytes  # of systemd, for the installed program
 
 
 class Release(NamedTuple):
@@ -30,10 +41,10 @@ class Release(NamedTuple):
     root: Path
     version: str
     program: bytes
-    machine: Machine
-    glibc: str  # the oldest version that the program runs with, such as 2.28
+    platform: str  # as in the name of the tarball, such as linux-x86_64
+    wheel_platform: str  # as in the name of the wheel
+    linux: Linux | None
     third_party: bytes
-    unit: bytes  # of systemd, for the installed program
     homepage: str | None
     time: int  # modification time of all packed files
     level: int  # of compression
@@ -48,18 +59,23 @@ def read(program: Path, level: int) -> Release:
     program = program.resolve()
     root = Path(__file__).resolve().parents[2]
     header = program.read_bytes()[:20]
-    machine = MACHINES.get(int.from_bytes(header[18:20], "little"))
-    if header[:4] != b"\x7fELF" or machine is None:
-        raise SystemExit(f"{program} is no Linux program for x86-64 or arm64")
+    if header.startswith(MACOS_ARM):
+        linux, platform, wheel_platform = None, "macos-arm64", MACOS_TAG
+    elif header.startswith(b"\x7fELF") and (machine := MACHINES.get(int.from_bytes(header[18:20], "little"))):
+        unit = _output(str(program), "service", "install", "--system", "--program=/usr/bin/troupe", "--dry-run")
+        linux = Linux(machine, _glibc(program), unit.encode())
+        platform, wheel_platform = f"linux-{machine.python}", f"manylinux_{linux.glibc.replace('.', '_')}_{machine.python}"
+    else:
+        raise SystemExit(f"{program} is no program for Linux (x86-64, arm64) or macOS (arm64)")
     manifest = (root / "Cargo.toml").read_text()
     return Release(
         root=root,
         version=re.search(r'^\[workspace\.package\]\nversion = "(.+)"$', manifest, re.MULTILINE)[1],
         program=program.read_bytes(),
-        machine=machine,
-        glibc=_glibc(program),
+        platform=platform,
+        wheel_platform=wheel_platform,
+        linux=linux,
         third_party=licences.third_party(root),
-        unit=_output(str(program), "service", "install", "--system", "--program=/usr/bin/troupe", "--dry-run").encode(),
         homepage=_homepage(),
         time=int(os.environ.get("SOURCE_DATE_EPOCH") or _output("git", "-C", str(root), "log", "-1", "--format=%ct")),
         level=level,

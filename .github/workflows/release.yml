@@ -93,9 +93,35 @@ jobs:
           timeout 30 sh -c 'until docker exec troupe troupe status; do sleep 1; done'
           docker stop -t 40 troupe
 
+  macos:
+    name: Build and test for macOS on ARM
+    runs-on: macos-15
+    continue-on-error: true # untested: if this job fails, the release has no packages for macOS
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - name: Build the packages
+        run: |
+          rustup default 1.95.0
+          make dist
+      - name: Install each package and ask a question
+        run: |
+          tests/setup pypi
+          .ci/package/try target/packages
+      - uses: actions/upload-artifact@cf430e030ddbb5b0abf93d22962f4752f3646cd9 # v7.0.2
+        with:
+          name: packages-macos
+          path: target/packages
+          if-no-files-found: error
+          compression-level: 0
+
   draft:
     name: Draft the release
-    needs: test
+    needs: [test, macos]
     if: github.ref_type == 'tag'
     runs-on: ubuntu-24.04
     permissions:
@@ -108,8 +134,7 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           mkdir release
-          cp packages-aarch64/troupe* release/
-          cp packages-x86_64/troupe* release/ # troupe-mcp.tgz is the same for both
+          for folder in packages-*; do cp "$folder"/troupe* release/; done # the npm launcher is the same for all machines
           (cd release && sha256sum troupe* > SHA256SUMS)
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --generate-notes release/*
 
