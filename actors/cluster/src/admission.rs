@@ -247,7 +247,7 @@ impl Admission {
             Some(theirs) if theirs != self.timing => {
                 let detail = format!(
                     "the new node has {theirs}, but the cluster has {}. Set the same values under \
-                     [cluster] in cluster.toml",
+                     [cluster] in cluster.toml, including stall_tolerance_ms",
                     self.timing
                 );
                 Err(refusal(Code::ClusterSettingsDiffer, detail))

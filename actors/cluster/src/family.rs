@@ -64,6 +64,8 @@ pub struct ClusterParts {
 /// How the parts of the cluster behave.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterSettings {
+    /// The stall that the other settings tolerate; zero if none is set.
+    pub stall_tolerance: Duration,
     pub link: LinkSettings,
     pub log: LogSettings,
     pub lease: LeaseTiming,
@@ -184,6 +186,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
         cluster_address: parts.cluster_address.clone(),
         voters_max: parts.settings.log.voters_max,
         silent_after: parts.settings.detection.silent_after,
+        stall_tolerance: parts.settings.stall_tolerance,
     };
     let _ = shared.reach.set(reach); // it is set only here
     links.guard_with(Arc::new(MembersOnly {

@@ -70,6 +70,8 @@ pub(super) struct Reach {
     pub voters_max: usize,
     /// How long a member may be silent before it counts as down.
     pub silent_after: Duration,
+    /// How long a member may stand still; zero if that is not set.
+    pub stall_tolerance: Duration,
 }
 
 impl From<Arc<ClusterContext>> for ClusterHandle {
@@ -107,6 +109,16 @@ impl ClusterHandle {
         Self {
             shared: OpaqueArc::new(shared),
         }
+    }
+
+    /// A timeout for the answer of another node, extended by the time for which that node may stand still.
+    pub fn with_stall(&self, timeout: Duration) -> Duration {
+        timeout + self.shared.stall_tolerance()
+    }
+
+    /// A timeout that outlasts a failover, extended by the time that the stall tolerance adds to a failover.
+    pub fn with_failover(&self, timeout: Duration) -> Duration {
+        self.shared.with_failover(timeout)
     }
 
     pub fn node_id(&self) -> NodeId {
@@ -319,6 +331,18 @@ impl ClusterContext {
             trusted_until_ns: AtomicI64::new(i64::MAX),
             view: ArcSwap::from_pointee(view),
         }
+    }
+
+    /// Zero for a single node, which waits for no other.
+    fn stall_tolerance(&self) -> Duration {
+        let has_others = self.view.load().membership.members.len() > 1;
+        let reach = self.reach.get().filter(|_| has_others);
+        reach.map_or(Duration::ZERO, |reach| reach.stall_tolerance)
+    }
+
+    /// See [`ClusterHandle::with_failover`]. A lease and its grace period last 2.75 times the tolerance.
+    pub fn with_failover(&self, timeout: Duration) -> Duration {
+        timeout + self.stall_tolerance() * 3
     }
 
     /// What a question asked on this node comes with.

@@ -17,6 +17,7 @@
 //! - [`pieces`]: texts that are too long for one message
 //! - [`shared_status`]: what each node lets all others know
 //! - [`membership`]: who is silent, who is back
+//! - `timing`: [`Timing`], how all timeouts follow from the tolerated stall
 //! - `error`: why the cluster could not do what it was asked
 //!
 //! # Who may act for an address
@@ -50,6 +51,7 @@ mod status;
 pub mod testkit;
 #[cfg(test)]
 mod tests;
+mod timing;
 mod trust;
 
 pub use admission::Invited;
@@ -60,6 +62,7 @@ pub use handle::{BeforeRemoval, ClusterHandle};
 pub use link::ServiceError;
 pub use placement::{ActorLocation, Nowhere};
 pub use propagation::{RefreshView, with_unconfirmed_nodes};
+pub use timing::Timing;
 
 use troupe_runtime::store::{Store, StoreError};
 

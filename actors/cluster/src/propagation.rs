@@ -82,7 +82,7 @@ impl ClusterHandle {
         let membership = self.membership();
         let others = membership.members.values();
         let others = others.filter(|member| member.id != self.node_id());
-        let deadline = Deadline::within(SHOWN_WITHIN);
+        let deadline = Deadline::within(self.with_stall(SHOWN_WITHIN));
         let asked = others.map(|member| async move {
             let shown = self.ask_node::<u64, ()>(member.id, ObserveTopic::SHOWN, &applied, deadline);
             let has_confirmed = member.state != MemberState::Down && shown.await.is_ok();

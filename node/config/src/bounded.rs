@@ -32,6 +32,29 @@ impl<const MIN: u64, const MAX: u64> Bounded<MIN, MAX> {
     }
 }
 
+/// A whole number between `MIN` and `MAX`, or 0 for a setting that is not set.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[serde(transparent)]
+pub struct BoundedOrZero<const MIN: u64, const MAX: u64>(u64);
+
+impl<const MIN: u64, const MAX: u64> BoundedOrZero<MIN, MAX> {
+    /// The value if it is set, else the given one.
+    pub const fn or(self, unset: u64) -> u64 {
+        if self.0 == 0 { unset } else { self.0 }
+    }
+}
+
+impl<'de, const MIN: u64, const MAX: u64> Deserialize<'de> for BoundedOrZero<MIN, MAX> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match u64::try_from(i64::deserialize(deserializer)?) {
+            Ok(number) if number == 0 || (MIN..=MAX).contains(&number) => Ok(Self(number)),
+            _ => Err(de::Error::custom(format!(
+                "must be a whole number from {MIN} to {MAX}, or 0"
+            ))),
+        }
+    }
+}
+
 /// A price: zero or more, in any currency.
 #[derive(Debug, Clone, Copy, PartialEq, Default, Serialize)]
 #[serde(transparent)]

@@ -3,8 +3,9 @@
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
+use troupe_actors::cluster::Timing;
 
-use super::{Bounded, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS, socket_address};
+use super::{Bounded, BoundedOrZero, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS, socket_address};
 
 /// Default address for other nodes.
 pub const CLUSTER_LISTEN_DEFAULT: SocketAddr =
@@ -26,18 +27,20 @@ pub struct ClusterConfig {
     pub initial_nodes: Bounded<1, 64>,
     /// Maximum number of voters; odd.
     pub voters_max: Bounded<1, 5>,
+    /// How long any node may stand still without an election, a restarted server or a failed call. Timings that are 0 follow from it.
+    pub stall_tolerance_ms: BoundedOrZero<SECOND_MS, { 20 * SECOND_MS }>,
     /// Duration of a lease: how long a node may run placed actors after a majority last confirmed the node.
-    pub lease_ms: Bounded<200, MINUTE_MS>,
+    pub lease_ms: BoundedOrZero<200, MINUTE_MS>,
     /// Minimum interval of the leader's heartbeats; the maximum is 1.5 times as long.
-    pub heartbeat_ms: Bounded<20, { 10 * SECOND_MS }>,
+    pub heartbeat_ms: BoundedOrZero<20, { 10 * SECOND_MS }>,
     /// Minimum election timeout; the maximum is twice as long.
-    pub election_timeout_ms: Bounded<100, MINUTE_MS>,
+    pub election_timeout_ms: BoundedOrZero<100, MINUTE_MS>,
     /// A node that has sent nothing for this time counts as down.
-    pub detection_ms: Bounded<200, MINUTE_MS>,
+    pub detection_ms: BoundedOrZero<200, MINUTE_MS>,
     /// A voter that is down for this long is replaced by a learner that is up.
     pub voter_replace_ms: Bounded<SECOND_MS, { 24 * HOUR_MS }>,
     /// A link is reconnected if its node has not replied to a message and has sent nothing for this time.
-    pub link_silence_ms: Bounded<100, MINUTE_MS>,
+    pub link_silence_ms: BoundedOrZero<100, MINUTE_MS>,
     /// Maximum pause between attempts to connect to a node.
     pub backoff_ms_max: Bounded<100, MINUTE_MS>,
     /// Send window: bytes in flight to one node before senders wait.
@@ -59,12 +62,13 @@ impl Default for ClusterConfig {
             join_secret_file: String::new(),
             initial_nodes: const { Bounded::new(3) },
             voters_max: const { Bounded::new(5) },
-            lease_ms: const { Bounded::new(1_100) },
-            heartbeat_ms: const { Bounded::new(130) },
-            election_timeout_ms: const { Bounded::new(300) },
-            detection_ms: const { Bounded::new(900) },
+            stall_tolerance_ms: BoundedOrZero::default(),
+            lease_ms: BoundedOrZero::default(),
+            heartbeat_ms: BoundedOrZero::default(),
+            election_timeout_ms: BoundedOrZero::default(),
+            detection_ms: BoundedOrZero::default(),
             voter_replace_ms: const { Bounded::new(30 * SECOND_MS) },
-            link_silence_ms: const { Bounded::new(500) },
+            link_silence_ms: BoundedOrZero::default(),
             backoff_ms_max: const { Bounded::new(2 * SECOND_MS) },
             link_window_bytes: const { Bounded::new(MIB) },
             snapshot_entries: const { Bounded::new(5_000) },
@@ -75,6 +79,19 @@ impl Default for ClusterConfig {
 }
 
 impl ClusterConfig {
+    /// The timings that are set, and for the others those that follow from the stall tolerance.
+    pub fn timing(&self) -> Timing {
+        let derived = Timing::tolerating(self.stall_tolerance_ms.or(0));
+        Timing {
+            lease_ms: self.lease_ms.or(derived.lease_ms),
+            heartbeat_ms: self.heartbeat_ms.or(derived.heartbeat_ms),
+            election_timeout_ms: self.election_timeout_ms.or(derived.election_timeout_ms),
+            detection_ms: self.detection_ms.or(derived.detection_ms),
+            link_silence_ms: self.link_silence_ms.or(derived.link_silence_ms),
+            ..derived
+        }
+    }
+
     /// The addresses at which this node looks for others, if it joins without a join string.
     pub fn places(&self) -> Vec<String> {
         let places = self.discovery.iter().filter_map(HostPort::get);

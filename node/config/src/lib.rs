@@ -42,7 +42,7 @@ use troupe_protocol::approval::{Approval, ApprovalRule};
 
 pub use address::is_plain_path;
 pub use backup::BackupConfig;
-pub use bounded::{Bounded, Price};
+pub use bounded::{Bounded, BoundedOrZero, Price};
 pub use call_records::CallRecordsConfig;
 pub use cluster::{CLUSTER_LISTEN_DEFAULT, ClusterConfig, ListenChoice};
 pub use documents::DocumentsConfig;

@@ -275,6 +275,34 @@ fn unrelated_words_get_no_suggestion() {
 }
 
 #[test]
+fn timings_that_are_not_set_follow_from_the_stall_tolerance() {
+    let timings = |variables: &[(&str, &str)]| {
+        let timing = load_with(variables).unwrap().cluster.timing();
+        let (heartbeat, election) = (timing.heartbeat_ms, timing.election_timeout_ms);
+        [
+            timing.lease_ms,
+            heartbeat,
+            election,
+            timing.detection_ms,
+            timing.link_silence_ms,
+        ]
+    };
+    let tolerance = ("TROUPE_CLUSTER_STALL_TOLERANCE_MS", "2000");
+    assert_eq!(timings(&[]), [1_100, 130, 300, 900, 500]);
+    assert_eq!(timings(&[tolerance]), [5_000, 200, 800, 3_000, 4_000]);
+    assert_eq!(
+        timings(&[(tolerance.0, "20000")]),
+        [50_000, 500, 8_000, 30_000, 40_000]
+    );
+    let lease = ("TROUPE_CLUSTER_LEASE_MS", "1100");
+    assert_eq!(timings(&[lease, tolerance]), [1_100, 200, 800, 3_000, 4_000]);
+    assert_eq!(
+        wrong("[cluster]\nstall_tolerance_ms = 3\n"),
+        "cluster.toml:2:22: cluster.stall_tolerance_ms is 3, but must be a whole number from 1000 to 20000, or 0"
+    );
+}
+
+#[test]
 fn settings_of_the_cluster_that_do_not_go_together_are_refused() {
     let refused = |name: &str, value: &str| load_with(&[(name, value)]).unwrap_err().to_string();
     assert!(refused("TROUPE_CLUSTER_VOTERS_MAX", "4").ends_with("must be 1, 3 or 5"));

@@ -1,6 +1,6 @@
 //! Converts the configuration to the settings of the actors.
 
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{path::Path, sync::Arc};
 
 use troupe_actors::{
     access::issuer::{IssuerSettings, OwnClient, Provider},
@@ -8,10 +8,6 @@ use troupe_actors::{
     cluster::{
         ClusterSettings,
         identity::{JoinSecretSource, JoinSecrets},
-        lease::LeaseTiming,
-        link::LinkSettings,
-        log::LogSettings,
-        membership::DetectionTiming,
     },
     conversation::{ApprovalPolicy, ConversationSettings, TurnLimits},
     health::HealthSettings,
@@ -110,41 +106,15 @@ pub fn token_exchange(config: &Config) -> Result<Option<TokenExchange>, ConfigEr
     }))
 }
 
-/// Settings of links, log, leases and failure detection. Values without a setting are derived from the others.
+/// Settings of links, log, leases and failure detection.
 pub fn cluster(config: &ClusterConfig) -> ClusterSettings {
-    let lease = config.lease_ms.millis();
-    let detection = config.detection_ms.millis();
-    ClusterSettings {
-        link: LinkSettings {
-            silence_ms_max: config.link_silence_ms.get(),
-            window_bytes: u32::try_from(config.link_window_bytes.get()).unwrap_or(u32::MAX),
-            redial_ms_max: config.backoff_ms_max.get(),
-            ..LinkSettings::default()
-        },
-        log: LogSettings {
-            heartbeat_ms: config.heartbeat_ms.get(),
-            election_min_ms: config.election_timeout_ms.get(),
-            election_max_ms: 2 * config.election_timeout_ms.get(),
-            voters_max: config.voters_max.count(),
-            replace_voter_after: config.voter_replace_ms.millis(),
-            snapshot_every_entries: config.snapshot_entries.get(),
-            ..LogSettings::default()
-        },
-        lease: LeaseTiming {
-            lasts: lease,
-            renew_every: lease * 2 / 9,
-            round_serves: lease / 28,
-            // voters keep to the leader they hear of for as long as the longest wait for an election
-            silence_before_election: 2 * config.election_timeout_ms.millis(),
-            ..LeaseTiming::default()
-        },
-        detection: DetectionTiming {
-            silent_after: detection,
-            silent_after_link_end: detection.min(DetectionTiming::default().silent_after_link_end),
-            deaf_after: detection + Duration::from_millis(700),
-            ..DetectionTiming::default()
-        },
-    }
+    let mut settings = config.timing().settings();
+    settings.link.window_bytes = u32::try_from(config.link_window_bytes.get()).unwrap_or(u32::MAX);
+    settings.link.redial_ms_max = config.backoff_ms_max.get();
+    settings.log.voters_max = config.voters_max.count();
+    settings.log.replace_voter_after = config.voter_replace_ms.millis();
+    settings.log.snapshot_every_entries = config.snapshot_entries.get();
+    settings
 }
 
 /// The secrets for joining without a join string, if enabled. The file is read each time.

@@ -131,7 +131,8 @@ impl ConversationsHandle {
         question: ConversationRequest,
     ) -> Result<Answer, ConversationError> {
         let cluster = &self.shared.services.cluster;
-        let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(super::handle::ANSWER_WITHIN));
+        let within = cluster.with_failover(super::handle::ANSWER_WITHIN);
+        let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(within));
         loop {
             let error = match cluster.locate(&address_of(id)) {
                 ActorLocation::Here(_) => return self.answer_here(id, question).await,
@@ -163,8 +164,8 @@ impl ConversationsHandle {
         id: ConversationId,
         question: &ConversationRequest,
     ) -> Result<Result<Answer, (Code, String)>, ClusterError> {
-        let deadline = Deadline::within(super::handle::ANSWER_WITHIN);
         let cluster = &self.shared.services.cluster;
+        let deadline = Deadline::within(cluster.with_failover(super::handle::ANSWER_WITHIN));
         let mut stream = cluster.stream::<_, Part, Answered>(&address_of(id), question, deadline)?;
         let mut text = String::new();
         loop {

@@ -53,7 +53,7 @@ impl ClusterContext {
             shared: self,
             address,
             deadline,
-            patience: deadline.earlier(Deadline::within(PATIENCE)),
+            patience: deadline.earlier(Deadline::within(self.with_failover(PATIENCE))),
             epochs: self.epochs.subscribe(),
         };
         quest.run(question, parts).await

@@ -134,7 +134,9 @@ async fn serve(
     context: LinkContext,
 ) -> Result<Bytes, ServiceError> {
     let address = Address::new(head.kind, head.key);
-    let patience = context.deadline.earlier(Deadline::within(PATIENCE));
+    let patience = context
+        .deadline
+        .earlier(Deadline::within(shared.with_failover(PATIENCE)));
     let mut epochs = shared.epochs.subscribe();
     let refusal = loop {
         epochs.mark_unchanged();

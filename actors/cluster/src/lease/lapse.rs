@@ -35,19 +35,19 @@ impl fmt::Display for Lapse {
                 f,
                 "this node got no processor time for {waited:.1} s, so its lease expired; calls of its MCP \
                  servers wait until the lease is renewed. Give the node more processor time, or raise \
-                 cluster.lease_ms (now {lease_ms})"
+                 cluster.stall_tolerance_ms (the lease lasts {lease_ms} ms)"
             ),
             (true, false) => write!(
                 f,
                 "this node got no processor time for {waited:.1} s, so its lease expired, and other nodes \
-                 may take over its MCP servers. Give the node more processor time, or raise cluster.lease_ms \
-                 (now {lease_ms}) on all nodes"
+                 may take over its MCP servers. Give the node more processor time, or raise \
+                 cluster.stall_tolerance_ms on all nodes (the lease lasts {lease_ms} ms)"
             ),
             (false, true) => write!(
                 f,
                 "this node did not renew its lease within {lease_ms} ms, because its processor or its disk \
                  is overloaded; calls of its MCP servers wait until the lease is renewed. Give the node more \
-                 processor time or a faster disk, or raise cluster.lease_ms"
+                 processor time or a faster disk, or raise cluster.stall_tolerance_ms"
             ),
             (false, false) => f.write_str(
                 "this node cannot reach a majority of the cluster, so the node stops its MCP servers until \
@@ -89,7 +89,8 @@ mod tests {
                 text.starts_with("this node got no processor time for 3.2 s"),
                 "{text}"
             );
-            assert!(text.contains("raise cluster.lease_ms (now 1100)"), "{text}");
+            assert!(text.contains("raise cluster.stall_tolerance_ms"), "{text}");
+            assert!(text.ends_with("(the lease lasts 1100 ms)"), "{text}");
             assert!(!text.contains("majority"), "{text}");
         }
     }

@@ -246,7 +246,7 @@ pub(super) fn compare_timing(ours: Option<ClusterTiming>, hello: &Hello) -> Resu
         (Some(ours), Some(theirs)) if ours != theirs => {
             let detail = format!(
                 "node {} has {theirs}, but its peer has {ours}. Stop all nodes, then set the same values \
-                 under [cluster] in cluster.toml",
+                 under [cluster] in cluster.toml, including stall_tolerance_ms",
                 hello.node
             );
             Err(ServiceError::new(Code::ClusterSettingsDiffer, detail))

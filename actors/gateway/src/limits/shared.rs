@@ -89,7 +89,7 @@ impl LimitsContext {
         let asked_at = now_ms();
         let question = account.question(asked_at, units);
         let address = Address::new(EntityKind::Limit, account.key.as_str());
-        let deadline = Deadline::within(ANSWERED_WITHIN);
+        let deadline = Deadline::within(self.cluster.with_failover(ANSWERED_WITHIN));
         match self.cluster.ask::<_, Answer>(&address, &question, deadline).await {
             Ok(answer) => {
                 account.answered(asked_at, &question, answer);
@@ -131,7 +131,7 @@ impl LimitsContext {
         inquiry: &Inquiry,
         deadline: Deadline,
     ) -> (Vec<Told>, bool) {
-        let deadline = deadline.earlier(Deadline::within(TOLD_WITHIN));
+        let deadline = deadline.earlier(Deadline::within(self.cluster.with_stall(TOLD_WITHIN)));
         let asked = nodes.len();
         let told = nodes
             .into_iter()

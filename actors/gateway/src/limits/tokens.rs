@@ -68,7 +68,9 @@ impl LimitsHandle {
     /// # Errors
     /// The limit that refuses requests for the longest time.
     pub async fn admit_request(&self, counts: ModelCounts, deadline: Deadline) -> Result<(), Problem> {
-        let deadline = deadline.earlier(Deadline::within(ADMITTED_WITHIN));
+        let deadline = deadline.earlier(Deadline::within(
+            self.context.cluster.with_failover(ADMITTED_WITHIN),
+        ));
         let refusals = counts.0.iter().map(|(rule, account)| async move {
             match self.settle(account.as_deref(), deadline).await {
                 Some((units, _)) if units < rule.quantity.units_max() => None,

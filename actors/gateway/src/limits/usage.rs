@@ -131,7 +131,7 @@ impl LimitsHandle {
             false => Question::Usage,
         };
         let address = Address::new(EntityKind::Limit, key);
-        let deadline = Deadline::within(ANSWERED_WITHIN);
+        let deadline = Deadline::within(cluster.with_stall(ANSWERED_WITHIN));
         let answer = cluster.ask::<_, Answer>(&address, &question, deadline).await;
         let (units, renewed_in_ms) = match answer.ok()? {
             Answer::Renewal { units, renewed_in_ms } => (units, (units > 0).then_some(renewed_in_ms)),

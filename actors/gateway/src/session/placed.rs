@@ -58,7 +58,7 @@ impl SessionsHandle {
                 ActorLocation::At(node, _) => return SessionPlace::At(node),
                 ActorLocation::Nowhere(reason) => {
                     let wait_max = match reason {
-                        Nowhere::Moving => MOVE_WAIT_MAX,
+                        Nowhere::Moving => self.shared.cluster.with_failover(MOVE_WAIT_MAX),
                         Nowhere::NoLease => LEASE_WAIT_MAX,
                         Nowhere::NobodyUp => Duration::ZERO,
                     };

@@ -266,7 +266,7 @@ async fn ask<T: DeserializeOwned>(
     path: &str,
     query: &[(String, String)],
 ) -> Answer<T> {
-    let within = Deadline::within(ANSWER_TIMEOUT);
+    let within = Deadline::within(state.cluster.with_stall(ANSWER_TIMEOUT));
     let asked = async {
         let mut request = Request::new(Body::empty());
         *request.method_mut() = Method::GET;

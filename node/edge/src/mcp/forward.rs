@@ -61,7 +61,8 @@ pub(super) async fn hand_on(
     {
         sessions.reaches(epoch).await;
     }
-    let mut until = Instant::now() + PATIENCE;
+    let patience = context.state.cluster.with_failover(PATIENCE);
+    let mut until = Instant::now() + patience;
     let mut again = message.filter(|message| message.kind == Kind::Request);
     // Only requests that can be repeated safely are sent again.
     let mut has_been_repeated = false;
@@ -91,7 +92,7 @@ pub(super) async fn hand_on(
                     return Err(Fault::node_lost(&detail, has_been_repeated));
                 }
                 has_been_repeated = true;
-                until = Instant::now() + PATIENCE;
+                until = Instant::now() + patience;
                 Fault::node_lost(&detail, true)
             }
             Err(error) => Fault::no_node(&error.to_string()),
@@ -125,7 +126,7 @@ pub(super) async fn hand_to(
     headers: &HeaderMap,
 ) -> Result<Option<Response>, Fault> {
     let cluster = &context.state.cluster;
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + cluster.with_failover(PATIENCE);
     while is_alive(cluster, node) {
         let error = match ask(context, node, &Method::POST, headers).await {
             Ok(response) => return Ok(Some(handed_back(response, cluster, node))),
@@ -134,7 +135,7 @@ pub(super) async fn hand_to(
         if let PeerError::Lost(detail) = error {
             // A retry might repeat the action. Whether the node is down is known shortly.
             let is_gone = gone(cluster.clone(), node);
-            return match tokio::time::timeout(GONE_KNOWN_WITHIN, is_gone).await {
+            return match tokio::time::timeout(cluster.with_failover(GONE_KNOWN_WITHIN), is_gone).await {
                 Ok(()) => Ok(None),
                 Err(_) => Err(Fault::node_lost(&detail, false)),
             };

@@ -89,7 +89,10 @@ impl Gateway {
             server: server.to_string(),
             id: id.to_string(),
         };
-        let (own, deadline) = (cluster.node_id(), Deadline::within(TOLD_WITHIN));
+        let (own, deadline) = (
+            cluster.node_id(),
+            Deadline::within(cluster.with_stall(TOLD_WITHIN)),
+        );
         let membership = cluster.membership();
         let nodes = membership.eligible().map(|member| member.id);
         let others: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
