@@ -131,12 +131,12 @@ async fn ask(api: &Api) -> Result<Value, String> {
 
 /// Asks questions at one node after the other; one that fails is asked once more at the next node.
 fn questions(apis: &[Api], expected: &Value) -> Load<Vec<Attempt>> {
-    Load::start(1, |_, stop| {
+    Load::start(1, QUESTION_PAUSE, |_, pace| {
         let (apis, expected) = (apis.to_vec(), expected.clone());
         async move {
             let mut attempts = Vec::new();
             for number in 0usize.. {
-                if stop.is_cancelled() {
+                if pace.beat().await.is_none() {
                     break;
                 }
                 let twice = async {
@@ -150,8 +150,7 @@ fn questions(apis: &[Api], expected: &Value) -> Load<Vec<Attempt>> {
                         other => Err(format!("the turn ended as {other}, not {expected}")),
                     }
                 };
-                attempts.push(Attempt::at(number % apis.len(), twice).await);
-                tokio::time::sleep(QUESTION_PAUSE).await;
+                attempts.push(pace.attempt(number % apis.len(), twice).await);
             }
             attempts
         }
@@ -215,7 +214,7 @@ async fn a_rolling_upgrade_loses_nothing() {
             format_args!(
                 "{} done, failed: {:?}",
                 account.succeeded(),
-                account.kinds_of_failures()
+                account.failures(began)
             ),
             "stated only",
         );

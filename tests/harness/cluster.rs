@@ -16,9 +16,11 @@ use crate::wait::eventually;
 /// Only ends a hang: tests run debug builds of several nodes on two cores, beside other work.
 pub const SETTLED_WITHIN: Duration = Duration::from_secs(120);
 const STATUS_WITHIN: Duration = Duration::from_secs(15);
+/// Longer than other work keeps a node from running. A failover takes 2.75 times as long.
+pub const STALL_TOLERANCE: Duration = Duration::from_secs(2);
 
 /// How a cluster is started.
-#[derive(Default, Clone)]
+#[derive(Clone)]
 pub struct ClusterOptions {
     node: NodeOptions,
     network: Option<Network>,
@@ -26,7 +28,24 @@ pub struct ClusterOptions {
     founder_data: Option<PathBuf>,
 }
 
+impl Default for ClusterOptions {
+    fn default() -> Self {
+        Self {
+            node: NodeOptions::default().stall_tolerance(STALL_TOLERANCE),
+            network: None,
+            machines: None,
+            founder_data: None,
+        }
+    }
+}
+
 impl ClusterOptions {
+    /// Sets another stall tolerance than [`STALL_TOLERANCE`]; zero leaves the default timings.
+    pub fn stall_tolerance(mut self, tolerance: Duration) -> Self {
+        self.node = self.node.stall_tolerance(tolerance);
+        self
+    }
+
     /// Sets an environment variable of every node.
     pub fn environment(mut self, name: &str, value: &str) -> Self {
         self.node = self.node.environment(name, value);

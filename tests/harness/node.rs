@@ -17,11 +17,13 @@ use crate::mcp::{self, Era};
 use crate::wait::eventually;
 use crate::{binary, process};
 
-/// Only ends a hang: a debug build may start slowly beside other work. `budgets.rs` measures the start.
+/// Only ends a hang: a debug build may start slowly beside other work.
 const READY_WITHIN: Duration = Duration::from_secs(120);
 /// Only ends a hang: a real server starts an interpreter and imports its packages.
 const ONLINE_WITHIN: Duration = Duration::from_secs(120);
 const LOG_LINES_SHOWN: usize = 120;
+/// The maximum: a single node has no failover that it could delay.
+const STALL_TOLERANCE: Duration = Duration::from_secs(20);
 
 /// How a node is started. The default has no model: routing is lexical.
 #[derive(Default, Clone)]
@@ -35,6 +37,7 @@ pub struct NodeOptions {
     runner: Vec<String>,
     /// Another program than the one that is tested.
     program: Option<PathBuf>,
+    stall_tolerance: Option<Duration>,
 }
 
 impl NodeOptions {
@@ -75,9 +78,15 @@ impl NodeOptions {
         self
     }
 
-    /// Runs this program, such as an earlier release, in place of the one that is tested.
+    /// Runs this program, such as an earlier release, in place of the one that is tested. Earlier releases have no stall tolerance.
     pub fn program(mut self, program: PathBuf) -> Self {
         self.program = Some(program);
+        self.stall_tolerance(Duration::ZERO)
+    }
+
+    /// Sets `cluster.stall_tolerance_ms`; zero leaves the default timings.
+    pub fn stall_tolerance(mut self, tolerance: Duration) -> Self {
+        self.stall_tolerance = Some(tolerance);
         self
     }
 
@@ -377,6 +386,17 @@ impl Node {
             .unwrap_or_else(|| self.folder.path().join("no-models"));
         std::fs::create_dir_all(&models).expect("a models folder");
         let mut environment = vec![("TROUPE_MODELS".to_owned(), models.display().to_string())];
+        let tolerance_ms = self
+            .options
+            .stall_tolerance
+            .unwrap_or(STALL_TOLERANCE)
+            .as_millis();
+        if tolerance_ms > 0 {
+            environment.push((
+                "TROUPE_CLUSTER_STALL_TOLERANCE_MS".to_owned(),
+                tolerance_ms.to_string(),
+            ));
+        }
         environment.extend(self.options.environment.iter().cloned());
         let program = self.options.program.clone();
         let node = NodeCommand {

@@ -1,7 +1,7 @@
 //! The usual scene of the cluster's tests: some nodes, a server over HTTP that outlives them all, a placed stdio server
 //! that keeps a journal of its life, and traffic on everything; and what must hold whatever befell the nodes.
 
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use serde_json::json;
 use tempfile::TempDir;
@@ -10,15 +10,8 @@ use crate::cluster::{Cluster, ClusterOptions};
 use crate::history::order;
 use crate::journal::Journal;
 use crate::load::registry::{RegistryLoad, RegistryRecord};
-use crate::load::{Account, Attempt, Load, calls};
-use crate::report::figure;
+use crate::load::{ATTEMPT_WITHIN, Account, Attempt, Load, PAUSE, calls};
 use crate::upstream::HttpUpstream;
-
-/// The longest time to any answer. Callers time out after 30 s.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(20);
-
-/// By then every client has been answered, and sessions have begun.
-const FLOWS_AFTER: Duration = Duration::from_secs(2);
 
 /// The server over HTTP.
 pub const OUTLIVING: &str = "outliving";
@@ -32,7 +25,7 @@ pub struct Scene {
     /// A node was paused. Its child processes live on, because a paused node cannot stop them. Then the rule is that no two
     /// of these processes serve at once, not that no two live at once.
     pub was_paused: bool,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 impl Scene {
@@ -60,8 +53,24 @@ impl Scene {
             upstream,
             journal,
             was_paused: false,
-            _folder: folder,
+            folder,
         }
+    }
+
+    /// Registers so many more placed servers, and waits until they are online. Returns their journals and names.
+    pub async fn add_placed(&self, servers: usize, journal_server: &str) -> Vec<(Journal, String)> {
+        let (node, mut added) = (&self.cluster.nodes[self.cluster.any_live()], Vec::new());
+        for name in (0..servers).map(|number| format!("shared-{number}")) {
+            let journal = Journal::new(self.folder.path(), &name);
+            let command = journal.command(journal_server, &name);
+            let body = json!({ "name": name, "command": command[0], "args": command[1..] });
+            node.api.post("/api/v1/servers", &body).await.ok();
+            added.push((journal, name));
+        }
+        for (_, name) in &added {
+            node.wait_online(name).await;
+        }
+        added
     }
 
     /// The node that runs the placed server.
@@ -76,10 +85,10 @@ impl Scene {
             began: Instant::now(),
             registry: RegistryLoad::start(&apis).await,
             modern: calls::modern(&apis, OUTLIVING, 2),
-            placed: calls::placed(&apis, PLACED, 3, calls::PAUSE),
+            placed: calls::placed(&apis, PLACED, 3, PAUSE),
             sessions: calls::sessions(&apis, OUTLIVING, 3),
         };
-        tokio::time::sleep(FLOWS_AFTER).await;
+        traffic.wait_flowing().await;
         traffic
     }
 
@@ -93,7 +102,7 @@ impl Scene {
             .modern
             .assert_all_succeeded("modern clients that retry once", outcome.began);
         for (what, account) in [("placed", &outcome.placed), ("session", &outcome.sessions)] {
-            let hung = account.slower_than(ANSWERED_WITHIN, outcome.began);
+            let hung = account.slower_than(ATTEMPT_WITHIN, outcome.began);
             assert!(hung.is_empty(), "{what} calls hung: {hung:#?}");
         }
     }
@@ -101,12 +110,6 @@ impl Scene {
     /// The part of [`Self::assert_holds`] that holds even when no majority was there.
     pub async fn assert_safe(&self, outcome: &Outcome) {
         outcome.registry.assert_holds(&self.cluster.apis()).await;
-        let (operations, registrations) = outcome.registry.counts();
-        figure(
-            "history checked",
-            format_args!("{operations} operations, {registrations} registrations acknowledged"),
-            "all explained, none lost",
-        );
         let failures = outcome.sessions.failures(outcome.began);
         let forgotten: Vec<&String> = failures
             .iter()
@@ -136,7 +139,7 @@ impl Scene {
 /// All loads at once.
 pub struct Traffic {
     began: Instant,
-    registry: RegistryLoad,
+    pub registry: RegistryLoad,
     modern: Load<Vec<Attempt>>,
     placed: Load<Vec<Attempt>>,
     sessions: Load<Vec<Attempt>>,
@@ -151,7 +154,31 @@ pub struct Outcome {
     pub sessions: Account,
 }
 
+impl Outcome {
+    /// Panics if any call or registration failed.
+    pub fn assert_all_succeeded(&self) {
+        for (what, account) in [
+            ("calls of modern clients", &self.modern),
+            ("calls of the placed server", &self.placed),
+            ("calls in legacy sessions", &self.sessions),
+            ("registrations", &self.registry.writes),
+        ] {
+            account.assert_all_succeeded(what, self.began);
+        }
+    }
+}
+
 impl Traffic {
+    /// Waits until a new request of each kind has succeeded.
+    pub async fn wait_flowing(&self) {
+        tokio::join!(
+            self.registry.wait_acknowledged(1),
+            self.modern.wait_success("a call of a modern client"),
+            self.placed.wait_success("a call of the placed server"),
+            self.sessions.wait_success("a call in a legacy session"),
+        );
+    }
+
     pub async fn finish(self) -> Outcome {
         Outcome {
             began: self.began,

@@ -10,8 +10,6 @@ use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Cluster, Node, eventually};
 
-use crate::ALONE;
-
 const CALLS: usize = 20;
 const STAYING: usize = 3;
 const LEAVING: [usize; 2] = [3, 4];
@@ -138,7 +136,6 @@ async fn call_until_gone(node: &Node) -> usize {
 
 #[tokio::test]
 async fn nodes_that_are_removed_side_by_side_lose_nothing() {
-    let _alone = ALONE.lock().await;
     let mut history = History::make().await;
     let first = &history.cluster.nodes[0];
     let removals = LEAVING.map(async |node| {
@@ -154,7 +151,6 @@ async fn nodes_that_are_removed_side_by_side_lose_nothing() {
 /// The requests are those of `troupe node leave`, which itself runs only in a pod.
 #[tokio::test]
 async fn nodes_that_remove_themselves_under_load_lose_nothing() {
-    let _alone = ALONE.lock().await;
     let mut history = History::make().await;
     let nodes = &history.cluster.nodes;
     let removals = LEAVING.map(async |node| {

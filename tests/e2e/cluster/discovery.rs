@@ -5,9 +5,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
 use troupe_tests::dns::DnsServer;
-use troupe_tests::journal::Journal;
 use troupe_tests::load::calls;
 use troupe_tests::network::{Network, isolated};
 use troupe_tests::node::lasting_address;
@@ -15,12 +14,10 @@ use troupe_tests::scene::Scene;
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Cluster, ClusterOptions, Node, NodeOptions, eventually, process};
 
-use crate::ALONE;
-
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-/// Node IDs are random, and decide which node runs a server. With 15 servers, two of five nodes run none in 1 of 2,000 cases.
-const PLACED_SERVERS: usize = 15;
-const CALLED_EVERY: Duration = Duration::from_millis(150);
+/// Node IDs are random, and decide which node runs a server. Two of five nodes run none of so many in one of 100,000 runs.
+const PLACED_SERVERS: usize = 22;
+const CALLED_EVERY: Duration = Duration::from_secs(1);
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 
 /// A file with join secrets, one per line.
@@ -38,7 +35,6 @@ fn members(status: &serde_json::Value) -> usize {
 
 #[test]
 fn nodes_found_by_dns_scale_and_replace_a_lost_one_without_failed_calls() {
-    let _alone = ALONE.blocking_lock();
     isolated(
         "discovery::nodes_found_by_dns_scale_and_replace_a_lost_one_without_failed_calls",
         scale(),
@@ -61,21 +57,15 @@ async fn scale() {
     let cluster = options.start_together(3).await;
     let upstream = HttpUpstream::start_at(network.router()).await;
     let mut scene = Scene::set_in(cluster, upstream, JOURNAL_SERVER).await;
-    let names: Vec<String> = (0..PLACED_SERVERS)
-        .map(|number| format!("shared-{number}"))
-        .collect();
-    for (number, name) in names.iter().enumerate() {
-        let command = Journal::new(folder.path(), name).command(JOURNAL_SERVER, name);
-        scene.cluster.nodes[number % 3].add_server(name, &command).await;
-    }
+    let servers = scene.add_placed(PLACED_SERVERS, JOURNAL_SERVER).await;
 
     // 3 → 5 → 3 under load
     let scaled = Instant::now();
     let apis = scene.cluster.apis();
     let traffic = scene.traffic().await;
-    let calls: Vec<_> = names
+    let calls: Vec<_> = servers
         .iter()
-        .map(|name| calls::placed(&apis, name, 1, CALLED_EVERY))
+        .map(|(_, name)| calls::placed(&apis, name, 1, CALLED_EVERY))
         .collect();
     publish(5);
     scene.cluster.grow(2).await;
@@ -145,6 +135,7 @@ impl ListedNodes {
     fn create(&self, number: usize, secret: &Path) -> Node {
         let name = Cluster::name(number);
         let options = NodeOptions::default()
+            .stall_tolerance(STALL_TOLERANCE)
             .arguments(&["--cluster-listen", &self.addresses[number], "--name", &name])
             .environment("TROUPE_CLUSTER_DISCOVERY", &self.addresses[..3].join(","))
             .environment("TROUPE_CLUSTER_JOIN_SECRET_FILE", &secret.display().to_string());

@@ -3,14 +3,10 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::report::figure;
 use troupe_tests::{Cluster, eventually};
 
-/// What is promised on a quiet machine; here it is only reported.
-const AGREED_PROMISED: Duration = Duration::from_secs(10);
 const WRITES_BETWEEN: usize = 8;
 
 /// The registered servers, as a node sees them.
@@ -55,7 +51,6 @@ async fn nodes_agree_after_all_disks_come_back_from_different_moments() {
     for &node in &order {
         cluster.kill(node).await;
     }
-    let began = Instant::now();
     for &node in &order {
         let node = &mut cluster.nodes[node];
         node.wipe();
@@ -72,10 +67,5 @@ async fn nodes_agree_after_all_disks_come_back_from_different_moments() {
         (first.contains("after") && others.iter().all(|other| *other == first)).then_some(first)
     })
     .await;
-    figure(
-        "all nodes agree after their disks were put back",
-        format!("{:?}", began.elapsed()),
-        format!("{AGREED_PROMISED:?}"),
-    );
     assert!(agreed.len() > WRITES_BETWEEN, "{agreed:?}");
 }

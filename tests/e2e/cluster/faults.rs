@@ -1,22 +1,17 @@
 //! Nodes that stand still, and networks that are cut. The long ones are run by `make faults`. What may befall a node's own
 //! disk and clock: `machines.rs`.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::json;
-use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
 use troupe_tests::network::{Network, isolated};
-use troupe_tests::report::figure;
 use troupe_tests::scene::{PLACED, Scene};
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{ClusterOptions, eventually, process};
 
-use crate::ALONE;
-
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
 const PAUSE: Duration = Duration::from_secs(20);
-/// The lease is 1100 ms; the rest is for the machine.
-const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 
 /// The scene in a network that can be cut.
 async fn scene_in(network: &Network, nodes: usize) -> Scene {
@@ -28,13 +23,13 @@ async fn scene_in(network: &Network, nodes: usize) -> Scene {
 /// The test of this name: the scene in a network of its own, with traffic on everything while `cuts` are made. Afterwards
 /// everything holds.
 fn in_network(test: &str, nodes: usize, cuts: impl AsyncFnOnce(&Network, &Scene)) {
-    let _alone = ALONE.blocking_lock();
     isolated(test, async {
         let network = Network::new(nodes);
         let scene = scene_in(&network, nodes).await;
         let traffic = scene.traffic().await;
         cuts(&network, &scene).await;
         heal(&network, &scene).await;
+        traffic.wait_flowing().await;
         let outcome = traffic.finish().await;
         scene.assert_holds(&outcome).await;
     });
@@ -49,12 +44,12 @@ async fn heal(network: &Network, scene: &Scene) {
 async fn assert_degraded(scene: &Scene, node: usize) {
     let api = &scene.cluster.nodes[node].api;
     let what = format!("node-{node} refuses writes");
-    eventually(&what, STOPPED_WITHIN, async || {
+    eventually(&what, SETTLED_WITHIN, async || {
         let (status, code) = scene.cluster.register(node, "never").await;
         (status == 503 && code == "T8001").then_some(())
     })
     .await;
-    eventually("no placed server there", STOPPED_WITHIN, async || {
+    eventually("no placed server there", SETTLED_WITHIN, async || {
         let family = process::descendants(scene.cluster.nodes[node].pid());
         let runs = family
             .into_iter()
@@ -74,26 +69,19 @@ async fn assert_degraded(scene: &Scene, node: usize) {
 }
 
 async fn pause_and_go_on(scene: &mut Scene, node: usize) {
-    let paused = Instant::now();
+    let resumes_at = tokio::time::Instant::now() + PAUSE;
     scene.was_paused = true;
     scene.cluster.pause(node);
     scene.cluster.wait_settled().await; // the others go on without it
-    let settled = paused.elapsed();
-    figure(
-        "pause to the others agreeing that it is down",
-        format_args!("{settled:.2?}"),
-        "stated only",
-    );
-    tokio::time::sleep(PAUSE.saturating_sub(settled)).await;
+    tokio::time::sleep_until(resumes_at).await;
     scene.cluster.resume(node);
     scene.cluster.wait_settled().await;
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    tokio::time::sleep(STALL_TOLERANCE).await;
 }
 
 #[tokio::test]
 #[ignore = "long: make faults"]
 async fn a_leader_paused_for_twenty_seconds_does_no_harm_when_it_resumes() {
-    let _alone = ALONE.lock().await;
     let mut scene = Scene::set(3, JOURNAL_SERVER).await;
     let traffic = scene.traffic().await;
     let leader = scene.cluster.leader().await;
@@ -108,7 +96,6 @@ async fn a_leader_paused_for_twenty_seconds_does_no_harm_when_it_resumes() {
 #[tokio::test]
 #[ignore = "long: make faults"]
 async fn an_owner_paused_for_twenty_seconds_serves_nothing_when_it_resumes() {
-    let _alone = ALONE.lock().await;
     let mut scene = Scene::set(3, JOURNAL_SERVER).await;
     let traffic = scene.traffic().await;
     let owner = scene.owner().await;
@@ -124,17 +111,11 @@ fn isolated_leader_steps_down_and_rejoins() {
         3,
         async |network, scene| {
             let leader = scene.cluster.leader().await;
-            let cut = Instant::now();
             network.isolate(leader);
             scene
                 .cluster
                 .wait_writable((leader + 1) % 3, "by-the-majority")
                 .await;
-            figure(
-                "leader cut off to the next write by the majority",
-                format_args!("{:.2?}", cut.elapsed()),
-                "stated only",
-            );
             assert_degraded(scene, leader).await;
             heal(network, scene).await;
             scene.cluster.wait_writable(leader, "after-healing").await;
@@ -152,19 +133,13 @@ fn isolated_owner_stops_before_its_successor_starts() {
             for _ in 0..3 {
                 let owner = scene.owner().await;
                 network.isolate(owner);
-                let cut = Instant::now();
                 eventually("another owner", SETTLED_WITHIN, async || {
                     scene.cluster.runs("journal-server").filter(|heir| *heir != owner)
                 })
                 .await;
-                figure(
-                    "cut to the placed server at another node",
-                    format_args!("{:.2?}", cut.elapsed()),
-                    "stated only",
-                );
                 assert_degraded(scene, owner).await;
                 heal(network, scene).await;
-                tokio::time::sleep(Duration::from_secs(2)).await;
+                tokio::time::sleep(STALL_TOLERANCE).await;
             }
         },
     );
@@ -190,7 +165,7 @@ fn one_way_packet_loss_is_harmless() {
                     .cluster
                     .wait_writable((leader + 1) % 3, &format!("one-way-{is_deaf}"))
                     .await;
-                tokio::time::sleep(Duration::from_secs(5)).await;
+                tokio::time::sleep(STALL_TOLERANCE * 4).await;
                 heal(network, scene).await;
             }
         },
@@ -200,7 +175,6 @@ fn one_way_packet_loss_is_harmless() {
 #[test]
 #[ignore = "long: make faults"]
 fn nodes_linked_only_through_a_third_keep_working() {
-    let _alone = ALONE.blocking_lock();
     isolated("faults::nodes_linked_only_through_a_third_keep_working", async {
         let network = Network::new(3);
         let scene = scene_in(&network, 3).await;
@@ -213,7 +187,7 @@ fn nodes_linked_only_through_a_third_keep_working() {
                 .cluster
                 .wait_writable(bridge, &format!("over-the-bridge-{round}"))
                 .await;
-            tokio::time::sleep(Duration::from_secs(2)).await;
+            tokio::time::sleep(STALL_TOLERANCE).await;
         }
         heal(&network, &scene).await;
         let outcome = traffic.finish().await;

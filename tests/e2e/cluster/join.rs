@@ -27,20 +27,10 @@ async fn cluster_address(cluster: &Cluster, member: usize) -> String {
 async fn a_lone_node_is_a_cluster_of_one() {
     let scene = Scene::set(1, env!("CARGO_BIN_EXE_journal-server")).await;
     let traffic = scene.traffic().await;
-    tokio::time::sleep(Duration::from_secs(2)).await;
+    traffic.registry.wait_acknowledged(10).await;
     let outcome = traffic.finish().await;
     scene.assert_holds(&outcome).await;
-    let began = outcome.began;
-    outcome
-        .placed
-        .assert_all_succeeded("calls of the placed server", began);
-    outcome
-        .sessions
-        .assert_all_succeeded("calls in legacy sessions", began);
-    outcome
-        .registry
-        .writes
-        .assert_all_succeeded("registrations", began);
+    outcome.assert_all_succeeded();
 }
 
 #[tokio::test]

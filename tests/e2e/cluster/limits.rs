@@ -12,8 +12,6 @@ use troupe_tests::report::figure;
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Cluster, ClusterOptions, eventually};
 
-use crate::ALONE;
-
 const LIMIT: usize = 1_000;
 const PERIOD: Duration = Duration::from_secs(60);
 const PERIODS: u32 = 3;
@@ -63,12 +61,13 @@ async fn shop_in(cluster: &Cluster, upstream: &HttpUpstream, limit: &Value) {
 #[test]
 #[ignore = "long: make faults"]
 fn a_limit_of_three_nodes_is_used_and_never_exceeded() {
-    let _alone = ALONE.blocking_lock();
     isolated(
         "limits::a_limit_of_three_nodes_is_used_and_never_exceeded",
         async {
             let network = Network::new(3);
-            let mut cluster = ClusterOptions::default().network(&network).start(3).await;
+            // The use of the limit is promised for the default timings.
+            let options = ClusterOptions::default().stall_tolerance(Duration::ZERO);
+            let mut cluster = options.network(&network).start(3).await;
             let upstream = HttpUpstream::start_at(network.router()).await;
             shop_in(&cluster, &upstream, &json!({ "calls": LIMIT, "per": "minute" })).await;
             cluster.wait_voters(3).await; // before, losing one may lose the majority
@@ -242,7 +241,6 @@ impl Day {
 
 #[tokio::test]
 async fn one_call_a_day_stays_one_over_a_drain_a_kill_and_a_new_definition() {
-    let _alone = ALONE.lock().await;
     let upstream = HttpUpstream::start().await;
     let mut day = Day::begin(Cluster::start(3).await, &upstream).await;
     for user in 0..USERS {
@@ -256,7 +254,6 @@ async fn one_call_a_day_stays_one_over_a_drain_a_kill_and_a_new_definition() {
 #[test]
 #[ignore = "long: make faults"]
 fn one_call_a_day_stays_one_over_idle_minutes_kills_drains_and_a_partition() {
-    let _alone = ALONE.blocking_lock();
     isolated(
         "limits::one_call_a_day_stays_one_over_idle_minutes_kills_drains_and_a_partition",
         async {

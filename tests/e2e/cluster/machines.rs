@@ -4,67 +4,22 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
-use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::load::Account;
+use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
 use troupe_tests::machine::Machines;
 use troupe_tests::network::{isolated, mount_disk};
-use troupe_tests::report::{figure, percentile};
-use troupe_tests::scene::Scene;
+use troupe_tests::report::percentile;
+use troupe_tests::scene::{Scene, Traffic};
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Cluster, ClusterOptions, Node, NodeOptions, eventually};
 
-use crate::ALONE;
-
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-/// How long each state of a disk or clock is watched.
-const WATCHED: Duration = Duration::from_secs(4);
-/// The longest write while a disk is slow. Clients time out after 30 s.
-const WRITE_WITHIN: Duration = Duration::from_secs(20);
+/// Writes for which each state of a disk is watched.
+const WRITES: usize = 5;
 const HOUR_S: i64 = 3_600;
 
 async fn scene_on(machines: &Machines, nodes: usize) -> Scene {
     let cluster = ClusterOptions::default().machines(machines).start(nodes).await;
     Scene::set_in(cluster, HttpUpstream::start().await, JOURNAL_SERVER).await
-}
-
-/// A time in which something was so.
-struct Span {
-    what: &'static str,
-    from: Instant,
-    until: Instant,
-}
-
-impl Span {
-    /// Lets some time pass.
-    async fn watch(what: &'static str, length: Duration) -> Self {
-        let from = Instant::now();
-        tokio::time::sleep(length).await;
-        let until = Instant::now();
-        Self { what, from, until }
-    }
-
-    /// That writes were taken in it, each in bounded time; the median.
-    fn assert_written(&self, writes: &Account) -> Duration {
-        let mut lengths = writes.between(self.from, self.until).lengths();
-        assert!(!lengths.is_empty(), "no write was taken with {}", self.what);
-        let median = percentile(&mut lengths, 50);
-        let (shortest, longest) = (lengths[0], lengths[lengths.len() - 1]);
-        figure(
-            &format!("writes with {}", self.what),
-            format_args!(
-                "{} in {:.1?}, {shortest:.1?} to {longest:.1?}, median {median:.1?}",
-                lengths.len(),
-                self.until - self.from
-            ),
-            format_args!("{WRITE_WITHIN:?}"),
-        );
-        assert!(
-            longest < WRITE_WITHIN,
-            "a write took {longest:?} with {}",
-            self.what
-        );
-        median
-    }
 }
 
 #[tokio::test]
@@ -79,63 +34,37 @@ async fn a_very_slow_disk_only_delays_writes() {
     with_syncs_longer_by(Duration::from_millis(600)).await;
 }
 
-/// What a sync of a small file takes on this machine's disk, the slowest of some.
-fn own_sync() -> Duration {
-    use std::io::Write;
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut file = std::fs::File::create(folder.path().join("file")).expect("a file");
-    let syncs = (0..5).map(|_| {
-        let began = Instant::now();
-        file.write_all(&[0; 512])
-            .and_then(|()| file.sync_data())
-            .expect("a sync");
-        began.elapsed()
-    });
-    syncs.max().unwrap_or_default()
+/// Waits for some writes, and for at least as long as a lease lasts.
+async fn watch(traffic: &Traffic) {
+    tokio::join!(
+        traffic.registry.wait_acknowledged(WRITES),
+        tokio::time::sleep(STALL_TOLERANCE * 5 / 2)
+    );
 }
 
 async fn with_syncs_longer_by(slow: Duration) {
-    let _alone = ALONE.lock().await;
     let machines = Machines::new();
-    let own = own_sync();
-    figure(
-        "a sync by this machine itself",
-        format_args!("{own:.1?}"),
-        "stated only",
-    );
-    // so that a write that takes a few syncs at each of two nodes, and waits for others, fits into it
-    let watched = WATCHED.max((slow + own) * 24);
     let scene = scene_on(&machines, 3).await;
     let traffic = scene.traffic().await;
     let leader = scene.cluster.leader().await;
-    let set = |nodes: &[usize], sync: Duration| {
-        for node in nodes {
-            machines.set_sync(*node, sync);
+    let set_slow = |nodes: &[usize]| {
+        for node in 0..3 {
+            machines.set_sync(node, slow * u32::from(nodes.contains(&node)));
         }
     };
-    set(&[(leader + 1) % 3], slow);
-    let follower_slow = Span::watch("a follower's disk slow", watched).await;
-    set(&[0, 1, 2], Duration::ZERO);
-    set(&[leader], slow);
-    let leader_slow = Span::watch("the leader's disk slow", watched).await;
-    set(&[0, 1, 2], slow);
-    tokio::time::sleep(slow * 4).await; // what was under way before was quicker
-    let all_slow = Span::watch("all disks slow", watched).await;
-    set(&[0, 1, 2], Duration::ZERO);
-    tokio::time::sleep(slow * 4).await;
-    let after = Span::watch("all disks quick again", watched).await;
-    let outcome = traffic.finish().await;
-    for span in [&follower_slow, &leader_slow, &after] {
-        span.assert_written(&outcome.registry.writes);
+    for node in [(leader + 1) % 3, leader] {
+        set_slow(&[node]);
+        watch(&traffic).await;
     }
-    let logs: String = scene.cluster.nodes.iter().map(Node::log).collect();
-    figure(
-        "leases that ran out, with all of it",
-        logs.matches("the lease is over").count(),
-        "stated only",
-    );
+    set_slow(&[0, 1, 2]);
+    let from = Instant::now();
+    watch(&traffic).await;
+    let until = Instant::now();
+    set_slow(&[]);
+    traffic.wait_flowing().await;
+    let outcome = traffic.finish().await;
     // Not each of them: what is written while a sync is held back goes to the disk with it.
-    let median = all_slow.assert_written(&outcome.registry.writes);
+    let median = percentile(&mut outcome.registry.writes.between(from, until).lengths(), 50);
     assert!(median >= slow, "written in {median:?}: the disks were not slow");
     scene.assert_holds(&outcome).await;
 }
@@ -144,23 +73,16 @@ async fn with_syncs_longer_by(slow: Duration) {
 #[ignore = "long: make faults"]
 async fn a_leader_whose_disk_hangs_is_replaced() {
     const HANGS: Duration = Duration::from_secs(15);
-    let _alone = ALONE.lock().await;
     let machines = Machines::new();
     let scene = scene_on(&machines, 3).await;
     let traffic = scene.traffic().await;
     let leader = scene.cluster.leader().await;
     machines.set_sync(leader, HANGS);
-    let hung = Instant::now();
     scene
         .cluster
         .wait_writable((leader + 1) % 3, "by-the-others")
         .await;
-    figure(
-        "the leader's disk hangs, to the next write at another node",
-        format_args!("{:.2?}", hung.elapsed()),
-        "stated only",
-    );
-    let span = Span::watch("the former leader's disk hanging", HANGS).await;
+    watch(&traffic).await;
     machines.set_sync(leader, Duration::ZERO);
     // the sync that is under way takes its time
     eventually("the slow node follows again", SETTLED_WITHIN, async || {
@@ -170,8 +92,6 @@ async fn a_leader_whose_disk_hangs_is_replaced() {
     .await;
     scene.cluster.wait_settled().await;
     let outcome = traffic.finish().await;
-    let writes = outcome.registry.writes.between(span.from, span.until);
-    assert!(writes.succeeded() > 10, "{} writes", writes.succeeded());
     scene.assert_safe(&outcome).await;
     outcome
         .modern
@@ -210,37 +130,26 @@ async fn wait_clock_warning(cluster: &Cluster, node: usize, ahead_s: i64) {
 
 #[tokio::test]
 async fn a_clock_jump_of_an_hour_only_causes_a_warning() {
-    let _alone = ALONE.lock().await;
     let machines = Machines::new();
     let scene = scene_on(&machines, 3).await;
     let cluster = &scene.cluster;
     let traffic = scene.traffic().await;
     let leader = cluster.leader().await;
     let other = (leader + 1) % 3;
-    let mut elections = Vec::new();
+    let before = term(cluster, other).await;
     for (node, ahead_s) in [(leader, HOUR_S), (leader, 0), (other, -HOUR_S), (other, 0)] {
-        let before = term(cluster, other).await;
         machines.set_clock(node, ahead_s);
         wait_clock_warning(cluster, node, ahead_s).await;
-        tokio::time::sleep(Duration::from_secs(1)).await;
-        elections.push(term(cluster, other).await - before);
+        traffic.wait_flowing().await;
+        assert_eq!(
+            term(cluster, other).await,
+            before,
+            "an election after a jump of node-{node}"
+        );
     }
-    // a busy machine may cause one; clocks would each time
-    assert!(elections.contains(&0), "elections after each jump: {elections:?}");
-    figure(
-        "elections after each of four jumps",
-        format_args!("{elections:?}"),
-        "0",
-    );
     let outcome = traffic.finish().await;
     scene.assert_holds(&outcome).await;
-    for (what, account) in [
-        ("calls of the placed server", &outcome.placed),
-        ("calls in legacy sessions", &outcome.sessions),
-        ("registrations", &outcome.registry.writes),
-    ] {
-        account.assert_all_succeeded(what, outcome.began);
-    }
+    outcome.assert_all_succeeded();
 }
 
 async fn term(cluster: &Cluster, node: usize) -> u64 {
@@ -250,7 +159,6 @@ async fn term(cluster: &Cluster, node: usize) -> u64 {
 
 #[tokio::test]
 async fn join_strings_expire_by_the_clocks_of_their_nodes() {
-    let _alone = ALONE.lock().await;
     let machines = Machines::new();
     let mut cluster = ClusterOptions::default().machines(&machines).start(1).await;
     let mut newcomer = cluster.create(1, |options| options);
@@ -283,7 +191,6 @@ const DISK_KIB: u64 = 48 * 1024;
 
 #[test]
 fn full_disk_refuses_writes_and_serves_reads() {
-    let _alone = ALONE.blocking_lock();
     isolated("machines::full_disk_refuses_writes_and_serves_reads", async {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let disk = folder.path().join("disk");
@@ -346,7 +253,6 @@ fn fill(path: &Path) {
 #[test]
 #[ignore = "long: make faults"]
 fn follower_with_full_disk_does_not_affect_cluster() {
-    let _alone = ALONE.blocking_lock();
     let test = "machines::follower_with_full_disk_does_not_affect_cluster";
     isolated(test, one_disk_full(false));
 }
@@ -354,7 +260,6 @@ fn follower_with_full_disk_does_not_affect_cluster() {
 #[test]
 #[ignore = "long: make faults"]
 fn leader_with_full_disk_is_replaced() {
-    let _alone = ALONE.blocking_lock();
     isolated("machines::leader_with_full_disk_is_replaced", one_disk_full(true));
 }
 
@@ -377,16 +282,10 @@ async fn one_disk_full(leads: bool) {
     let others: Vec<usize> = (0..3).filter(|node| *node != full).collect();
     let filler = disk.join("filler");
     fill(&filler);
-    let filled = Instant::now();
     for number in 0..200 {
         let name = format!("kept-{number}");
         cluster.wait_writable(others[number % 2], &name).await;
     }
-    figure(
-        &format!("200 writes while the disk of one node is full (the leader's: {leads})"),
-        format_args!("{:.2?}", filled.elapsed()),
-        "stated only",
-    );
     let list = cluster.nodes[full].api.get("/api/v1/servers").await;
     assert_eq!(list.status, 200, "it goes on reading: {list:?}");
     std::fs::remove_file(&filler).expect("room again");

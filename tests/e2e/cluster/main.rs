@@ -11,7 +11,5 @@ mod machines;
 mod monitoring;
 mod moves;
 mod operation;
+mod stalls;
 mod withdrawals;
-
-/// Held by tests that load a whole cluster: two of them at once would time out.
-static ALONE: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());

@@ -8,20 +8,17 @@ use serde_json::json;
 use tokio::task::JoinSet;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::collector::SeenSpan;
+use troupe_tests::load::PAUSE;
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{ClusterOptions, CollectorStandIn, Prometheus, eventually, parts, prometheus};
 
-use crate::ALONE;
-
 /// Scrapes, rates over ten seconds and health checks, on a busy machine.
 const NOTICED_WITHIN: Duration = Duration::from_secs(120);
-const CALL_EVERY: Duration = Duration::from_millis(20);
 /// More than a test lasts.
 const CALLS_MAX: u32 = 1_000_000;
 
 #[tokio::test]
 async fn an_alert_fires_while_a_server_is_down() {
-    let _alone = ALONE.lock().await;
     if !prometheus::check_documented().await {
         return;
     }
@@ -46,7 +43,7 @@ async fn an_alert_fires_while_a_server_is_down() {
             for _ in 0..CALLS_MAX {
                 // Most fail while the server is down.
                 api.post(path, &json!({ "arguments": { "text": "hi" } })).await;
-                tokio::time::sleep(CALL_EVERY).await;
+                tokio::time::sleep(PAUSE).await;
             }
         });
     }
@@ -113,7 +110,6 @@ fn way_up<'a>(spans: &'a [SeenSpan], from: &'a SeenSpan) -> Vec<&'a SeenSpan> {
 
 #[tokio::test]
 async fn a_question_is_one_trace_over_the_nodes() {
-    let _alone = ALONE.lock().await;
     let Some(time) = parts::time() else { return };
     let collector = CollectorStandIn::start().await;
     let options = ClusterOptions::default().environment("OTEL_EXPORTER_OTLP_ENDPOINT", &collector.url);

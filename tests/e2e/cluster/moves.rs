@@ -13,8 +13,6 @@ use troupe_tests::api::Api;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::{Answer, Cluster, ClusterOptions, binary, eventually, process};
 
-use crate::ALONE;
-
 /// Longer than a busy machine needs.
 const DRAIN_TIMEOUT_MS: &str = "60000";
 /// Only ends a hang.
@@ -25,7 +23,7 @@ const SCRIPT: &str = r#"
 say() { printf '%s\n' "{\"jsonrpc\":\"2.0\",\"id\":$id,$1}"; }
 answer() {
   echo "$1" >> "$log"
-  while [ ! -e "$log.go" ]; do sleep 0.02; done
+  while [ ! -e "$log.go" ]; do sleep 0.1; done
   say "\"result\":{\"content\":[{\"type\":\"text\",\"text\":\"$$\"}]}"
 }
 log=$1
@@ -149,7 +147,6 @@ async fn wait_members_stored(cluster: &Cluster, node: usize) {
 
 #[tokio::test]
 async fn a_planned_stop_finishes_running_calls_and_new_calls_wait() {
-    let _alone = ALONE.lock().await;
     let options = ClusterOptions::default().environment("TROUPE_CLUSTER_DRAIN_TIMEOUT_MS", DRAIN_TIMEOUT_MS);
     let mut cluster = options.start(3).await;
     let gate = Gate::register(&cluster).await;
@@ -182,7 +179,6 @@ async fn a_planned_stop_finishes_running_calls_and_new_calls_wait() {
 
 #[tokio::test]
 async fn after_the_loss_of_a_node_read_only_calls_are_repeated_and_tools_stay_listed() {
-    let _alone = ALONE.lock().await;
     let mut cluster = Cluster::start(3).await;
     let gate = Gate::register(&cluster).await;
     let owner = cluster.owner("gate.sh").await;
@@ -195,12 +191,14 @@ async fn after_the_loss_of_a_node_read_only_calls_are_repeated_and_tools_stay_li
     let killing = async {
         gate.wait_calls("look", 1).await;
         cluster.kill(owner).await;
-        while gate.calls("look") < 2 {
+        eventually("the call is repeated", SETTLED_WITHIN, async || {
             assert!(
                 lists_gate(&caller).await,
                 "the tools of the moving server are missing"
             );
-        }
+            (gate.calls("look") >= 2).then_some(())
+        })
+        .await;
         gate.open();
     };
     let ((), _process) = tokio::join!(killing, call(&caller, "look"));

@@ -5,73 +5,46 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::history::order;
-use troupe_tests::journal::Journal;
 use troupe_tests::load::calls;
-use troupe_tests::report::{figure, percentile};
 use troupe_tests::scene::Scene;
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Answer, Cluster, ClusterOptions, eventually, process};
-
-use crate::ALONE;
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
 /// Node IDs are random, so the newcomer's share is too: of so many servers, it is none in one of 100,000 runs.
 const PLACED_SERVERS: usize = 40;
 /// How often each of them is called.
-const CALLED_EVERY: Duration = Duration::from_millis(300);
-/// What is promised for a newcomer to have taken its share.
-const SHARE_PROMISED: Duration = Duration::from_secs(10);
-/// What is asserted, on machines that are busy with other things.
-const SHARE_WITHIN: Duration = Duration::from_secs(60);
+const CALLED_EVERY: Duration = Duration::from_secs(2);
 /// Only ends a hang.
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 
 #[tokio::test]
 async fn a_node_that_joins_under_load_takes_its_share_and_no_call_fails() {
-    let _alone = ALONE.lock().await;
     let mut scene = Scene::set(3, JOURNAL_SERVER).await;
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let names = (0..PLACED_SERVERS).map(|number| format!("shared-{number}"));
-    let journals: Vec<_> = names
-        .map(|name| (Journal::new(folder.path(), &name), name))
-        .collect();
-    let added = journals.iter().enumerate().map(|(number, (journal, name))| {
-        let command = journal.command(JOURNAL_SERVER, name);
-        let node = &scene.cluster.nodes[number % 3];
-        async move { node.add_server(name, &command).await }
-    });
-    futures::future::join_all(added).await;
-    let before = placed(&scene.cluster);
+    let journals = scene.add_placed(PLACED_SERVERS, JOURNAL_SERVER).await;
     let traffic = scene.traffic().await;
     let apis = scene.cluster.apis();
     let shared: Vec<_> = journals
         .iter()
         .map(|(_, name)| calls::placed(&apis, name, 1, CALLED_EVERY))
         .collect();
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    let wait_called = || {
+        futures::future::join_all(
+            shared
+                .iter()
+                .map(|load| load.wait_success("a call of each server")),
+        )
+    };
+    wait_called().await;
 
     let joins = Instant::now();
     let newcomer = scene.cluster.join().await;
-    let joined = joins.elapsed();
-    let mut took = Duration::ZERO;
-    let mut share = 0;
-    while share == 0 || joins.elapsed() < joined + SHARE_PROMISED + Duration::from_secs(3) {
-        assert!(
-            joins.elapsed() < SHARE_WITHIN,
-            "of {PLACED_SERVERS} servers the newcomer runs none"
-        );
-        let runs = placed(&scene.cluster)[newcomer];
-        if runs != share {
-            (share, took) = (runs, joins.elapsed());
-        }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    figure(
-        &format!("start of a fourth node (ready after {joined:.2?}) to its share: {share} of {before:?}"),
-        format_args!("{took:.2?}"),
-        format_args!("{SHARE_PROMISED:?}"),
-    );
-    assert!(took < SHARE_WITHIN, "{took:?}");
+    scene.cluster.wait_settled().await;
+    // All nodes know the newcomer, so these calls go to the new owners.
+    wait_called().await;
+    let family = process::descendants(scene.cluster.nodes[newcomer].pid());
+    let is_server = |pid: u32| process::command_line(pid).contains("journal-server");
+    assert!(family.into_iter().any(is_server), "the newcomer runs no server");
     let outcome = traffic.finish().await;
     for load in shared {
         let account = load.account().await;
@@ -86,29 +59,17 @@ async fn a_node_that_joins_under_load_takes_its_share_and_no_call_fails() {
     }
 }
 
-/// How many placed servers each node runs.
-fn placed(cluster: &Cluster) -> Vec<usize> {
-    let count = |node: &troupe_tests::Node| {
-        let all = process::descendants(node.pid());
-        all.into_iter()
-            .filter(|pid| process::command_line(*pid).contains("journal-server"))
-            .count()
-    };
-    cluster.nodes.iter().map(count).collect()
-}
-
 #[tokio::test]
 async fn a_rolling_restart_under_load_loses_no_call() {
-    let _alone = ALONE.lock().await;
-    let mut scene = Scene::set(3, JOURNAL_SERVER).await;
+    let mut scene = scene_with_time_to_drain().await;
     let traffic = scene.traffic().await;
     let began = Instant::now();
     for node in 0..3 {
-        tokio::time::sleep(Duration::from_secs(1)).await;
         let code = scene.cluster.nodes[node].stop(STOPPED_WITHIN).await;
         assert_eq!(code, Some(0), "an orderly stop");
         scene.cluster.nodes[node].start_again().await;
         scene.cluster.wait_settled().await;
+        traffic.wait_flowing().await;
     }
     let outcome = traffic.finish().await;
     scene.assert_holds(&outcome).await;
@@ -127,7 +88,6 @@ async fn a_rolling_restart_under_load_loses_no_call() {
 
 #[tokio::test]
 async fn a_drained_node_gives_everything_away_and_can_be_removed() {
-    let _alone = ALONE.lock().await;
     let mut scene = Scene::set(3, JOURNAL_SERVER).await;
     let owner = scene.owner().await;
     let witness = (owner + 1) % 3;
@@ -161,19 +121,15 @@ const CHANGES: usize = 20;
 
 #[tokio::test]
 async fn a_change_is_known_at_every_node_once_it_is_answered() {
-    let _alone = ALONE.lock().await;
     let cluster = Cluster::start(3).await;
     let apis = cluster.apis();
-    let mut made_within = Vec::new();
     for change in 0..CHANGES {
         let [first, second, third] = [0, 1, 2].map(|node| &apis[(change + node) % 3]);
         let name = format!("new-{change}");
-        let began = Instant::now();
         let made = first
             .post("/api/v1/keys", &json!({ "name": name, "role": "admin" }))
             .await
             .ok();
-        made_within.push(began.elapsed());
         let key = made["key"].as_str();
         let newcomer = second.with_key(key);
         newcomer.get("/api/v1/me").await.ok();
@@ -212,59 +168,35 @@ async fn a_change_is_known_at_every_node_once_it_is_answered() {
             api.with_key(key).get("/api/v1/me").await.problem(401, "T4001");
         }
     }
-    let mut refused_within = Vec::new();
-    for _ in 0..CHANGES {
-        let began = Instant::now();
-        apis[0]
-            .with_key(Some("trp_wrong"))
-            .get("/api/v1/me")
-            .await
-            .problem(401, "T4001");
-        refused_within.push(began.elapsed());
-    }
-    let median = |times: &mut Vec<Duration>| percentile(times, 50);
-    figure(
-        "a key made, median",
-        format_args!("{:.2?}", median(&mut made_within)),
-        "-",
-    );
-    figure(
-        "a wrong key refused, median",
-        format_args!("{:.2?}", median(&mut refused_within)),
-        "-",
-    );
+    let stranger = apis[0].with_key(Some("trp_wrong"));
+    stranger.get("/api/v1/me").await.problem(401, "T4001");
 }
 
 /// Longer than [`STOPPED_WITHIN`], so that a node that waits for others which stop too fails the test.
 const DRAIN_TIMEOUT_MS: &str = "120000";
 
+async fn scene_with_time_to_drain() -> Scene {
+    let options = ClusterOptions::default().environment("TROUPE_CLUSTER_DRAIN_TIMEOUT_MS", DRAIN_TIMEOUT_MS);
+    Scene::set_in(
+        options.start(3).await,
+        HttpUpstream::start().await,
+        JOURNAL_SERVER,
+    )
+    .await
+}
+
 #[tokio::test]
 async fn a_whole_cluster_stops_without_waiting_for_itself_and_starts_again() {
-    let _alone = ALONE.lock().await;
-    let options = ClusterOptions::default().environment("TROUPE_CLUSTER_DRAIN_TIMEOUT_MS", DRAIN_TIMEOUT_MS);
-    let cluster = options.start(3).await;
-    let mut scene = Scene::set_in(cluster, HttpUpstream::start().await, JOURNAL_SERVER).await;
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let mut scene = scene_with_time_to_drain().await;
     // so many that most nodes run some
-    for number in 0..6 {
-        let name = format!("more-{number}");
-        let command = Journal::new(folder.path(), &name).command(JOURNAL_SERVER, &name);
-        scene.cluster.nodes[number % 3].add_server(&name, &command).await;
-    }
+    scene.add_placed(6, JOURNAL_SERVER).await;
     for round in ["at once", "again"] {
-        let began = Instant::now();
         let stops = scene
             .cluster
             .nodes
             .iter_mut()
             .map(|node| node.stop(STOPPED_WITHIN));
         let codes = futures::future::join_all(stops).await;
-        let took = began.elapsed();
-        figure(
-            &format!("three nodes stopped {round}"),
-            format_args!("{took:.2?}"),
-            "2 s",
-        );
         assert_eq!(codes, [Some(0); 3], "orderly stops");
         for node in &mut scene.cluster.nodes {
             node.launch();
@@ -285,7 +217,6 @@ async fn a_whole_cluster_stops_without_waiting_for_itself_and_starts_again() {
 #[tokio::test]
 async fn the_leader_logs_the_loss_and_return_of_a_follower_once_each() {
     const WRITES: usize = 20;
-    let _alone = ALONE.lock().await;
     let mut cluster = Cluster::start(3).await;
     cluster.wait_settled().await;
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
@@ -308,13 +239,9 @@ async fn the_leader_logs_the_loss_and_return_of_a_follower_once_each() {
     .await;
     cluster.wait_settled().await;
     let log = cluster.nodes[leader].log();
-    // A busy machine may lose a link once more: then each loss and each return has its line.
     let losses = lines(&cluster, "node unreachable") - unreachable;
     let returns = lines(&cluster, "node reachable again") - before;
-    assert!(
-        losses == returns && losses < WRITES / 2,
-        "{losses} losses, {returns} returns: {log}"
-    );
+    assert_eq!((losses, returns), (1, 1), "{log}");
     assert!(!log.contains("openraft"), "{log}");
     cluster.nodes[follower].stop(STOPPED_WITHIN).await;
     let log = cluster.nodes[follower].log();

@@ -2,11 +2,9 @@
 
 use reqwest::Method;
 use serde_json::{Value, json};
-use troupe_tests::cluster::SETTLED_WITHIN;
+use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Answer, Api, Cluster, ClusterOptions, Node, eventually};
-
-use crate::ALONE;
 
 const HEADER: &str = "troupe-unconfirmed-nodes";
 const OUT_OF_DATE: &str = "T8014";
@@ -92,8 +90,9 @@ async fn every_withdrawal_names_the_nodes_that_have_not_confirmed() {
 
 #[tokio::test]
 async fn a_node_without_a_majority_trusts_its_keys_for_a_bounded_time() {
-    let _alone = ALONE.lock().await;
-    let options = ClusterOptions::default().environment("TROUPE_CLUSTER_ISOLATION_MS_MAX", "10000");
+    // The loss of the majority shows within a lease; the rest is for the calls before the bound.
+    let bound_ms = (STALL_TOLERANCE * 8).as_millis().to_string();
+    let options = ClusterOptions::default().environment("TROUPE_CLUSTER_ISOLATION_MS_MAX", &bound_ms);
     let (mut cluster, upstream) = (options.start(3).await, HttpUpstream::start().await);
     let shop = json!({ "name": "shop", "url": upstream.url });
     cluster.nodes[0].api.post("/api/v1/servers", &shop).await.ok();

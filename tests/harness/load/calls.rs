@@ -4,34 +4,25 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use serde_json::json;
-use tokio_util::sync::CancellationToken;
 
-use super::{ATTEMPT_WITHIN, Account, Attempt, Load};
+use super::{ATTEMPT_WITHIN, Account, Attempt, Load, PAUSE, Pace};
 use crate::api::Api;
 use crate::wire::{self, Session};
-
-/// Between two calls of one caller: a load, not a flood, on a machine with two cores.
-pub const PAUSE: Duration = Duration::from_millis(20);
 
 /// Modern clients that call `echo` of a server over HTTP. Each stays at a node while that answers; an attempt that
 /// fails is made once more at the next node, and only if that fails too the call has failed.
 pub fn modern(apis: &[Api], server: &str, clients: usize) -> Load<Vec<Attempt>> {
     let path = format!("/mcp/servers/{server}");
-    Load::start(clients, |client, stop| {
-        call_with_one_retry(apis.to_vec(), path.clone(), client, stop)
+    Load::start(clients, PAUSE, |client, pace| {
+        call_with_one_retry(apis.to_vec(), path.clone(), client, pace)
     })
 }
 
-async fn call_with_one_retry(
-    apis: Vec<Api>,
-    path: String,
-    client: usize,
-    stop: CancellationToken,
-) -> Vec<Attempt> {
+async fn call_with_one_retry(apis: Vec<Api>, path: String, client: usize, pace: Pace) -> Vec<Attempt> {
     let mut attempts = Vec::new();
     let mut node = client % apis.len();
     for number in 0u64.. {
-        if stop.is_cancelled() {
+        if pace.beat().await.is_none() {
             break;
         }
         let text = format!("{client}-{number}");
@@ -50,10 +41,9 @@ async fn call_with_one_retry(
                 other => Err(format!("asked for {text}, answered {other}")),
             }
         };
-        attempts.push(Attempt::at(first_node, twice).await);
-        tokio::time::sleep(PAUSE).await;
+        attempts.push(pace.attempt(first_node, twice).await);
         // now and then to the next node, so that all are used
-        if number % 20 == 19 {
+        if number % 4 == 3 {
             node = (node + 1) % apis.len();
         }
     }
@@ -66,18 +56,17 @@ pub fn placed(apis: &[Api], server: &str, clients: usize, pause: Duration) -> Lo
     static LOADS: AtomicUsize = AtomicUsize::new(0);
     let load = LOADS.fetch_add(1, Ordering::Relaxed);
     let (apis, path) = (apis.to_vec(), format!("/api/v1/servers/{server}/tools/note/call"));
-    Load::start(clients, move |client, stop| {
+    Load::start(clients, pause, move |client, pace| {
         let (apis, path) = (apis.clone(), path.clone());
         async move {
             let mut attempts = Vec::new();
             for number in client.. {
-                if stop.is_cancelled() {
+                if pace.beat().await.is_none() {
                     break;
                 }
                 let node = number % apis.len();
                 let body = json!({ "arguments": { "text": format!("{load}-{client}-{number}") } });
-                attempts.push(Attempt::at(node, post(&apis[node], &path, &body)).await);
-                tokio::time::sleep(pause).await;
+                attempts.push(pace.attempt(node, post(&apis[node], &path, &body)).await);
             }
             attempts
         }
@@ -101,11 +90,11 @@ async fn post(api: &Api, path: &str, body: &serde_json::Value) -> Result<(), Str
 }
 
 /// Legacy sessions, each begun at another node; then every call goes to the next node, whichever owns the session.
-/// A failed call is made again at once at the node after, as long as the test goes on: only an answer that the session
+/// A failed call is made again at the node after, as long as the test goes on: only an answer that the session
 /// is unknown ends it.
 pub fn sessions(apis: &[Api], server: &str, clients: usize) -> Load<Vec<Attempt>> {
     let path = format!("/mcp/servers/{server}");
-    Load::start(clients, |client, stop| {
+    Load::start(clients, PAUSE, |client, pace| {
         let (apis, path) = (apis.to_vec(), path.clone());
         async move {
             let mut first_node = client;
@@ -113,26 +102,24 @@ pub fn sessions(apis: &[Api], server: &str, clients: usize) -> Load<Vec<Attempt>
             let session = loop {
                 match Session::open(&apis[first_node % apis.len()], &path).await {
                     Ok(session) => break session,
-                    Err(error) => assert!(!stop.is_cancelled(), "no session was opened: {error}"),
+                    Err(error) => assert!(pace.beat().await.is_some(), "no session was opened: {error}"),
                 }
                 first_node += 1;
-                tokio::time::sleep(PAUSE).await;
             };
             let mut attempts = Vec::new();
             for number in client.. {
-                if stop.is_cancelled() {
+                if pace.beat().await.is_none() {
                     break;
                 }
                 let node = number % apis.len();
                 let arguments = json!({ "text": number.to_string() });
                 let call = session.call(&apis[node], "echo", &arguments, ATTEMPT_WITHIN);
-                let attempt = Attempt::at(node, async { call.await.map(drop) }).await;
+                let attempt = pace.attempt(node, async { call.await.map(drop) }).await;
                 let is_forgotten = matches!(&attempt.outcome, Err(reason) if reason.starts_with("404"));
                 attempts.push(attempt);
                 if is_forgotten {
                     break;
                 }
-                tokio::time::sleep(PAUSE).await;
             }
             attempts
         }

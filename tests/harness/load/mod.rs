@@ -8,39 +8,93 @@
 pub mod calls;
 pub mod registry;
 
-use std::collections::BTreeMap;
 use std::future::Future;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-/// An attempt that takes so long hangs. Nodes wait up to 8 s for a new owner, and a busy machine adds to that.
-const ATTEMPT_WITHIN: Duration = Duration::from_secs(30);
+use crate::cluster::SETTLED_WITHIN;
+use crate::wait::eventually;
+
+/// An attempt that takes so long hangs: nodes give up their wait for a new owner much earlier.
+pub const ATTEMPT_WITHIN: Duration = Duration::from_secs(60);
+/// Between two attempts of a client. A request to a debug build takes milliseconds of processor time, and other tests run too.
+pub const PAUSE: Duration = Duration::from_millis(200);
+
+/// The beat of a load. All its clients act on the same beat, so that their requests meet although they are few.
+#[derive(Clone)]
+pub struct Pace {
+    stop: CancellationToken,
+    began: Instant,
+    every: Duration,
+    /// When the latest successful attempt began.
+    succeeded: Arc<Mutex<Option<Instant>>>,
+}
+
+impl Pace {
+    /// Waits for the next beat and returns its number; nothing when the load is stopped.
+    pub async fn beat(&self) -> Option<u32> {
+        let beat = u32::try_from(self.began.elapsed().as_millis() / self.every.as_millis()).ok()? + 1;
+        let due = tokio::time::sleep_until((self.began + self.every * beat).into());
+        self.stop.run_until_cancelled(due).await.map(|()| beat)
+    }
+
+    /// Makes an attempt at this node, and notes when it began and ended.
+    pub async fn attempt(&self, node: usize, work: impl Future<Output = Result<(), String>>) -> Attempt {
+        let began = Instant::now();
+        let outcome = work.await;
+        if outcome.is_ok() {
+            let mut succeeded = self.succeeded.lock().expect("no client panics");
+            *succeeded = (*succeeded).max(Some(began));
+        }
+        Attempt {
+            began,
+            ended: Instant::now(),
+            node,
+            outcome,
+        }
+    }
+}
 
 /// Clients at work until [`Self::finish`].
 pub struct Load<Account> {
-    stop: CancellationToken,
+    pace: Pace,
     clients: Vec<JoinHandle<Account>>,
 }
 
 impl<Account: Send + 'static> Load<Account> {
-    /// Starts so many clients; each is given its number and ends soon after the token says so.
-    pub fn start<Working>(clients: usize, client: impl Fn(usize, CancellationToken) -> Working) -> Self
+    /// Starts so many clients; each is given its number, and ends with the beats.
+    pub fn start<Working>(clients: usize, every: Duration, client: impl Fn(usize, Pace) -> Working) -> Self
     where
         Working: Future<Output = Account> + Send + 'static,
     {
-        let stop = CancellationToken::new();
-        let clients = (0..clients).map(|number| tokio::spawn(client(number, stop.clone())));
+        let pace = Pace {
+            stop: CancellationToken::new(),
+            began: Instant::now(),
+            every,
+            succeeded: Arc::default(),
+        };
+        let clients = (0..clients).map(|number| tokio::spawn(client(number, pace.clone())));
         Self {
             clients: clients.collect(),
-            stop,
+            pace,
         }
+    }
+
+    /// Waits until an attempt has succeeded that began after this call.
+    pub async fn wait_success(&self, what: &str) {
+        let now = Some(Instant::now());
+        eventually(what, SETTLED_WITHIN, async || {
+            (*self.pace.succeeded.lock().expect("no client panics") > now).then_some(())
+        })
+        .await;
     }
 
     /// Stops the clients and answers what each kept.
     pub async fn finish(self) -> Vec<Account> {
-        self.stop.cancel();
+        self.pace.stop.cancel();
         let mut accounts = Vec::new();
         for client in self.clients {
             accounts.push(client.await.expect("a client does not panic"));
@@ -60,18 +114,6 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    /// Makes an attempt at this node, and notes when it began and ended.
-    pub async fn at(node: usize, work: impl Future<Output = Result<(), String>>) -> Self {
-        let began = Instant::now();
-        let outcome = work.await;
-        Self {
-            began,
-            ended: Instant::now(),
-            node,
-            outcome,
-        }
-    }
-
     /// How long it took.
     pub fn length(&self) -> Duration {
         self.ended - self.began
@@ -107,19 +149,6 @@ impl Account {
         failed.collect()
     }
 
-    /// How many failed of each kind: by error code, else by what is said of the connection.
-    pub fn kinds_of_failures(&self) -> BTreeMap<String, usize> {
-        let mut kinds = BTreeMap::new();
-        for reason in self
-            .attempts
-            .iter()
-            .filter_map(|attempt| attempt.outcome.as_ref().err())
-        {
-            *kinds.entry(kind_of_failure(reason)).or_default() += 1;
-        }
-        kinds
-    }
-
     /// The attempts that began between these moments.
     pub fn between(&self, from: Instant, until: Instant) -> Self {
         let within = |attempt: &&Attempt| (from..until).contains(&attempt.began);
@@ -145,15 +174,6 @@ impl Account {
         .collect()
     }
 
-    /// From `moment` to the end of the first success that began after it.
-    pub fn recovered_after(&self, moment: Instant) -> Option<Duration> {
-        let next = self
-            .attempts
-            .iter()
-            .find(|attempt| attempt.began > moment && attempt.outcome.is_ok());
-        next.map(|attempt| attempt.ended - moment)
-    }
-
     /// Panics if nothing was attempted, or anything failed.
     pub fn assert_all_succeeded(&self, what: &str, since: Instant) {
         let failures = self.failures(since);
@@ -164,21 +184,5 @@ impl Account {
             failures.len(),
             self.attempts.len()
         );
-    }
-}
-
-fn kind_of_failure(reason: &str) -> String {
-    let code = reason
-        .match_indices('T')
-        .map(|(at, _)| &reason[at..])
-        .find(|rest| {
-            let digits = rest[1..].bytes().take_while(u8::is_ascii_digit);
-            digits.count() == 4
-        });
-    match code {
-        Some(code) => code[..5].to_owned(),
-        None if reason.contains("onnect") || reason == "NotSent" => "no connection".to_owned(),
-        None if reason == "Lost" || reason.contains("answer") => "connection lost".to_owned(),
-        None => reason.chars().take(60).collect(),
     }
 }

@@ -4,24 +4,21 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
 
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
-use tokio_util::sync::CancellationToken;
 
-use super::{ATTEMPT_WITHIN, Account, Attempt, Load};
+use super::{ATTEMPT_WITHIN, Account, Attempt, Load, PAUSE, Pace};
 use crate::api::Api;
 use crate::history::linear;
 use crate::history::order::{self, Seen};
 use crate::history::server::{Answer, Entry, Question};
 use crate::history::{Outcome, Recorder};
 
-const PAUSE: Duration = Duration::from_millis(25);
 /// Entries that are written at the same time; few, so that writers meet.
-const ENTRIES: u64 = 3;
-/// How long an entry is written before others take its place: a history of bounded length for each.
-const ENTRY_LASTS: Duration = Duration::from_secs(3);
+const ENTRIES: u32 = 3;
+/// For how many beats an entry is written before others take its place: a history of bounded length for each.
+const ENTRY_BEATS: u32 = 60;
 /// Written by one client alone, read by all.
 const WATCHED: &str = "watched";
 /// How the names begin that [`Record::register_more`] registers.
@@ -33,7 +30,6 @@ const LINEARIZABLE_READ: &str = "?consistency=linearizable";
 /// What all clients of the load write down.
 #[derive(Clone)]
 struct Record {
-    began: Instant,
     history: Recorder<Question, Answer>,
     values: Arc<AtomicU64>,
     attempted: Arc<Mutex<BTreeSet<String>>>,
@@ -59,7 +55,6 @@ impl RegistryLoad {
     /// entry, and at each node one that watches.
     pub async fn start(apis: &[Api]) -> Self {
         let record = Record {
-            began: Instant::now(),
             history: Recorder::default(),
             values: Arc::new(AtomicU64::new(1)),
             attempted: Arc::default(),
@@ -73,14 +68,14 @@ impl RegistryLoad {
         let watched = json!({ "name": WATCHED, "command": "true", "enabled": false, "labels": ["v0"] });
         apis[0].post("/api/v1/servers", &watched).await.ok();
         let (apis, shared) = (apis.to_vec(), record.clone());
-        let clients = Load::start(4 + apis.len(), move |client, stop| {
+        let clients = Load::start(4 + apis.len(), PAUSE, move |client, pace| {
             let (apis, record) = (apis.clone(), shared.clone());
             async move {
                 match client {
-                    0 | 1 => record.contend(&apis, client, stop).await,
-                    2 => return record.register_more(&apis, stop).await,
-                    3 => record.change_watched(&apis, stop).await,
-                    watcher => record.watch(&apis[watcher - 4], watcher - 4, stop).await,
+                    0 | 1 => record.contend(&apis, client, pace).await,
+                    2 => return record.register_more(&apis, pace).await,
+                    3 => record.change_watched(&apis, pace).await,
+                    watcher => record.watch(&apis[watcher - 4], watcher - 4, pace).await,
                 }
                 Vec::new()
             }
@@ -88,10 +83,11 @@ impl RegistryLoad {
         Self { record, clients }
     }
 
-    /// How many registrations were acknowledged so far.
-    pub fn acknowledged(&self) -> usize {
-        let acknowledged = self.record.acknowledged.lock().expect("no client panics");
-        acknowledged.len()
+    /// Waits until so many more registrations, one after the other, are acknowledged.
+    pub async fn wait_acknowledged(&self, more: usize) {
+        for _ in 0..more {
+            self.clients.wait_success("an acknowledged registration").await;
+        }
     }
 
     pub async fn finish(self) -> RegistryRecord {
@@ -123,12 +119,6 @@ impl RegistryRecord {
                 .unwrap_or_else(|wrong| panic!("at node-{node}: {wrong}"));
         }
     }
-
-    /// For the report: operations on contended entries, and registrations acknowledged.
-    pub fn counts(&self) -> (usize, usize) {
-        let acknowledged = self.record.acknowledged.lock().expect("no client panics");
-        (self.record.history.operations().len(), acknowledged.len())
-    }
 }
 
 /// The names that begin so, as a node lists them.
@@ -149,16 +139,13 @@ async fn listed(api: &Api, beginnings: &[&str]) -> BTreeSet<String> {
 
 impl Record {
     /// Registers, changes, removes and reads entries that another client uses too, at a node after the other.
-    async fn contend(&self, apis: &[Api], client: usize, stop: CancellationToken) {
+    async fn contend(&self, apis: &[Api], client: usize, pace: Pace) {
         for number in client.. {
-            if stop.is_cancelled() {
-                return;
-            }
-            let age = self.began.elapsed().as_millis() / ENTRY_LASTS.as_millis();
+            let Some(beat) = pace.beat().await else { return };
             let value = self.values.fetch_add(1, Ordering::Relaxed);
-            let key = format!("entry-{age}-{}", value % ENTRIES);
+            let key = format!("entry-{}-{}", beat / ENTRY_BEATS, beat % ENTRIES);
             // a fixed, uneven mix; the two clients are at different places in it
-            let question = match (number * 7 + client * 3) % 10 {
+            let question = match (number * 7 + client * 5) % 10 {
                 0..=2 => Question::Register(value),
                 3..=5 => Question::Change(value),
                 6 => Question::Remove,
@@ -167,15 +154,14 @@ impl Record {
             let pending = self.history.invoke(client, &key, question);
             let outcome = ask(&apis[number % apis.len()], &key, question).await;
             pending.end(outcome);
-            tokio::time::sleep(PAUSE).await;
         }
     }
 
     /// Registers one server after the other, each once, at a node after the other.
-    async fn register_more(&self, apis: &[Api], stop: CancellationToken) -> Vec<Attempt> {
+    async fn register_more(&self, apis: &[Api], pace: Pace) -> Vec<Attempt> {
         let mut attempts = Vec::new();
         for number in 0usize.. {
-            if stop.is_cancelled() {
+            if pace.beat().await.is_none() {
                 break;
             }
             let (name, node) = (format!("{KEPT}{number}"), number % apis.len());
@@ -193,15 +179,14 @@ impl Record {
                     other => Err(format!("{other:?}")),
                 }
             };
-            attempts.push(Attempt::at(node, register).await);
-            tokio::time::sleep(PAUSE).await;
+            attempts.push(pace.attempt(node, register).await);
         }
         attempts
     }
 
-    async fn change_watched(&self, apis: &[Api], stop: CancellationToken) {
+    async fn change_watched(&self, apis: &[Api], pace: Pace) {
         for number in 0usize.. {
-            if stop.is_cancelled() {
+            if pace.beat().await.is_none() {
                 return;
             }
             let body = json!({ "labels": [format!("v{number}")] });
@@ -211,12 +196,11 @@ impl Record {
                     .json(&body),
             )
             .await;
-            tokio::time::sleep(PAUSE).await;
         }
     }
 
-    async fn watch(&self, api: &Api, node: usize, stop: CancellationToken) {
-        while !stop.is_cancelled() {
+    async fn watch(&self, api: &Api, node: usize, pace: Pace) {
+        while pace.beat().await.is_some() {
             let read = api.request(Method::GET, &format!("/api/v1/servers/{WATCHED}"));
             if let Said::Answer(200, detail) = send(read).await {
                 let version = detail["revision"].as_u64().expect("an entry counts its changes");
@@ -226,7 +210,6 @@ impl Record {
                     version,
                 });
             }
-            tokio::time::sleep(PAUSE).await;
         }
     }
 }

@@ -18,52 +18,19 @@ use troupe_protocol::id::{ActorPath, NodeId};
 use host::{Account, Host, StoppedNode};
 
 use crate::identity::{JoinString, NodeRecord};
-use crate::lease::LeaseTiming;
-use crate::link::{LinkSettings, LinksHandle, NodePort, Peer, Service};
-use crate::log::LogSettings;
-use crate::membership::DetectionTiming;
-use crate::{ClusterError, ClusterHandle, ClusterParts, ClusterSettings, start};
+use crate::link::{LinksHandle, NodePort, Peer, Service};
+use crate::timing::unhurried;
+use crate::{ClusterError, ClusterHandle, ClusterParts, start};
 use troupe_runtime::store::{Store, StoreError};
 use troupe_runtime::testkit::PATIENCE;
 pub use troupe_runtime::testkit::soon;
 use troupe_runtime::{Deadline, Root, SupervisorSpec, System, SystemConfig};
 
-/// How many addresses there are.
-pub const KEYS: usize = 24;
+/// How many addresses there are. Node IDs are random: one of four nodes owns none in one of 100 million runs.
+pub const KEYS: usize = 64;
 
 pub fn address(key: usize) -> Address {
     Address::new(EntityKind::Conversation, format!("k{key}"))
-}
-
-/// Three times the times of a real node, so that a machine that is busy for a second causes no failure. End-to-end tests
-/// measure the real times.
-fn unhurried() -> ClusterSettings {
-    ClusterSettings {
-        link: LinkSettings {
-            silence_ms_max: 1_500,
-            ..LinkSettings::default()
-        },
-        log: LogSettings {
-            heartbeat_ms: 300,
-            election_min_ms: 900,
-            election_max_ms: 1_800,
-            leaderless_ms_max: 7_500,
-            ..LogSettings::default()
-        },
-        lease: LeaseTiming {
-            lasts: Duration::from_millis(3_300),
-            renew_every: Duration::from_millis(700),
-            round_serves: Duration::from_millis(120),
-            silence_before_election: Duration::from_millis(1_800),
-            ..LeaseTiming::default()
-        },
-        detection: DetectionTiming {
-            silent_after: Duration::from_millis(2_700),
-            silent_after_link_end: Duration::from_millis(1_000),
-            deaf_after: Duration::from_millis(4_500),
-            ..DetectionTiming::default()
-        },
-    }
 }
 
 /// Waits until a condition holds, and returns the time that this took.
@@ -73,7 +40,7 @@ pub async fn wait_until(holds: impl Fn() -> bool) -> Option<Duration> {
         if holds() {
             return Some(began.elapsed());
         }
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        tokio::time::sleep(Duration::from_millis(20)).await;
     }
     None
 }
@@ -333,7 +300,7 @@ impl Bed {
                         Ok(_) => answered.fetch_add(1, Ordering::Relaxed),
                         Err(_) => failed.fetch_add(1, Ordering::Relaxed),
                     };
-                    tokio::time::sleep(Duration::from_millis(3)).await;
+                    tokio::time::sleep(Duration::from_millis(20)).await;
                 }
             });
             load
@@ -353,10 +320,19 @@ impl Load {
         self.failed.load(Ordering::Relaxed)
     }
 
-    /// How many questions were answered.
-    pub async fn stop(mut self) -> u64 {
+    /// Waits until so many more questions are answered.
+    pub async fn await_answers(&self, more: u64) {
+        let answered = || self.answered.load(Ordering::Relaxed);
+        let wanted = answered() + more;
+        assert!(
+            wait_until(|| answered() >= wanted).await.is_some(),
+            "{}",
+            answered()
+        );
+    }
+
+    pub async fn stop(mut self) {
         self.is_over.store(true, Ordering::Relaxed);
         while self.tasks.join_next().await.is_some() {}
-        self.answered.load(Ordering::Relaxed)
     }
 }

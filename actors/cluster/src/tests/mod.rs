@@ -15,6 +15,7 @@ use troupe_protocol::id::NodeId;
 
 use super::identity::{Applicant, EnrolDesk, JoinString, KeyFingerprint, TokenHash};
 use super::link::Peer;
+use super::timing::unhurried;
 use super::{ActorLocation, ClusterError};
 use bed::{Bed, KEYS, soon, wait_until};
 use troupe_runtime::Deadline;
@@ -22,10 +23,8 @@ use troupe_runtime::Deadline;
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn a_node_alone_is_a_cluster_of_one_at_once_and_again_after_a_restart() {
     let mut bed = Bed::default();
-    let began = Instant::now();
     bed.found("alpha").await;
     assert!(bed.node(0).cluster.ready(soon()).await);
-    let ready_after = began.elapsed();
     assert_eq!(bed.ask(0, 0, soon()).await.unwrap(), bed.node(0).id());
     let status = bed.node(0).cluster.status().await;
     assert!(status.has_quorum);
@@ -35,10 +34,8 @@ async fn a_node_alone_is_a_cluster_of_one_at_once_and_again_after_a_restart() {
     assert!(status.members[0].is_leader && status.members[0].is_self);
 
     bed.stop(0).await;
-    let began = Instant::now();
     bed.restart(0).await;
     assert!(bed.node(0).cluster.ready(soon()).await);
-    println!("ready after {ready_after:?}, again after {:?}", began.elapsed());
     assert_eq!(bed.ask(0, 1, soon()).await.unwrap(), bed.node(0).id());
     let (cluster, id) = (bed.node(0).cluster.clone(), bed.node(0).id());
     // The announcement of its start is in the log a moment later.
@@ -54,6 +51,8 @@ async fn three_nodes_share_the_addresses_and_each_finds_all() {
     bed.join("beta").await;
     bed.join("gamma").await;
     bed.await_up(3).await;
+    bed.await_voters(3).await;
+    let lapses = bed.lapses();
     for key in 0..KEYS {
         let owner = bed.ask(0, key, soon()).await.unwrap();
         for node in 1..3 {
@@ -64,24 +63,11 @@ async fn three_nodes_share_the_addresses_and_each_finds_all() {
             );
         }
     }
-    let mut periods = 0;
-    loop {
-        let before = bed.lapses();
-        bed.settle_in().await;
-        let counts: Vec<u32> = (0..3)
-            .map(|node| bed.node(node).cluster.placed().total())
-            .collect();
-        tokio::time::sleep(Duration::from_secs(4)).await;
-        if bed.lapses() == before {
-            assert_eq!(counts.iter().sum::<u32>() as usize, KEYS, "{counts:?}");
-            assert!(counts.iter().all(|count| *count > 0), "{counts:?}");
-            break;
-        }
-        // Other work on the machine may delay a renewal.
-        periods += 1;
-        assert!(periods < 5, "leases expire while nothing happens");
-        bed.await_up(3).await;
-    }
+    let counts = [0, 1, 2].map(|node| bed.node(node).cluster.placed().total());
+    assert_eq!(counts.iter().sum::<u32>() as usize, KEYS, "{counts:?}");
+    assert!(counts.iter().all(|count| *count > 0), "{counts:?}");
+    tokio::time::sleep(unhurried().lease.lasts).await;
+    assert_eq!(bed.lapses(), lapses, "leases expire while nothing happens");
     bed.end().await;
     bed.account.check();
 }
@@ -102,7 +88,6 @@ async fn addresses_of_a_lost_node_move_and_never_have_two_owners() {
         let lost = bed.leader_or_follower(!follower).await;
         let its_key = bed.key_of(lost).await;
         let asker = (lost + 1) % 3;
-        let cut_at = Instant::now();
         bed.isolate(lost);
         let account = bed.account.clone();
         let lost_id = bed.node(lost).id();
@@ -111,8 +96,6 @@ async fn addresses_of_a_lost_node_move_and_never_have_two_owners() {
             Ok(answer) => answer,
             Err(error) => panic!("{error}\n{}", bed.describe().await),
         };
-        let answered_after = cut_at.elapsed();
-        println!("cut off: stopped after {stopped:?}, others answered after {answered_after:?}");
         assert_ne!(answer, lost_id);
         assert!(stopped.is_some(), "it still acts");
         let error = bed.ask(lost, its_key, soon()).await.unwrap_err();
@@ -145,8 +128,8 @@ async fn addresses_of_a_lost_node_move_and_never_have_two_owners() {
             "its address stays elsewhere"
         );
     }
-    let answered = load.stop().await;
-    assert!(answered > 200, "{answered}");
+    load.await_answers(200).await;
+    load.stop().await;
     bed.end().await;
     bed.account.check();
 }
@@ -160,26 +143,18 @@ async fn a_new_member_takes_its_share_and_a_drained_member_gives_all_away() {
     bed.await_up(3).await;
     let load = bed.load();
     bed.settle_in().await;
-    let lapses = bed.lapses();
-    let joined_at = Instant::now();
     bed.join("delta").await;
     let newcomer = bed.node(3).cluster.clone();
     let has_share = wait_until(|| newcomer.placed().total() > 0).await;
-    println!(
-        "the newcomer has its share {:?} after it began to join",
-        joined_at.elapsed()
-    );
-    assert!(has_share.is_some(), "no share after {:?}", joined_at.elapsed());
+    assert!(has_share.is_some(), "{}", bed.describe().await);
     bed.await_up(4).await;
     bed.settle_in().await;
 
     let drained = bed.node(1).id();
-    // Node IDs are random, so a node may own no key. A node that loses its lease stops its actors.
-    let is_idle = bed.node(1).cluster.placed().total() == 0;
     bed.node(2).cluster.drain(drained, soon()).await.unwrap();
     assert_eq!(bed.node(1).cluster.placed().total(), 0);
     assert!(
-        bed.account.finished_with(drained) > 0 || is_idle || bed.lapses() > lapses,
+        bed.account.finished_with(drained) > 0,
         "running work finishes before the actors move"
     );
     assert_eq!(
@@ -191,14 +166,12 @@ async fn a_new_member_takes_its_share_and_a_drained_member_gives_all_away() {
         assert_ne!(bed.ask(1, key, soon()).await.unwrap(), drained);
     }
     let failures = load.failures();
-    let has_lapsed = bed.lapses() > lapses;
     bed.node(2).cluster.undrain(drained, soon()).await.unwrap();
     bed.settle_in().await;
     load.stop().await;
-    // A node that lost its lease on a busy machine refuses questions.
-    assert!(
-        failures == 0 || has_lapsed,
-        "{failures} questions failed while addresses moved between living members"
+    assert_eq!(
+        failures, 0,
+        "questions failed while addresses moved between living members"
     );
     // The node may still work on actors that it has given away.
     bed.account.linger(Duration::from_millis(500));
@@ -339,8 +312,9 @@ async fn a_voter_stays_while_its_removal_would_cost_the_majority() {
     let cluster = bed.node(leader).cluster.clone();
     let is_down = || cluster.membership().members[&lost_id].state == MemberState::Down;
     assert!(wait_until(is_down).await.is_some());
-    // Until then it might come to be done without.
-    let a_while = Deadline::within(Duration::from_secs(20));
+    cluster.drain(unwanted_id, soon()).await.unwrap();
+    // The removal waits until its deadline for the lost voter to return.
+    let a_while = Deadline::within(unhurried().stall_tolerance * 3);
     let refused = cluster.remove(unwanted_id, a_while).await.unwrap_err();
     assert!(refused.to_string().contains("must keep its vote"), "{refused}");
     cluster.invite(soon()).await.unwrap();

@@ -26,11 +26,15 @@ pub fn id(number: u128) -> NodeId {
     NodeId::from_ulid(Ulid(number))
 }
 
-/// A longer silence than real links bear, so that a machine that is busy for a second closes no link.
 pub fn unhurried() -> LinkSettings {
+    crate::timing::unhurried().link
+}
+
+/// No silence ends such a link.
+pub fn patient() -> LinkSettings {
     LinkSettings {
-        silence_ms_max: 2_000,
-        ..LinkSettings::default()
+        silence_ms_max: 3_600_000,
+        ..unhurried()
     }
 }
 

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::task::JoinSet;
-use tokio::time::Instant;
 
-use super::bed::{Bed, Node, Wire, id, unhurried, within_s};
+use super::bed::{Bed, Node, Wire, id, patient, within_s};
 use crate::link::*;
 use troupe_runtime::Deadline;
 use troupe_runtime::testkit::{PATIENCE, eventually};
@@ -18,10 +17,7 @@ fn in_flight(node: &Node) -> u64 {
 #[tokio::test]
 async fn the_window_bounds_the_bytes_for_a_stalled_peer() {
     let bed = Bed::new();
-    let patient = LinkSettings {
-        silence_ms_max: 60_000,
-        ..unhurried()
-    };
+    let patient = patient();
     let one = bed.start(1, 1, "127.0.0.1:0", patient.clone()).await;
     let two = bed.start(2, 1, "127.0.0.1:0", patient.clone()).await;
     let wire = Wire::to(&two.address).await;
@@ -57,56 +53,30 @@ async fn the_window_bounds_the_bytes_for_a_stalled_peer() {
     eventually(PATIENCE, small_rest).await.unwrap();
 }
 
-async fn median_of_asks(node: &Node, count: usize) -> Duration {
-    let mut times = Vec::new();
-    for _ in 0..count {
-        let began = Instant::now();
-        node.ask(2, "hello").await.unwrap();
-        times.push(began.elapsed());
-    }
-    times.sort();
-    times[times.len() / 2]
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+/// On one thread, other work on the machine does not change the order of the answers.
+#[tokio::test]
 async fn a_small_request_overtakes_large_ones() {
-    /// Other work on the machine disturbs the comparison: one of a few must succeed.
-    const ATTEMPTS_MAX: usize = 5;
+    const LARGE: usize = 64;
     let bed = Bed::new();
     let (one, _two) = bed.pair().await;
-    let mut measured = Vec::new();
-    while measured.len() < ATTEMPTS_MAX {
-        let (small, all) = small_beside_bulk(&one).await;
-        // Behind the bulk it would take about as long as all of it; `troupe bench cluster` measures the real times.
-        if small < all / 8 {
-            return;
-        }
-        measured.push((small, all));
-    }
-    panic!("a small request beside large ones, and all of them: {measured:?}");
-}
-
-/// The time of a small request beside many large ones, and the time of all.
-async fn small_beside_bulk(one: &Node) -> (Duration, Duration) {
     let mut bulk = JoinSet::new();
-    let began = Instant::now();
-    for _ in 0..64 {
+    for _ in 0..LARGE {
         let links = one.links.clone();
-        bulk.spawn(async move {
-            let request = Bytes::from(vec![b'x'; 256 * 1024]);
-            links
-                .ask(id(2), Service::Bench, request, within_s(120))
-                .await
-                .unwrap()
-                .len()
-        });
+        let request = Bytes::from(vec![b'x'; 256 * 1024]);
+        bulk.spawn(async move { links.ask(id(2), Service::Bench, request, within_s(120)).await });
     }
-    tokio::time::sleep(Duration::from_millis(20)).await;
-    let small = median_of_asks(one, 5).await;
-    while let Some(bytes) = bulk.join_next().await {
-        assert_eq!(bytes.unwrap(), 256 * 1024);
+    bulk.join_next().await.unwrap().unwrap().unwrap();
+    one.ask(2, "hello").await.unwrap();
+    let ahead: Vec<_> = std::iter::from_fn(|| bulk.try_join_next()).collect();
+    assert!(
+        ahead.len() < LARGE / 8,
+        "{} large requests went first",
+        ahead.len()
+    );
+    let ahead = ahead.into_iter().map(Result::unwrap);
+    for answer in ahead.chain(bulk.join_all().await) {
+        assert_eq!(answer.unwrap().len(), 256 * 1024);
     }
-    (small, began.elapsed())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::Barrier;
 use troupe_protocol::cluster::LinkState;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::SpanId;
@@ -250,7 +251,8 @@ async fn nodes_open_http_streams_to_each_other() {
 /// Takes the token it knows, after a while.
 struct Desk {
     token: TokenHash,
-    takes: Duration,
+    /// Passed when the decision begins, and again before it ends.
+    steps: Arc<Barrier>,
 }
 
 impl EnrolDesk for Desk {
@@ -260,9 +262,10 @@ impl EnrolDesk for Desk {
         _: KeyFingerprint,
         _: Applicant,
     ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
-        let (is_known, takes) = (token == self.token, self.takes);
+        let (is_known, steps) = (token == self.token, Arc::clone(&self.steps));
         Box::pin(async move {
-            tokio::time::sleep(takes).await;
+            steps.wait().await;
+            steps.wait().await;
             is_known.then(EnrolGrant::default).ok_or(Refusal {
                 code: Code::JoinRefused,
                 detail: "unknown token".to_owned(),
@@ -301,17 +304,23 @@ async fn a_newcomer_tries_the_next_member_despite_other_connections() {
             INVITATION_VALID_FOR,
         )
         .unwrap();
-    let takes = Duration::from_secs(1);
-    member.links.enrol_with(Arc::new(Desk { token, takes }));
+    let steps = Arc::new(Barrier::new(2));
+    member.links.enrol_with(Arc::new(Desk {
+        token,
+        steps: Arc::clone(&steps),
+    }));
     let data = tempfile::tempdir().unwrap();
     let applicant = newcomer();
     let enrolling = ClusterIdentity::enrol(data.path(), &applicant, &join);
     let strangers = async {
-        tokio::time::sleep(takes / 2).await;
+        steps.wait().await;
         let mut connections = Vec::new();
         for _ in 0..300 {
             connections.push(tokio::net::TcpStream::connect(&member.address).await.unwrap());
         }
+        // The member closes the oldest connection when it has too many.
+        let _ = connections[0].readable().await;
+        steps.wait().await;
         connections
     };
     let (enrolled, _connections) = tokio::join!(enrolling, strangers);
@@ -332,7 +341,7 @@ async fn a_newcomer_joins_over_the_node_port() {
         .unwrap();
     one.links.enrol_with(Arc::new(Desk {
         token: hash,
-        takes: Duration::ZERO,
+        steps: Arc::new(Barrier::new(1)),
     }));
     let data = tempfile::tempdir().unwrap();
     let (identity, _) = ClusterIdentity::enrol(data.path(), &newcomer(), &join)

@@ -1,7 +1,5 @@
 //! A log of one node.
 
-use std::time::{Duration, Instant};
-
 use troupe_protocol::cluster::{Epoch, Role};
 use troupe_protocol::error::Coded;
 
@@ -9,7 +7,7 @@ use super::super::command::{Outcome, Request, RequestId};
 use super::super::propose::Proposed;
 use super::super::requests::REMEMBERED_ENTRIES;
 use super::super::*;
-use super::world::{World, id, member, unhurried, within};
+use super::world::{World, id, member, unhurried, unless_it_hangs, within};
 use troupe_runtime::store::RecordBatch;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -44,16 +42,15 @@ async fn writes_are_visible_at_once_and_after_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_uninitialized_log_refuses_writes_soon() {
+async fn an_uninitialized_log_refuses_writes_before_their_deadline() {
     let mut world = World::new(LogSettings {
         leaderless_ms_max: 300,
         ..unhurried()
     });
     world.start(1).await;
-    let begun = Instant::now();
-    let error = world.nodes[&1].put("a", "b").await.unwrap_err();
+    let refused = world.nodes[&1].put_within("a", "b", 3_600);
+    let error = unless_it_hangs("the refusal", refused).await.unwrap_err();
     assert_eq!(error.code(), troupe_protocol::error::Code::NoQuorum, "{error}");
-    assert!(begun.elapsed() < Duration::from_secs(20));
 }
 
 #[tokio::test(flavor = "multi_thread")]

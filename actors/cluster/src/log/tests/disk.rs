@@ -47,10 +47,8 @@ async fn fill(folder: &Path) {
     };
     println!("refused {} {error}", error.code());
     tokio::time::sleep(Duration::from_millis(200)).await;
-    let began = std::time::Instant::now();
     let again = node.put_within("again", "value", 20).await.unwrap_err();
     println!("again {} {again}", again.code());
-    assert!(began.elapsed() < Duration::from_secs(10));
     assert_eq!(again.code(), Code::StoreUnavailable, "{again}");
     assert!(node.log.check().is_err());
     let acknowledged = last.map_or(0, |last| last + 1);

@@ -20,10 +20,8 @@ async fn a_dead_leader_is_replaced_without_loss_of_acknowledged_writes() {
         let key = format!("before-{round}");
         world.nodes[&leader].put_eventually(&key, "value").await;
         world.stop(leader).await;
-        let died = Instant::now();
         let other = world.nodes.values().next().unwrap();
         other.put_eventually(&format!("after-{round}"), "value").await;
-        println!("kill to next write: {:?}", died.elapsed());
         assert_eq!(other.get(&key).as_deref(), Some("value"));
         world.start(leader).await;
         world.settled().await;
@@ -31,18 +29,17 @@ async fn a_dead_leader_is_replaced_without_loss_of_acknowledged_writes() {
     assert_eq!(world.same_everywhere().await.len(), 8);
 }
 
-/// Returns once the node refuses a write within seconds, because it knows that it has no majority.
+/// Waits until the node knows that it has no majority. From then on, a write is refused before its deadline.
 async fn refuses_soon(node: &Node) {
     let until = Instant::now() + PATIENCE;
     loop {
-        let begun = Instant::now();
-        let error = node.put_within("minority", "value", 10).await.unwrap_err();
-        let took = begun.elapsed();
-        if took < Duration::from_secs(8) && matches!(error, LogError::NoQuorum { .. }) {
-            return;
+        match node.put_within("minority", "value", 10).await.unwrap_err() {
+            LogError::NoQuorum { .. } => break,
+            error => assert!(Instant::now() < until, "{error}"),
         }
-        assert!(begun < until, "after {took:?}: {error}");
     }
+    let refused = unless_it_hangs("the refusal", node.put_within("minority", "value", 3_600));
+    refused.await.unwrap_err();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -138,6 +135,7 @@ async fn nothing_acknowledged_is_lost_and_nothing_happens_twice() {
                         match log.write(Command::Records(batch), deadline).await {
                             Ok(written) => {
                                 acknowledged.lock().insert(key, written.index);
+                                tokio::time::sleep(Duration::from_millis(20)).await;
                             }
                             Err(LogError::OutcomeUnknown { .. }) => {
                                 unknown.fetch_add(1, Ordering::Relaxed);
@@ -152,11 +150,13 @@ async fn nothing_acknowledged_is_lost_and_nothing_happens_twice() {
                 });
             }
         }
+        let wanted = acknowledged.lock().len() + 20;
         world.network.lock().delay_ms_max = fastrand::u64(0..10);
         world.network.lock().loss = [0.0, 0.02][fastrand::usize(0..2)];
         world.network.lock().silent = fastrand::bool();
         let victim = fastrand::u128(1..=3);
         let others: Vec<u128> = (1..=3).filter(|number| *number != victim).collect();
+        eventually("writes are acknowledged", || acknowledged.lock().len() >= wanted).await;
         tokio::time::sleep(Duration::from_millis(fastrand::u64(200..800))).await;
         if fastrand::bool() {
             world.cut(&[victim], &others);
@@ -187,11 +187,6 @@ async fn nothing_acknowledged_is_lost_and_nothing_happens_twice() {
     for key in refused.lock().iter() {
         assert!(!all.contains_key(key), "{key} was refused and is present");
     }
-    assert!(
-        acknowledged.len() > 20,
-        "only {} writes were acknowledged",
-        acknowledged.len()
-    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -7,7 +7,6 @@ use troupe_protocol::cluster::{MemberState, Role};
 use super::super::*;
 use super::world::{World, eventually, id, unhurried, within};
 use troupe_runtime::Deadline;
-use troupe_runtime::testkit::PATIENCE;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn writes_are_possible_at_every_node_and_seen_at_all() {
@@ -180,29 +179,26 @@ async fn the_leader_can_be_demoted_and_removed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_idle_cluster_sends_few_messages() {
     const SECONDS: u64 = 4;
-    /// A busy machine causes elections, which take messages too: one quiet period is enough.
-    const PERIODS_MAX: usize = 5;
-    let world = World::of(10, LogSettings::default()).await;
+    let settings = LogSettings {
+        heartbeat_ms: LogSettings::default().heartbeat_ms,
+        ..unhurried()
+    };
+    let world = World::of(10, settings).await;
     let sent = || {
         let network = world.network.lock();
         (network.messages, network.bytes)
     };
-    let mut periods = Vec::new();
-    while periods.len() < PERIODS_MAX {
-        let before = sent();
-        tokio::time::sleep(Duration::from_secs(SECONDS)).await;
-        let after = sent();
-        let (messages, bytes) = ((after.0 - before.0) / SECONDS, (after.1 - before.1) / SECONDS);
-        println!("10 idle nodes: {messages} messages/s, {bytes} B/s in total");
-        if messages < 100 && bytes < 4_000 {
-            let leader = world.leader().await;
-            let confirmed = world.nodes[&leader].log.confirm_leadership(within(60));
-            confirmed.await.unwrap();
-            return;
-        }
-        periods.push((messages, bytes));
-    }
-    panic!("messages/s and B/s in each period: {periods:?}");
+    let (began, before) = (std::time::Instant::now(), sent());
+    tokio::time::sleep(Duration::from_secs(SECONDS)).await;
+    let (after, seconds) = (sent(), began.elapsed().as_secs());
+    let (messages, bytes) = ((after.0 - before.0) / seconds, (after.1 - before.1) / seconds);
+    assert!(
+        messages < 100 && bytes < 4_000,
+        "{messages} messages/s, {bytes} B/s"
+    );
+    let leader = world.leader().await;
+    let confirmed = world.nodes[&leader].log.confirm_leadership(within(60));
+    confirmed.await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -211,13 +207,7 @@ async fn a_leader_steps_down_while_clients_write() {
     let leader = world.leader().await;
     let other = *world.nodes.keys().find(|number| **number != leader).unwrap();
     let term = world.nodes[&leader].log.status().term;
-    let began = std::time::Instant::now();
-    let stepped = async {
-        // On a busy machine the election may take longer than the leader waits for it.
-        while let Err(error) = world.nodes[&leader].log.step_down(within(60)).await {
-            assert!(began.elapsed() < PATIENCE, "{error}");
-        }
-    };
+    let stepped = async { world.nodes[&leader].log.step_down(within(60)).await.unwrap() };
     let writes = async {
         for number in 0..20 {
             for node in [leader, other] {
@@ -228,7 +218,6 @@ async fn a_leader_steps_down_while_clients_write() {
         }
     };
     tokio::join!(stepped, writes);
-    println!("stepped down and 40 writes: {:?}", began.elapsed());
     assert!(world.nodes[&leader].log.status().term > term, "no election");
     assert_eq!(world.same_everywhere().await.len(), 40);
 }

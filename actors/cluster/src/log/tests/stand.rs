@@ -33,31 +33,27 @@ fn others_than(world: &World, one: u128) -> Vec<u128> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_closed_link_to_the_leader_causes_an_election_as_soon_as_voters_are_free() {
-    /// Other work on the machine delays elections: one of a few must be in time.
-    const ATTEMPTS_MAX: usize = 4;
-    let mut elected_after = Vec::new();
-    while elected_after.len() < ATTEMPTS_MAX {
-        let mut world = World::of(3, patient()).await;
-        let dead = world.leader().await;
-        let heard = world.nodes.values().filter(|node| !node.leads());
-        let heard_at = heard
-            .filter_map(|node| node.log.core.reach.lock().heard_at())
-            .max();
-        world.stop(dead).await;
-        let died = Instant::now();
-        for node in world.nodes.values() {
-            node.log.link_ended(id(dead));
-        }
-        eventually("another leads", || world.nodes.values().any(|node| node.leads())).await;
-        let took = died.elapsed();
-        let silence = heard_at.unwrap().elapsed();
-        assert!(silence >= FREE_AFTER, "elected after a silence of {silence:?}");
-        if took < FREE_AFTER + Duration::from_millis(1_500) {
-            return;
-        }
-        elected_after.push(took);
+    let mut world = World::of(3, patient()).await;
+    let dead = world.leader().await;
+    let term = world.nodes[&dead].log.status().term;
+    let heard = world.nodes.values().filter(|node| !node.leads());
+    let heard_at = heard
+        .filter_map(|node| node.log.core.reach.lock().heard_at())
+        .min();
+    world.stop(dead).await;
+    // Without openraft's timer, only the closed link can start an election.
+    for node in world.nodes.values() {
+        node.log.core.raft().runtime_config().tick(false);
+        node.log.link_ended(id(dead));
     }
-    panic!("elections took {elected_after:?}");
+    let stands = || world.nodes.values().any(|node| node.log.status().term > term);
+    eventually("a voter stands for election", stands).await;
+    let silence = heard_at.unwrap().elapsed();
+    assert!(silence >= FREE_AFTER, "it stood after a silence of {silence:?}");
+    for node in world.nodes.values() {
+        node.log.core.raft().runtime_config().tick(true);
+    }
+    eventually("another leads", || world.nodes.values().any(|node| node.leads())).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

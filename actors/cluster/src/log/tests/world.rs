@@ -44,15 +44,8 @@ pub fn member(number: u128) -> Member {
     }
 }
 
-/// Longer times than those of a node, so that a machine that is busy for a second causes no election.
 pub fn unhurried() -> LogSettings {
-    LogSettings {
-        heartbeat_ms: 300,
-        election_min_ms: 900,
-        election_max_ms: 1_800,
-        leaderless_ms_max: 7_500,
-        ..LogSettings::default()
-    }
+    crate::timing::unhurried().log
 }
 
 pub struct Node {
