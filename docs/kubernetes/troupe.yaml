@@ -1,17 +1,6 @@
 # Rendered from the Helm chart in docs/kubernetes/troupe with its default values. docs/kubernetes.md explains how to install it.
 # Written by .ci/package/manifests --write
 ---
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: troupe
-  labels:
-    app.kubernetes.io/name: troupe
-    app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
-data:
-  cluster.toml: ""
----
 # Maintenance stops one node at a time, so that a majority stays.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -37,6 +26,17 @@ metadata:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
     app.kubernetes.io/version: "0.3.0"
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: troupe
+  labels:
+    app.kubernetes.io/name: troupe
+    app.kubernetes.io/instance: troupe
+    app.kubernetes.io/version: "0.3.0"
+data:
+  cluster.toml: ""
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

@@ -13,6 +13,7 @@ const IPV4: [u8; 2] = [0, 1];
 
 /// Ends when it is dropped.
 pub struct DnsServer {
+    pub address: SocketAddr,
     addresses: Arc<Mutex<Vec<Ipv4Addr>>>,
     serving: JoinHandle<()>,
 }
@@ -20,8 +21,14 @@ pub struct DnsServer {
 impl DnsServer {
     /// Answers at port 53 of this address. Until addresses are set, no name exists.
     pub async fn start(address: IpAddr) -> Self {
-        let socket = UdpSocket::bind(SocketAddr::new(address, PORT)).await;
-        let socket = socket.expect("port 53, which a test may use in a network of its own");
+        Self::start_at(SocketAddr::new(address, PORT)).await
+    }
+
+    /// Answers at any port; 0 is a free one.
+    pub async fn start_at(address: SocketAddr) -> Self {
+        let socket = UdpSocket::bind(address).await;
+        let socket = socket.expect("the port; a test may use port 53 in a network of its own");
+        let address = socket.local_addr().expect("its address");
         let addresses = Arc::new(Mutex::new(Vec::new()));
         let known = Arc::clone(&addresses);
         let serving = tokio::spawn(async move {
@@ -33,7 +40,11 @@ impl DnsServer {
                 }
             }
         });
-        Self { addresses, serving }
+        Self {
+            address,
+            addresses,
+            serving,
+        }
     }
 
     /// From now on, each name has these addresses.

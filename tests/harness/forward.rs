@@ -17,7 +17,11 @@ impl Forward {
     /// Listens at `from`, which must be free, and forwards each connection to `to`.
     pub async fn start(from: &str, to: &str) -> Self {
         let listener = TcpListener::bind(from).await;
-        let listener = listener.unwrap_or_else(|error| panic!("{from}: {error}"));
+        Self::of(listener.unwrap_or_else(|error| panic!("{from}: {error}")), to)
+    }
+
+    /// Forwards each connection of this listener to `to`, first those that wait already.
+    pub fn of(listener: TcpListener, to: &str) -> Self {
         let connections = Arc::new(AtomicUsize::new(0));
         let (counted, to) = (Arc::clone(&connections), to.to_owned());
         let serving = tokio::spawn(async move {

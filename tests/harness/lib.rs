@@ -17,7 +17,7 @@
 //! - [`load`]: clients that write, read and call while things happen, and keep account of it
 //! - [`mcp`]: MCP clients of both eras (rmcp); [`wire`]: the same by hand, each message to a node of choice
 //! - [`nginx`]: a reverse proxy, [`prometheus`]: metrics and alerts, both configured as the documentation shows;
-//!   [`collector`]: a stand-in for an OpenTelemetry collector; [`openbao`]: a server with secrets
+//!   [`collector`]: a stand-in for an OpenTelemetry collector; [`vault`]: a server with secrets
 //! - [`parts`]: the real MCP servers, the model and the data that tests use, and when they may be skipped
 //! - [`journal`], [`upstream`]: servers of the harness's own: one that writes down its life, one that outlives nodes;
 //!   [`server`]: programs of others; [`issue_tracker`]: a stand-in for a service at which each person has an account
@@ -49,7 +49,6 @@ pub mod mcp;
 pub mod network;
 pub mod nginx;
 pub mod node;
-pub mod openbao;
 pub mod parts;
 pub mod process;
 pub mod prometheus;
@@ -58,6 +57,7 @@ pub mod scene;
 pub mod server;
 pub mod stage;
 pub mod upstream;
+pub mod vault;
 pub mod wait;
 pub mod wire;
 

@@ -18,21 +18,25 @@ fn cache() -> PathBuf {
     tests_folder().join(".cache")
 }
 
+fn note(part: &str) -> PathBuf {
+    cache().join("skipped").join(part)
+}
+
 /// The path of a fetched file, or `None` after saying that the calling test is skipped.
 fn fetched(part: &str, relative: &str) -> Option<PathBuf> {
     let path = cache().join(relative);
-    if path.exists() {
+    // Files of a skipped part may be there, from another part or an earlier version.
+    if path.exists() && !note(part).exists() {
         return Some(path);
     }
-    leave_out(part, &format!("{} is missing", path.display()));
+    leave_out(part, &format!("{} is not set up", path.display()));
     None
 }
 
 /// Says that the calling test is left out for want of this part, which `tests/setup` has noted; panics if it has not, and
 /// in CI.
 pub(crate) fn leave_out(part: &str, missing: &str) {
-    let note = std::fs::read_to_string(cache().join("skipped").join(part));
-    match note {
+    match std::fs::read_to_string(note(part)) {
         Ok(reason) if !is_ci() => skipped(&format!("{part}: {}", reason.trim())),
         _ => panic!("{missing}: run tests/setup {part}"),
     }
@@ -251,6 +255,7 @@ pub fn kubernetes_manifests() -> Option<CommandLine> {
         .join("../.ci/package/manifests")
         .display()
         .to_string();
+    fetched("kubernetes", "helm/bin/helm")?;
     command("kubernetes", "kubernetes/bin/python", &["-B", &script])
 }
 
@@ -339,10 +344,9 @@ pub fn grpc_shop_proto() -> PathBuf {
     tests_folder().join("servers/grpc/shop.proto")
 }
 
-/// An OpenBao server at this address, in memory, which writes its certificates into the folder; see
-/// [`openbao`](crate::openbao).
-pub fn openbao(address: SocketAddr, certificates: &Path) -> Option<CommandLine> {
-    let token = format!("-dev-root-token-id={}", crate::openbao::ROOT_TOKEN);
+/// A Vault server at this address, in memory, which writes its certificates into the folder; see [`vault`](crate::vault).
+pub fn vault(address: SocketAddr, certificates: &Path) -> Option<CommandLine> {
+    let token = format!("-dev-root-token-id={}", crate::vault::ROOT_TOKEN);
     let listen = format!("-dev-listen-address={address}");
     let folder = format!("-dev-tls-cert-dir={}", certificates.display());
     let arguments = [
@@ -353,18 +357,12 @@ pub fn openbao(address: SocketAddr, certificates: &Path) -> Option<CommandLine> 
         &listen,
         &folder,
     ];
-    command("openbao", "openbao/bin/bao", &arguments)
+    command("vault", "vault/bin/vault", &arguments)
 }
 
-/// An ACME authority with its files in this folder, on a loopback address of its own; see `servers/acme.py`.
-pub fn acme(folder: &Path, address: SocketAddr) -> Option<CommandLine> {
-    let script = tests_folder().join("servers/acme.py").display().to_string();
-    let (folder, ip, port) = (
-        folder.display().to_string(),
-        address.ip().to_string(),
-        address.port().to_string(),
-    );
-    command("acme", "acme/bin/python", &[&script, &folder, &ip, &port])
+/// Pebble, the ACME authority that Let's Encrypt makes for tests.
+pub fn pebble() -> Option<PathBuf> {
+    fetched("acme", "pebble/usr/bin/pebble")
 }
 
 /// An OpenAI-compatible endpoint whose model `wordllama` makes vectors of 256 numbers, for who knows the key.
@@ -406,7 +404,7 @@ pub fn languages() -> Option<PathBuf> {
 
 /// The folder with photographs, if the models that look at pictures are there too.
 pub fn photographs() -> Option<PathBuf> {
-    fetched("models", "models/vit-base")?;
+    models()?;
     fetched("vision", "pictures")
 }
 

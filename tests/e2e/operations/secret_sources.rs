@@ -1,4 +1,4 @@
-//! Secrets outside of Troupe reach the servers that refer to them: from a real OpenBao server, files and environment variables.
+//! Secrets outside of Troupe reach the servers that refer to them: from a real Vault server, files and environment variables.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +10,7 @@ use rcgen::{CertificateParams, KeyPair};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
-use troupe_tests::openbao::OpenBao;
+use troupe_tests::vault::Vault;
 use troupe_tests::{Node, NodeOptions, eventually, parts};
 
 const SOON: Duration = Duration::from_secs(90);
@@ -19,7 +19,7 @@ const PAGE: &str = include_str!("../../../docs/secrets.md");
 /// The token of the service account `troupe` in the namespace `troupe`, valid until 2100.
 const SERVICE_ACCOUNT_TOKEN: &str = "eyJhbGciOiJSUzI1NiJ9.eyJhdWQiOlsidHJvdXBlIl0sImV4cCI6NDEwMjQ0NDgwMCwiaWF0IjoxNzAwMDAwMDAwLCJuYmYiOjE3MDAwMDAwMDAsImlzcyI6Imt1YmVybmV0ZXMiLCJrdWJlcm5ldGVzLmlvIjp7Im5hbWVzcGFjZSI6InRyb3VwZSIsInNlcnZpY2VhY2NvdW50Ijp7Im5hbWUiOiJ0cm91cGUiLCJ1aWQiOiJ1MSJ9fX0.c2lnbmF0dXJl";
 
-async fn write_policy(server: &OpenBao) {
+async fn write_policy(server: &Vault) {
     let policy = PAGE.split("```hcl\n").nth(1).expect("a policy");
     let policy = policy.split("```").next().expect("its end");
     let body = json!({ "policy": policy });
@@ -27,7 +27,7 @@ async fn write_policy(server: &OpenBao) {
 }
 
 /// Lets a node log in by AppRole, with the documented policy alone. Gives the role ID and a secret ID.
-async fn allow_role(server: &OpenBao) -> (String, String) {
+async fn allow_role(server: &Vault) -> (String, String) {
     write_policy(server).await;
     let method = json!({ "type": "approle" });
     server.send(Method::POST, "sys/auth/approle", &method).await;
@@ -85,7 +85,7 @@ fn assert_absent(folder: &Path, text: &str) {
 
 #[tokio::test]
 async fn a_rejected_secret_id_does_not_lock_the_role() {
-    let Some(server) = OpenBao::start().await else {
+    let Some(server) = Vault::start().await else {
         return;
     };
     let (role, secret_id) = allow_role(&server).await;
@@ -120,7 +120,7 @@ paths = ["apps/troupe/*"]
 #[tokio::test]
 async fn a_server_gets_secrets_of_all_sources_and_their_changes() {
     let Some(time) = parts::time() else { return };
-    let Some(server) = OpenBao::start().await else {
+    let Some(server) = Vault::start().await else {
         return;
     };
     let (role, secret_id) = allow_role(&server).await;
@@ -223,7 +223,7 @@ async fn confirm(Json(review): Json<Value>) -> (StatusCode, Json<Value>) {
 #[tokio::test]
 async fn a_service_account_of_kubernetes_logs_in() {
     let Some(time) = parts::time() else { return };
-    let Some(server) = OpenBao::start().await else {
+    let Some(server) = Vault::start().await else {
         return;
     };
     write_policy(&server).await;

@@ -1,30 +1,48 @@
 //! TLS for people and clients: certificate files, and certificates from an ACME authority.
 
-use std::fs::Permissions;
-use std::net::{IpAddr, SocketAddr, TcpListener};
+use std::fs::{File, Permissions};
+use std::net::SocketAddr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use futures::future::join_all;
 use rcgen::{CertificateParams, KeyPair};
 use reqwest::{Certificate, Client};
 use rmcp::ClientServiceExt;
 use rmcp::model::ClientConfig;
 use rmcp::transport::TokioChildProcess;
 use serde_json::{Value, json};
-use tokio::process::Command;
+use tokio::net::TcpListener;
+use tokio::process::{Child, Command};
+use troupe_tests::dns::DnsServer;
+use troupe_tests::forward::Forward;
 use troupe_tests::mcp::{self, Era};
-use troupe_tests::{Cluster, ClusterOptions, NodeOptions, ServerProcess, binary, eventually, parts};
+use troupe_tests::node::free_address;
+use troupe_tests::{Cluster, ClusterOptions, Node, NodeOptions, binary, eventually, parts};
 
 const HOST: &str = "troupe.example.org";
 const SOON: Duration = Duration::from_secs(90);
 
+/// Writes a self-signed certificate for this host into `cert.pem` of the folder, and its key.
+fn write_certificate(folder: &Path, host: &str) -> (PathBuf, PathBuf) {
+    let (certificate, key) = (folder.join("cert.pem"), folder.join("key.pem"));
+    let pair = KeyPair::generate().unwrap();
+    let signed = CertificateParams::new(vec![host.to_owned()])
+        .unwrap()
+        .self_signed(&pair)
+        .unwrap();
+    std::fs::write(&certificate, signed.pem()).unwrap();
+    std::fs::write(&key, pair.serialize_pem()).unwrap();
+    std::fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
+    (certificate, key)
+}
+
 /// Trusts this certificate only, and finds the host at this address.
-fn client(certificate: &Path, address: SocketAddr) -> Client {
+fn client(certificate: &[u8], address: SocketAddr) -> Client {
     troupe_tests::api::http_client(); // installs the TLS provider
-    let certificate = std::fs::read(certificate).unwrap();
     Client::builder()
-        .tls_certs_only([Certificate::from_pem(&certificate).unwrap()])
+        .tls_certs_only([Certificate::from_pem(certificate).unwrap()])
         .resolve(HOST, address)
         .no_proxy()
         .timeout(Duration::from_secs(30))
@@ -44,19 +62,12 @@ async fn is_served(client: &Client, address: SocketAddr) -> bool {
 #[tokio::test]
 async fn commands_and_clients_reach_a_node_with_tls() {
     let folder = tempfile::tempdir().unwrap();
-    let (certificate, key) = (folder.path().join("cert.pem"), folder.path().join("key.pem"));
-    let pair = KeyPair::generate().unwrap();
-    let signed = CertificateParams::new(vec![HOST.to_owned()])
-        .unwrap()
-        .self_signed(&pair)
-        .unwrap();
-    std::fs::write(&certificate, signed.pem()).unwrap();
-    std::fs::write(&key, pair.serialize_pem()).unwrap();
-    std::fs::set_permissions(&key, Permissions::from_mode(0o600)).unwrap();
+    let (certificate, key) = write_certificate(folder.path(), HOST);
     let options = NodeOptions::default()
         .environment("TROUPE_EDGE_TLS_CERTIFICATE_FILE", certificate.to_str().unwrap())
         .environment("TROUPE_EDGE_TLS_KEY_FILE", key.to_str().unwrap());
     let node = options.start().await;
+    let certificate = std::fs::read(certificate).unwrap();
     assert!(is_served(&client(&certificate, node.listen), node.listen).await);
 
     let status = node.cli(&["status", "--json"]).await.json();
@@ -76,55 +87,103 @@ async fn commands_and_clients_reach_a_node_with_tls() {
     client.cancel().await.unwrap();
 }
 
-/// An authority, and addresses at which it finds nodes.
+/// Pebble, which verifies the host for real: it asks a DNS server of the test and connects to one port, as to a load balancer.
 struct Authority {
     folder: tempfile::TempDir,
-    /// The first three bytes of all addresses, which other runs of this test do not use.
-    subnet: [u8; 3],
-    _process: Option<ServerProcess>,
+    directory: SocketAddr,
+    /// Trusts the certificates that Pebble issues.
+    root: Vec<u8>,
+    /// Pebble's connections wait here until the test forwards them to a node.
+    balancer: Option<TcpListener>,
+    _dns: DnsServer,
+    _process: Child,
 }
 
 impl Authority {
-    /// Nothing when the authority cannot be had on this machine.
+    /// Nothing when Pebble cannot be had on this machine.
     async fn start() -> Option<Self> {
-        let id = std::process::id().to_le_bytes();
-        let mut authority = Self {
-            folder: tempfile::tempdir().unwrap(),
-            subnet: [127, 64 | (id[1] & 0x3f), id[0]],
-            _process: None,
-        };
-        authority.resolve_to(1);
-        let line = parts::acme(authority.folder.path(), authority.address(9, 14_000))?;
-        authority._process = Some(ServerProcess::start(&line, &[]).await);
-        Some(authority)
+        let program = parts::pebble()?;
+        let folder = tempfile::tempdir().unwrap();
+        let (certificate, key) = write_certificate(folder.path(), "127.0.0.1");
+        let balancer = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let host = balancer.local_addr().unwrap();
+        let dns = DnsServer::start_at(SocketAddr::new(host.ip(), 0)).await;
+        dns.set([host.ip()]);
+        let (directory, management) = (free_address(), free_address());
+        let settings = json!({ "pebble": {
+            "listenAddress": directory, "managementListenAddress": management, "certificate": certificate, "privateKey": key,
+            "httpPort": host.port(), "tlsPort": host.port(),
+        }});
+        std::fs::write(folder.path().join("pebble.json"), settings.to_string()).unwrap();
+        let process = Command::new(program)
+            .args(["-config", "pebble.json", "-strict", "-dnsserver"])
+            .arg(dns.address.to_string())
+            .current_dir(folder.path())
+            // By default Pebble sleeps, rejects nonces and reuses authorizations at random.
+            .env_clear()
+            .env("PEBBLE_VA_NOSLEEP", "1")
+            .env("PEBBLE_WFE_NONCEREJECT", "0")
+            .env("PEBBLE_AUTHZREUSE", "0")
+            .stdout(File::create(folder.path().join("pebble.log")).unwrap())
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
+        let client = client(&std::fs::read(certificate).unwrap(), management);
+        let root = eventually("Pebble answers", SOON, async || {
+            client.get(format!("https://{directory}/dir")).send().await.ok()?;
+            let root = client.get(format!("https://{management}/roots/0")).send().await;
+            root.ok()?.bytes().await.ok()
+        })
+        .await;
+        Some(Self {
+            folder,
+            directory,
+            root: root.to_vec(),
+            balancer: Some(balancer),
+            _dns: dns,
+            _process: process,
+        })
     }
 
-    fn address(&self, host: u8, port: u16) -> SocketAddr {
-        let [a, b, c] = self.subnet;
-        SocketAddr::new(IpAddr::from([a, b, c, host]), port)
+    fn path(&self, name: &str) -> String {
+        self.folder.path().join(name).display().to_string()
     }
 
-    /// From now on the authority finds the host at this address.
-    fn resolve_to(&self, host: u8) {
-        let hosts = json!({ HOST: self.address(host, 443).ip() });
-        std::fs::write(self.folder.path().join("hosts.json"), hosts.to_string()).unwrap();
-    }
-
-    fn certificate(&self) -> PathBuf {
-        self.folder.path().join("ca.pem")
-    }
-
-    fn certificates_issued(&self) -> usize {
-        std::fs::read_dir(self.folder.path().join("issued"))
-            .unwrap()
-            .count()
-    }
-
-    fn settings(&self, challenge: &str) -> String {
-        let url = format!("http://{}/directory", self.address(9, 14_000));
-        format!(
+    /// Writes the settings of nodes into `cluster.toml`.
+    fn write_settings(&self, challenge: &str) {
+        let url = format!("https://{}/dir", self.directory);
+        let settings = format!(
             "[edge.acme]\nhosts = [\"{HOST}\"]\ncontact = \"admin@example.org\"\nchallenge = \"{challenge}\"\ndirectory_url = \"{url}\"\n"
-        )
+        );
+        std::fs::write(self.path("cluster.toml"), settings).unwrap();
+    }
+
+    /// Pebble reaches the host at this node, while the result is kept.
+    fn reach_at(&mut self, node: &Node) -> Forward {
+        Forward::of(self.balancer.take().unwrap(), &node.listen.to_string())
+    }
+
+    fn log(&self) -> String {
+        std::fs::read_to_string(self.path("pebble.log")).unwrap()
+    }
+
+    /// The ID of the order of each certificate.
+    fn issued(&self) -> Vec<String> {
+        let log = self.log();
+        let issued = log
+            .lines()
+            .filter(|line| line.contains("Issued certificate serial"));
+        issued
+            .map(|line| line.rsplit(' ').next().unwrap().to_owned())
+            .collect()
+    }
+
+    async fn wait_served(&self, node: &Node) {
+        let client = client(&self.root, node.listen);
+        eventually("HTTPS with the new certificate", SOON, async || {
+            is_served(&client, node.listen).await.then_some(())
+        })
+        .await;
     }
 }
 
@@ -134,44 +193,45 @@ async fn acme(cluster: &Cluster, node: usize) -> Value {
     actor.json()["snapshot"]["state"].clone()
 }
 
-/// Three nodes that order a certificate. The authority reaches the last two, at these addresses.
-async fn start_cluster(authority: &Authority) -> (Cluster, [SocketAddr; 2]) {
-    let settings = authority.folder.path().join("cluster.toml");
-    std::fs::write(&settings, "").unwrap();
-    let options = ClusterOptions::default().environment("TROUPE_CONFIG", settings.to_str().unwrap());
-    let mut cluster = options.start(1).await;
-    let addresses = [1, 2].map(|host| authority.address(host, 443));
-    for address in addresses {
-        cluster.join_with(|node| node.listen(address)).await;
-    }
-    cluster.wait_settled().await;
-    std::fs::write(&settings, authority.settings("tls-alpn-01")).unwrap();
-    // The node that the authority asks comes first.
-    for node in [1, 2, 0] {
+/// Three nodes with an order that the authority has begun to verify; the node that works on the order, and the order's ID.
+async fn start_order(authority: &Authority) -> (Cluster, usize, String) {
+    std::fs::write(authority.path("cluster.toml"), "").unwrap();
+    let options = ClusterOptions::default()
+        .environment("TROUPE_CONFIG", &authority.path("cluster.toml"))
+        .environment("SSL_CERT_FILE", &authority.path("cert.pem"));
+    let mut cluster = options.start(3).await;
+    // Only now, or the first node would order before the others have joined.
+    authority.write_settings("tls-alpn-01");
+    for node in 0..3 {
         cluster.kill(node).await;
-        cluster.nodes[node].start_again().await;
     }
-    (cluster, addresses)
-}
-
-async fn wait_served(authority: &Authority, address: SocketAddr) {
-    let client = client(&authority.certificate(), address);
-    eventually("HTTPS with the new certificate", SOON, async || {
-        is_served(&client, address).await.then_some(())
+    join_all(cluster.nodes.iter_mut().map(Node::start_again)).await;
+    let (owner, order) = eventually("an order that is being verified", SOON, async || {
+        authority.log().contains("Starting 3 validations").then_some(())?;
+        for node in 0..3 {
+            let state = acme(&cluster, node).await;
+            if let (Some(true), Some(url)) = (state["is_ordering"].as_bool(), state["order"].as_str()) {
+                return Some((node, url.rsplit('/').next()?.to_owned()));
+            }
+        }
+        None
     })
     .await;
+    (cluster, owner, order)
 }
 
 #[tokio::test]
 async fn an_authority_issues_one_certificate_for_all_nodes() {
-    let Some(authority) = Authority::start().await else {
+    let Some(mut authority) = Authority::start().await else {
         return;
     };
-    let (cluster, addresses) = start_cluster(&authority).await;
-    for address in addresses {
-        wait_served(&authority, address).await;
+    let (cluster, owner, _) = start_order(&authority).await;
+    // Any node can answer the authority.
+    let _balancer = authority.reach_at(&cluster.nodes[(owner + 1) % 3]);
+    for node in &cluster.nodes {
+        authority.wait_served(node).await;
     }
-    assert_eq!(authority.certificates_issued(), 1);
+    assert_eq!(authority.issued().len(), 1, "{}", authority.log());
     // An actor that does not report within half a second is shown with an earlier state, or with none.
     eventually("exactly one node orders certificates", SOON, async || {
         let mut owners = 0;
@@ -185,50 +245,33 @@ async fn an_authority_issues_one_certificate_for_all_nodes() {
 
 #[tokio::test]
 async fn another_node_takes_over_the_order_of_a_killed_one() {
-    let Some(authority) = Authority::start().await else {
+    let Some(mut authority) = Authority::start().await else {
         return;
     };
-    // Accepts connections and answers nothing: the authority waits, and so does the order.
-    let silent = TcpListener::bind(authority.address(5, 443)).unwrap();
-    authority.resolve_to(5);
-    let (mut cluster, addresses) = start_cluster(&authority).await;
-    let owner = eventually("an order", SOON, async || {
-        for node in 0..3 {
-            let state = acme(&cluster, node).await;
-            if state["is_ordering"] == true && state["order"].is_string() {
-                return Some(node);
-            }
-        }
-        None
-    })
-    .await;
+    let (mut cluster, owner, order) = start_order(&authority).await;
     cluster.kill(owner).await;
-    let (host, address) = if owner == 1 {
-        (2, addresses[1])
-    } else {
-        (1, addresses[0])
-    };
-    authority.resolve_to(host);
-    drop(silent);
-    wait_served(&authority, address).await;
+    let survivor = &cluster.nodes[(owner + 1) % 3];
+    let _balancer = authority.reach_at(survivor);
+    authority.wait_served(survivor).await;
     cluster.nodes[owner].start_again().await;
-    for address in addresses {
-        wait_served(&authority, address).await;
+    for node in &cluster.nodes {
+        authority.wait_served(node).await;
     }
-    assert_eq!(authority.certificates_issued(), 1);
+    assert_eq!(authority.issued(), [order], "{}", authority.log());
 }
 
 #[tokio::test]
 async fn an_authority_can_verify_the_host_over_http() {
-    let Some(authority) = Authority::start().await else {
+    let Some(mut authority) = Authority::start().await else {
         return;
     };
-    let settings = authority.folder.path().join("cluster.toml");
-    std::fs::write(&settings, authority.settings("http-01")).unwrap();
-    let address = authority.address(1, 80);
+    authority.write_settings("http-01");
     let options = NodeOptions::default()
-        .listen(address)
-        .arguments(&["--config", settings.to_str().unwrap()]);
-    let _node = options.start().await;
-    wait_served(&authority, address).await;
+        .environment("SSL_CERT_FILE", &authority.path("cert.pem"))
+        .arguments(&["--config", &authority.path("cluster.toml")]);
+    let node = options.start().await;
+    let _balancer = authority.reach_at(&node);
+    authority.wait_served(&node).await;
+    let log = authority.log();
+    assert!(log.contains("/.well-known/acme-challenge/"), "{log}");
 }

@@ -1,5 +1,4 @@
-//! A real OpenBao server, which has the HTTP API of HashiCorp Vault. It keeps its secrets in memory, and has a certificate of an
-//! authority of its own.
+//! A real server of HashiCorp Vault. It keeps its secrets in memory, and has a certificate of an authority of its own.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -19,7 +18,7 @@ const STARTS_WITHIN: Duration = Duration::from_secs(60);
 const ANSWERS_WITHIN: Duration = Duration::from_secs(60);
 
 /// A running server; it is killed when dropped.
-pub struct OpenBao {
+pub struct Vault {
     /// `https://127.0.0.1:PORT`.
     pub url: String,
     client: Client,
@@ -27,18 +26,18 @@ pub struct OpenBao {
     _process: Child,
 }
 
-impl OpenBao {
+impl Vault {
     /// Starts a server; nothing if tests without it are allowed.
     pub async fn start() -> Option<Self> {
         let (address, certificates) = (free_address(), tempfile::tempdir().expect("a folder"));
-        let line = parts::openbao(address, certificates.path())?;
+        let line = parts::vault(address, certificates.path())?;
         let process = Command::new(&line[0])
             .args(&line[1..])
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .kill_on_drop(true)
             .spawn()
-            .expect("OpenBao starts");
+            .expect("Vault starts");
         http_client(); // installs the TLS provider
         let client = Client::builder()
             .tls_danger_accept_invalid_certs(true)
@@ -53,7 +52,7 @@ impl OpenBao {
             _process: process,
         };
         let health = format!("{}/v1/sys/health", server.url);
-        eventually("OpenBao answers", STARTS_WITHIN, async || {
+        eventually("Vault answers", STARTS_WITHIN, async || {
             let answer = server.client.get(&health).send().await.ok()?;
             answer.status().is_success().then_some(())
         })
@@ -70,7 +69,7 @@ impl OpenBao {
     pub async fn send(&self, method: Method, path: &str, body: &Value) -> Value {
         let request = self.client.request(method, format!("{}/v1/{path}", self.url));
         let request = request.header("x-vault-token", ROOT_TOKEN).json(body);
-        let answer = request.send().await.expect("OpenBao answers");
+        let answer = request.send().await.expect("Vault answers");
         let status = answer.status();
         let text = answer.text().await.expect("text");
         assert!(status.is_success(), "{path}: {status} {text}");
