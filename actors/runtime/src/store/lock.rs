@@ -3,22 +3,27 @@
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read, Seek, Write};
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::StoreError;
 
-/// Between fork and exec, a child process holds its parent's lock, even if the parent has released it.
-const FORKED_WITHIN: Duration = Duration::from_millis(500);
+/// How often a lock in the name of this process is tried. A node that restarts itself keeps its process ID and may not have
+/// unlocked; then a child process holds the lock between fork and exec.
+const LOOKS_MAX: u32 = 100;
 const LOOK_EVERY: Duration = Duration::from_millis(5);
 
 /// Holds the folder until dropped.
 pub(super) struct FolderLock {
-    _file: File,
+    file: File,
 }
 
 impl FolderLock {
     /// Takes the folder for this process and writes down which one it is.
     pub(super) fn take(folder: &Path) -> Result<Self, StoreError> {
+        Self::take_with(folder, pause)
+    }
+
+    fn take_with(folder: &Path, mut pause: impl FnMut()) -> Result<Self, StoreError> {
         let path = folder.join("lock");
         let failed = |error: &std::io::Error| StoreError::file("lock", &path, error);
         let mut file = OpenOptions::new()
@@ -28,15 +33,14 @@ impl FolderLock {
             .truncate(false) // the holder's process id is in it
             .open(&path)
             .map_err(|error| failed(&error))?;
-        let give_up_at = Instant::now() + FORKED_WITHIN;
-        loop {
+        for look in 1.. {
             match file.try_lock() {
                 Ok(()) => break,
                 Err(TryLockError::Error(error)) => return Err(failed(&error)),
                 Err(TryLockError::WouldBlock) => {}
             }
             let holder = holder(&mut file);
-            if holder != Some(std::process::id()) || Instant::now() >= give_up_at {
+            if holder != Some(std::process::id()) || look == LOOKS_MAX {
                 let folder = folder.to_owned();
                 return Err(StoreError::InUse { folder, holder });
             }
@@ -47,7 +51,14 @@ impl FolderLock {
             .and_then(|()| file.rewind())
             .and_then(|()| writeln!(file, "{}", std::process::id()));
         written.map_err(|error| failed(&error))?;
-        Ok(Self { _file: file })
+        Ok(Self { file })
+    }
+}
+
+impl Drop for FolderLock {
+    /// Closing the file is not enough: a child process shares the lock between fork and exec.
+    fn drop(&mut self) {
+        let _ = self.file.unlock();
     }
 }
 
@@ -72,29 +83,22 @@ mod tests {
     use super::*;
 
     #[test]
-    #[expect(
-        clippy::disallowed_methods,
-        reason = "a thread that holds something for a while"
-    )]
-    fn what_this_process_lets_go_of_is_waited_for_and_what_it_keeps_is_refused() {
+    fn a_lock_is_released_although_a_child_process_has_inherited_its_file() {
         let folder = tempfile::tempdir().unwrap();
         let held = FolderLock::take(folder.path()).unwrap();
+        let _inherited = held.file.try_clone().unwrap();
+        drop(held);
+        FolderLock::take(folder.path()).unwrap();
+    }
+
+    #[test]
+    fn a_lock_of_this_process_is_waited_for_a_limited_time() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut held = Some(FolderLock::take(folder.path()).unwrap());
         assert!(matches!(
-            FolderLock::take(folder.path()),
+            FolderLock::take_with(folder.path(), || ()),
             Err(StoreError::InUse { holder: Some(holder), .. }) if holder == std::process::id()
         ));
-        drop(held);
-        // On a busy machine the thread may release the lock too late: one of a few attempts must succeed.
-        let is_waited_for = (0..5).any(|_| {
-            let held = FolderLock::take(folder.path()).unwrap();
-            let letting_go = std::thread::spawn(move || {
-                std::thread::sleep(Duration::from_millis(50));
-                drop(held);
-            });
-            let is_taken = FolderLock::take(folder.path()).is_ok();
-            letting_go.join().unwrap();
-            is_taken
-        });
-        assert!(is_waited_for);
+        FolderLock::take_with(folder.path(), || drop(held.take())).unwrap();
     }
 }

@@ -58,7 +58,8 @@ const KEY_ROOM_BYTES: usize = 1024;
 const CACHE_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// How long the database may still be held: by a former store of this process whose threads are ending, or by a child
 /// process that has not come to its own program yet. Other nodes are kept out before, by the lock of the folder.
-const HELD_WITHIN: Duration = Duration::from_secs(2);
+/// So the holder always ends, and this bound only keeps a start from hanging.
+const HELD_WITHIN: Duration = Duration::from_secs(30);
 /// How often it is looked whether it still is.
 const HELD_LOOK: Duration = Duration::from_millis(10);
 /// sled's own, always there.
