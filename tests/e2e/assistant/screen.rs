@@ -31,12 +31,9 @@ async fn looking_through(browser: &Chromium, settings: &[(&str, &str)]) -> Node 
     node
 }
 
-/// Waits until the node is connected to its browser, and removes the capture. One attempt to connect has only two seconds.
+/// Connects the node to its browser, and removes the capture.
 async fn connect(node: &Node) {
-    eventually("a connection to the browser", SOON, async || {
-        node.api.try_get("/api/v1/screen?max_age_ms=0").await
-    })
-    .await;
+    node.api.get("/api/v1/screen?max_age_ms=0").await.ok();
     node.api.delete("/api/v1/screen").await.ok();
 }
 

@@ -36,7 +36,8 @@ const FIRST_FRAME_WITHIN: Duration = Duration::from_millis(150);
 const FRAME_LOOK: Duration = Duration::from_millis(10);
 /// Longest wait for a page that is being loaded.
 const LOADED_WITHIN: Duration = Duration::from_secs(2);
-const CONNECT_WITHIN: Duration = Duration::from_secs(2);
+/// A busy browser takes seconds to respond. The rest of a look's ten seconds is for the next source.
+const CONNECT_WITHIN: Duration = Duration::from_secs(8);
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Characters of a refusal that are repeated to people.
