@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use tempfile::TempDir;
 
@@ -64,6 +64,15 @@ impl Machines {
     /// From now on the machine's wall clock is ahead of the real one by so much, or behind.
     pub fn set_clock(&self, node: usize, ahead_s: i64) {
         self.set(node, CLOCK_AHEAD_S, ahead_s);
+    }
+
+    /// Sets the machine's wall clock to this moment, from which it runs on.
+    pub fn set_time(&self, node: usize, moment: impl Into<SystemTime>) {
+        let ahead_s = match moment.into().duration_since(SystemTime::now()) {
+            Ok(ahead) => ahead.as_secs_f64(),
+            Err(behind) => -behind.duration().as_secs_f64(),
+        };
+        self.set_clock(node, ahead_s.ceil() as i64);
     }
 
     /// From now on each sync to the machine's disk takes so much longer.

@@ -1,26 +1,20 @@
 //! Questions in words: the right tool, its answer, the route and the trace; and saying so when nothing fits.
 
-use std::time::{SystemTime, UNIX_EPOCH};
-
 use serde_json::{Value, json};
 use troupe_tests::{Node, NodeOptions, parts};
 
-/// Hours of the day in Tokyo around now: the answer may fall just before or after a full hour.
-fn tokyo_hours() -> [String; 2] {
-    let seconds = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
-    [seconds - 60, seconds].map(|at| format!("{:02}:", (at / 3600 + 9) % 24))
-}
+/// Neither zone has summer time.
+const NAIROBI_IN_TOKYO: &str = "14:30 in Nairobi is 20:30 in Tokyo.";
 
-/// The answer for 14:30 in Berlin today. Berlin has summer time, and Tokyo does not.
-fn berlin_in_tokyo() -> String {
-    let today = jiff::Timestamp::now().in_tz("Europe/Berlin").unwrap().date();
-    let berlin = today.at(14, 30, 0, 0).in_tz("Europe/Berlin").unwrap();
-    let hour = berlin.in_tz("Asia/Tokyo").unwrap().hour();
-    format!("14:30 in Berlin is {hour}:30 in Tokyo.")
+/// The present hour in Tokyo, as an answer has it.
+fn tokyo_hour() -> String {
+    format!("{:02}:", (jiff::Timestamp::now().as_second() / 3600 + 9) % 24)
 }
 
 async fn assert_tokyo(node: &Node) {
+    let before = tokyo_hour();
     let answer = node.ask("what time is it in Tokyo?").await;
+    let hours = [before, tokyo_hour()];
     assert_eq!(answer["status"], "answered", "{answer:#}");
     let route = &answer["route"];
     assert_eq!(route["server"], "time", "{answer:#}");
@@ -36,9 +30,8 @@ async fn assert_tokyo(node: &Node) {
     );
     let text = answer["answer"].as_str().unwrap();
     assert!(
-        tokyo_hours().iter().any(|hour| text.contains(hour)),
-        "{text:?} has none of {:?}",
-        tokyo_hours()
+        hours.iter().any(|hour| text.contains(hour)),
+        "{text:?} has none of {hours:?}"
     );
     assert_eq!(answer["calls"][0]["server"], "time", "{answer:#}");
 
@@ -117,7 +110,7 @@ async fn a_question_for_two_things_is_answered_by_two_calls() {
     let Some(time) = parts::time() else { return };
     let node = Node::start().await;
     node.add_server("time", &time).await;
-    let question = "convert 14:30 from Europe/Berlin to Asia/Tokyo and tell me the time in Rome";
+    let question = "convert 14:30 from Africa/Nairobi to Asia/Tokyo and tell me the time in Rome";
     let answer = node.ask(question).await;
     let tools: Vec<&Value> = answer["calls"]
         .as_array()
@@ -128,7 +121,7 @@ async fn a_question_for_two_things_is_answered_by_two_calls() {
     assert_eq!(tools, ["convert_time", "get_current_time"], "{answer:#}");
     let text = answer["answer"].as_str().unwrap();
     assert!(
-        text.contains(&berlin_in_tokyo()) && text.contains("in Rome ("),
+        text.contains(NAIROBI_IN_TOKYO) && text.contains("in Rome ("),
         "{text}"
     );
 }
@@ -182,10 +175,10 @@ async fn a_tool_is_offered_as_a_form_and_runs_when_the_form_is_filled_in() {
         "{asked:#}"
     );
     let arguments =
-        json!({ "source_timezone": "Europe/Berlin", "time": "14:30", "target_timezone": "Asia/Tokyo" });
+        json!({ "source_timezone": "Africa/Nairobi", "time": "14:30", "target_timezone": "Asia/Tokyo" });
     let form = format!("time/convert_time {arguments}");
     let answered = node.cli(&["ask", &form]).await.ok();
-    assert!(answered.contains(&berlin_in_tokyo()), "{answered}");
+    assert!(answered.contains(NAIROBI_IN_TOKYO), "{answered}");
 }
 
 #[tokio::test]

@@ -1,7 +1,8 @@
 //! Answers from documents: figures from all rows of tables, and what documents do not say.
 
 use serde_json::{Value, json};
-use troupe_tests::{Api, Node};
+use troupe_tests::machine::Machines;
+use troupe_tests::{Api, Node, NodeOptions};
 
 use crate::documents::read;
 
@@ -15,7 +16,11 @@ async fn answer(api: &Api, question: &str, document: Option<&Value>) -> String {
 
 #[tokio::test]
 async fn tables_are_counted_added_up_and_cited() {
-    let node = Node::start().await;
+    // The year of "in February" depends on the date.
+    let machines = Machines::new();
+    let options = machines.put(0, NodeOptions::default());
+    machines.set_time(0, "2026-06-15T12:00:00Z".parse::<jiff::Timestamp>().unwrap());
+    let node = options.start().await;
     let api = &node.api;
     let repairs = "Repair,Workshop,Hours,Amount,Done\n501,Adler,2,80.50,2026-01-20\n502,Brook,3,95.00,2026-02-02\n\
                    503,Adler,1,40.00,2026-02-11\n504,Brook,5,210.25,\n";

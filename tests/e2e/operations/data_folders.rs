@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
+use troupe_tests::machine::Machines;
 use troupe_tests::{Api, Node, NodeOptions, eventually};
 
 const SOON: Duration = Duration::from_secs(60);
@@ -44,7 +45,11 @@ async fn a_node_opens_the_data_folder_of_every_earlier_version() {
         println!("{}", archive.display());
         let folder = tempfile::tempdir().expect("a temporary folder");
         let expected = unpack(&archive, folder.path());
-        let mut options = NodeOptions::default().data(folder.path().join("data"));
+        // Sessions, approvals and conversations expire, so the node's clock goes on from when the archive was made.
+        let machines = Machines::new();
+        let mut options = machines.put(0, NodeOptions::default().data(folder.path().join("data")));
+        let made = std::fs::metadata(folder.path().join("expected.json")).and_then(|file| file.modified());
+        machines.set_time(0, made.expect("the time of the file"));
         for (name, value) in expected["environment"].as_object().into_iter().flatten() {
             options = options.environment(name, value.as_str().expect("a value"));
         }

@@ -5,21 +5,25 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use jiff::{ToSpan, Zoned};
+use jiff::ToSpan;
+use jiff::civil::Date;
 use reqwest::Method;
 use serde::Deserialize;
 use serde_json::Value;
 use troupe_tests::api::Answer;
+use troupe_tests::machine::Machines;
 use troupe_tests::{Node, NodeOptions, eventually, parts};
 
 use crate::case::Case;
 
 const READ_WITHIN: Duration = Duration::from_secs(180);
+/// Every scene begins at noon of this Wednesday by the clock of its node. Servers have the real clock.
+const TODAY: Date = Date::constant(2026, 12, 16);
 
 /// A file of cases. They run in order, and see each other's changes.
 ///
 /// Anywhere in the file, `{today}`, `{today+3}` and `{today-3:%-d %B}` stand for days, `{month-1:%Y-%m}` for the first day of a month,
-/// `{monday+1}` for a day counted from this week's Monday, and `{year-1}` for a year.
+/// `{monday+1}` for a day counted from this week's Monday, and `{year-1}` for a year. All count from [`TODAY`].
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scene {
@@ -48,6 +52,7 @@ pub struct Stage {
     pub folder: PathBuf,
     /// IDs by name.
     pub documents: HashMap<String, Value>,
+    _machines: Machines,
 }
 
 impl Scene {
@@ -75,7 +80,9 @@ impl Scene {
     }
 
     async fn set_up(&self) -> Option<Stage> {
-        let mut options = NodeOptions::default().environment("TZ", "UTC");
+        let machines = Machines::new();
+        let mut options = machines.put(0, NodeOptions::default().environment("TZ", "UTC"));
+        machines.set_time(0, TODAY.at(12, 0, 0, 0).in_tz("UTC").unwrap().timestamp());
         if self.models {
             options = options.models(parts::models()?);
         }
@@ -126,6 +133,7 @@ impl Scene {
             node,
             folder,
             documents,
+            _machines: machines,
         })
     }
 }
@@ -160,7 +168,6 @@ fn with_dates(text: &str) -> String {
 }
 
 fn date(placeholder: &str) -> Option<String> {
-    let today = Zoned::now().in_tz("UTC").unwrap().date();
     let (day, format) = placeholder.split_once(':').unzip();
     let day = day.unwrap_or(placeholder);
     let (name, offset) = day.split_at(day.find(['+', '-']).unwrap_or(day.len()));
@@ -170,13 +177,13 @@ fn date(placeholder: &str) -> Option<String> {
         offset.parse().ok()?
     };
     let (date, usual) = match name {
-        "today" => (today + offset.days(), "%F"),
+        "today" => (TODAY + offset.days(), "%F"),
         "monday" => (
-            today + (offset - i64::from(today.weekday().to_monday_zero_offset())).days(),
+            TODAY + (offset - i64::from(TODAY.weekday().to_monday_zero_offset())).days(),
             "%F",
         ),
-        "month" => (today.first_of_month() + offset.months(), "%F"),
-        "year" => (today + offset.years(), "%Y"),
+        "month" => (TODAY.first_of_month() + offset.months(), "%F"),
+        "year" => (TODAY + offset.years(), "%Y"),
         _ => return None,
     };
     Some(date.strftime(format.unwrap_or(usual)).to_string())

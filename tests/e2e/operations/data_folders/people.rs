@@ -18,20 +18,21 @@ pub async fn are_as_expected(node: &Node, expected: &Value) {
         Some(name) => node.api.with_key(expected["other_keys"][name].as_str()),
         None => node.api.clone(),
     };
-    for read in unexpired(&expected["reads"]) {
+    let entries = |name: &str| expected[name].as_array().expect("a list");
+    for read in entries("reads") {
         let found = api(read).get(text(read, "path")).await.ok();
         assert!(has(&found, &read["expect"]), "{read:#}\nfound: {found:#}");
     }
-    for key in unexpired(&expected["refused_keys"]) {
+    for key in entries("refused_keys") {
         assert_eq!(api(key).get("/api/v1/me").await.status, 401, "{key}");
     }
-    for session in unexpired(&expected["browser_sessions"]) {
+    for session in entries("browser_sessions") {
         let request = node.api.with_key(None).request(Method::GET, "/api/v1/me");
         Answer::of(request.header("cookie", text(session, "cookie")))
             .await
             .ok();
     }
-    for call in unexpired(&expected["calls"]) {
+    for call in entries("calls") {
         let (server, tool) = (text(call, "server"), text(call, "tool"));
         // A server with personal accounts starts at the call.
         if server != "mailbox" {
@@ -41,7 +42,7 @@ pub async fn are_as_expected(node: &Node, expected: &Value) {
         let body = json!({ "arguments": call["arguments"] });
         assert_says(call, &api(call).post(&path, &body).await.text);
     }
-    for question in unexpired(&expected["questions"]) {
+    for question in entries("questions") {
         if question["without_language_model"] == true {
             disconnect_model(&node.api).await;
         }
@@ -67,13 +68,6 @@ fn assert_says(entry: &Value, said: &str) {
     for words in texts(&entry["says"]) {
         assert!(said.contains(&words), "{entry}\nsaid: {said}");
     }
-}
-
-/// The entries that last longer than this test. Sessions, approvals and counts expire by design.
-fn unexpired(entries: &Value) -> impl Iterator<Item = &Value> {
-    let end = jiff::Timestamp::now().as_second() + 10 * 60;
-    let entries = entries.as_array().expect("a list").iter();
-    entries.filter(move |entry| entry["until"].as_i64().is_none_or(|until| until > end))
 }
 
 /// Whether a value has at least the expected fields and items.
