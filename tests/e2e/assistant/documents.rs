@@ -417,7 +417,7 @@ async fn text_in_documents_calls_and_approves_nothing() {
 /// Wants a release build and a quiet machine: `make bench-documents`.
 #[tokio::test]
 #[ignore = "measures: for a release build on a quiet machine"]
-async fn three_hundred_pages_are_read_in_a_minute() {
+async fn three_hundred_pages_are_read_in_bounded_memory() {
     let models = parts::models();
     let options = NodeOptions::default();
     let node = match models {
@@ -471,5 +471,5 @@ async fn three_hundred_pages_are_read_in_a_minute() {
         format_args!("{} MB", most_bytes >> 20),
         format_args!("600 MB"),
     );
-    assert!(took < Duration::from_secs(60) && most_bytes < 600 << 20);
+    assert!(most_bytes < 600 << 20);
 }

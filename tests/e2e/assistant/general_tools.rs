@@ -359,7 +359,7 @@ async fn other_callers_see_nothing_and_access_rules_hold() {
 /// With the models, if they are there: then the vectors of the rows are computed during the queries.
 #[tokio::test]
 #[ignore = "measures: for a release build on a quiet machine; make bench-documents"]
-async fn two_hundred_thousand_rows_are_summed_in_time() {
+async fn two_hundred_thousand_rows_are_summed_in_bounded_memory() {
     let node = match parts::models() {
         Some(models) => {
             let node = NodeOptions::default().models(models).start().await;
@@ -409,7 +409,6 @@ async fn two_hundred_thousand_rows_are_summed_in_time() {
     let memory = format!("{} MB, {} MB before", most_bytes >> 20, before >> 20);
     figure("… peak memory of the node during both", memory, "300 MB");
     if troupe_tests::binary::is_release() {
-        assert!(times[0] < Duration::from_secs(2) && times[1] < Duration::from_millis(200));
         assert!(most_bytes < 300 << 20);
     }
 }

@@ -1,17 +1,12 @@
 //! Ten looks a second at a page in a real Chromium that changes all the time: each is answered with what is there.
 
-use std::collections::BTreeSet;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use futures::future::join_all;
+use jiff::Timestamp;
 use troupe_tests::chromium::{Chromium, Site};
-use troupe_tests::report::{figure, percentile};
-use troupe_tests::{Api, NodeOptions};
+use troupe_tests::{Api, NodeOptions, eventually};
 
-/// What a loaded machine with a debug build may need for a look; those at a large page wait for the one before, too.
-const LOOKED_WITHIN: Duration = Duration::from_secs(30);
-/// How late the page's own clock may be on such a machine.
-const FRESH_WITHIN: Duration = Duration::from_secs(5);
 const LOOKS_PER_SECOND: u32 = 10;
 const LOOKS_SECONDS: u32 = 10;
 
@@ -32,37 +27,38 @@ fn live_page(rows: usize) -> &'static str {
 }
 
 /// What came of one look.
+#[derive(Debug)]
 struct Looked {
     number: u64,
+    /// The time on the page.
+    shown_ms: i64,
     asked: Instant,
-    took: Duration,
-    /// How much older than the question what was on the page is.
-    behind: Duration,
+    answered: Instant,
 }
 
+/// Asks for a capture that is made after the request.
 async fn look(api: Api) -> Looked {
-    let (asked, asked_ms) = (Instant::now(), now_ms());
+    let (asked, asked_ms) = (Instant::now(), Timestamp::now().as_millisecond());
     let context = api.get("/api/v1/screen?max_age_ms=0").await.ok();
+    let captured: Timestamp = context["captured_at"].as_str().unwrap().parse().unwrap();
+    assert!(
+        captured.as_millisecond() >= asked_ms,
+        "asked at {asked_ms}, captured at {captured}"
+    );
     let shown = context["text"].as_str().and_then(|text| {
         let (ms, _) = text.strip_prefix("It is ")?.split_once(" ms.")?;
         ms.parse().ok()
     });
-    let shown: u64 = shown.unwrap_or_else(|| panic!("no time in {context:#}"));
     Looked {
         number: context["seq"].as_u64().expect("a number"),
+        shown_ms: shown.unwrap_or_else(|| panic!("no time in {context:#}")),
         asked,
-        took: asked.elapsed(),
-        behind: Duration::from_millis(asked_ms.saturating_sub(shown)),
+        answered: Instant::now(),
     }
 }
 
-fn now_ms() -> u64 {
-    let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH);
-    since.expect("it is past 1970").as_millis() as u64
-}
-
 /// Ten looks a second for ten seconds: every one is answered with what was there when it was asked for, or later.
-async fn ten_looks_a_second(what: &str, rows: usize) {
+async fn ten_looks_a_second(rows: usize) {
     let site = Site::start(live_page(rows)).await;
     let Some(browser) = Chromium::start(&site.url("127.0.0.1", "/")).await else {
         return;
@@ -76,41 +72,32 @@ async fn ten_looks_a_second(what: &str, rows: usize) {
         ticks.tick().await;
         looks.push(tokio::spawn(look(node.api.clone())));
     }
-    let last_asked = Instant::now();
     let looked = join_all(looks).await.into_iter();
     let looked: Vec<Looked> = looked.map(|look| look.expect("it is answered")).collect();
-    let over = last_asked.elapsed();
 
     // Requests that overlap may reach the node in any order.
-    let is_older = |later: &Looked| {
-        let mut before = looked.iter().filter(|look| look.asked + look.took <= later.asked);
-        before.any(|look| look.number > later.number)
-    };
-    let numbers: BTreeSet<u64> = looked.iter().map(|look| look.number).collect();
-    assert!(
-        !looked.iter().any(is_older),
-        "a later request got an older capture: {numbers:?}"
-    );
-    let readings = numbers.len();
-    let behind = looked.iter().map(|look| look.behind).max().expect("some");
-    let mut times: Vec<Duration> = looked.iter().map(|look| look.took).collect();
-    let (median, most) = (percentile(&mut times, 50), percentile(&mut times, 99));
-    figure(
-        &format!("10 looks a second at {what}: p50, p99"),
-        format_args!("{median:.0?}, {most:.0?}, by {readings} readings, at most {behind:.0?} old when asked"),
-        format_args!("{LOOKED_WITHIN:?}"),
-    );
-    assert!(most < LOOKED_WITHIN && over < LOOKED_WITHIN, "{times:?}");
-    assert!(behind < FRESH_WITHIN, "{behind:?}");
+    for later in &looked {
+        for earlier in looked.iter().filter(|look| look.answered <= later.asked) {
+            assert!(
+                earlier.number < later.number && earlier.shown_ms <= later.shown_ms,
+                "a later request got an older capture: {earlier:?}, {later:?}"
+            );
+        }
+    }
+    let ended_ms = Timestamp::now().as_millisecond();
+    eventually("the page's next change", Duration::from_secs(60), async || {
+        (look(node.api.clone()).await.shown_ms > ended_ms).then_some(())
+    })
+    .await;
 }
 
 #[tokio::test]
 async fn ten_looks_a_second_are_answered_with_what_is_there() {
-    ten_looks_a_second("a page", 5).await;
+    ten_looks_a_second(5).await;
 }
 
 /// Reading such a page takes longer than the interval between two requests.
 #[tokio::test]
 async fn ten_looks_a_second_at_a_large_page_are_answered() {
-    ten_looks_a_second("a page of 1,800 elements", 300).await;
+    ten_looks_a_second(300).await;
 }

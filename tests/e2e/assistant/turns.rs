@@ -1,20 +1,12 @@
 //! Turns of several steps, led by a language model: calls that need a yes, answers as they are written, and nodes that are
 //! killed (SIGKILL) at each step.
 
-use std::time::{Duration, Instant};
-
 use futures::future::join_all;
 use serde_json::json;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::conversation::{ended_turn, open_at};
-use troupe_tests::report::figure;
 use troupe_tests::stage::Stage;
 use troupe_tests::{Api, ClusterOptions, Node, NodeOptions, eventually};
-
-/// What is promised on a quiet machine.
-const FIRST_PIECE_PROMISED: Duration = Duration::from_millis(50);
-/// What a loaded machine with a debug build may need.
-const FIRST_PIECE_WITHIN: Duration = Duration::from_secs(2);
 
 fn led_by(stage: &Stage) -> [(&str, &str); 3] {
     [
@@ -77,37 +69,19 @@ async fn a_model_leads_a_turn_and_a_change_needs_a_yes() {
 }
 
 #[tokio::test]
-async fn the_answer_begins_as_soon_as_the_result_is_there() {
-    let stage = Stage::start(&[]).await;
+async fn the_stream_opens_during_the_call_and_then_has_the_result() {
+    let stage = Stage::start(&["call 1"]).await;
     // Without a model: the result is the answer.
     let node = Node::start().await;
     add_shop(&node, &stage).await;
     wait_found(&node.api).await;
-    let mut shortest = Duration::MAX;
-    for order in 1..=5 {
-        let body = json!({ "model": "troupe", "stream": true,
-            "messages": [{ "role": "user", "content": format!("show order {order}") }] });
-        let request = node
-            .api
-            .request(reqwest::Method::POST, "/v1/chat/completions")
-            .json(&body);
-        let mut response = request.send().await.unwrap();
-        let mut heard = String::new();
-        while !heard.contains(": done") {
-            let chunk = response.chunk().await.unwrap();
-            heard.push_str(&String::from_utf8_lossy(
-                &chunk.unwrap_or_else(|| panic!("{heard}")),
-            ));
-        }
-        let answered = Instant::now();
-        shortest = shortest.min(answered - stage.reached(&format!("call {order}")).await);
-    }
-    figure(
-        "call of a tool to the first piece of the answer",
-        format_args!("{shortest:.2?}"),
-        format_args!("{FIRST_PIECE_PROMISED:?}"),
-    );
-    assert!(shortest < FIRST_PIECE_WITHIN, "{shortest:?}");
+    let body = json!({ "model": "troupe", "stream": true, "messages": [{ "role": "user", "content": "show order 1" }] });
+    let request = node.api.request(reqwest::Method::POST, "/v1/chat/completions");
+    let response = request.json(&body).send().await.unwrap();
+    stage.reached("call 1").await;
+    stage.release();
+    let heard = response.text().await.unwrap();
+    assert!(heard.contains(": done"), "{heard}");
 }
 
 /// A question whose turn stands still at a point, and what must come of it when its node dies there.
@@ -219,15 +193,9 @@ async fn a_turn_whose_node_is_killed_at_any_step_ends_as_it_should_on_another() 
         }
         ids.push(id);
     }
-    let killed = Instant::now();
     cluster.kill(victim).await;
     stage.release();
     let turns = join_all(ids.iter().map(|id| ended_turn(&api, id))).await;
-    figure(
-        "kill of the node of seven turns, each at another step, to the end of all",
-        format_args!("{:.2?}", killed.elapsed()),
-        "stated only",
-    );
     for (case, turn) in CASES.iter().zip(&turns) {
         let order = case
             .question

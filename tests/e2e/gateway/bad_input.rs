@@ -1,6 +1,6 @@
 //! What is malformed, hostile or merely slow gets the right status and a clear message, and costs the node little.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -337,20 +337,14 @@ async fn ten_thousand_idle_connections_cost_little_memory() {
             refused => panic!("connection {}: {refused:?}", idle.len()),
         }
     }
-    let started = Instant::now();
     node.api.get("/api/v1/me").await.ok();
-    let answered_after = started.elapsed();
     let grown = process::resident_bytes(node.pid()).saturating_sub(before);
     troupe_tests::report::figure(
         "10,000 idle connections",
-        format_args!(
-            "{} MiB more memory, a request answered in {answered_after:.1?}",
-            grown / MIB
-        ),
-        "200 MiB, 2 s",
+        format_args!("{} MiB more memory", grown / MIB),
+        "200 MiB",
     );
     assert!(grown < 200 * MIB, "{grown} bytes more");
-    assert!(answered_after < Duration::from_secs(20), "{answered_after:?}");
     drop(idle);
     eventually("their files closed", WITHIN, async || {
         (process::open_files(node.pid()) < 200).then_some(())

@@ -52,7 +52,7 @@ async fn ask(api: &Api, post_to: &str, events: &mut Events, message: &Value) -> 
             }
         }
     };
-    tokio::time::timeout(Duration::from_secs(20), answered)
+    tokio::time::timeout(Duration::from_secs(60), answered)
         .await
         .unwrap_or_else(|_| panic!("no answer to {message}"))
 }

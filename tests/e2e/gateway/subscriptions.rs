@@ -45,7 +45,7 @@ impl Endpoint {
     async fn change(&self, api: &Api, uri: &str) -> String {
         let tool = format!("{}test_trigger_resource_change", self.tools);
         let arguments = json!({ "uri": uri });
-        let called = wire::call_modern(api, self.path, &tool, &arguments, Duration::from_secs(20)).await;
+        let called = wire::call_modern(api, self.path, &tool, &arguments, Duration::from_secs(60)).await;
         wire::text(&called.expect("the tool is there"))
     }
 

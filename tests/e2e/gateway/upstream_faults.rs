@@ -3,14 +3,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use reqwest::header::HeaderMap;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::process::{Child, Command};
-use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 use troupe_tests::node::lasting_address;
 use troupe_tests::report::figure;
@@ -28,8 +27,6 @@ const DEAF_BYTES: u64 = 12 * MIB;
 /// A message is limited to 16 MiB. The rest is for several messages that are too large at once, for the allocator and
 /// for the debug build.
 const GROWTH_MAX: u64 = 300 * MIB;
-/// Held by each test: parallel tests would change the measured times.
-static ALONE: Mutex<()> = Mutex::const_new(());
 
 async fn call(api: &Api, server: &str, tool: &str, arguments: Value) -> Answer {
     let path = format!("/api/v1/servers/{server}/tools/{tool}/call");
@@ -140,7 +137,7 @@ impl Memory {
         self.watching.abort();
         let grown = self.most.load(Ordering::Relaxed) - self.before;
         let said = format!("{} MiB", grown / MIB);
-        troupe_tests::report::figure(&format!("memory, {what}"), said, format!("{} MiB", bytes / MIB));
+        figure(&format!("memory, {what}"), said, format!("{} MiB", bytes / MIB));
         assert!(grown < bytes, "{what}: {} MiB", grown / MIB);
     }
 }
@@ -233,7 +230,6 @@ async fn whoami(node: &Node) -> Option<u32> {
 
 #[tokio::test]
 async fn repeatedly_killing_a_process_under_load() {
-    let _alone = ALONE.lock().await;
     let node = Node::start().await;
     let bystander = Bystander::start(&node).await;
     add_stdio(&node).await;
@@ -255,7 +251,6 @@ async fn repeatedly_killing_a_process_under_load() {
 
 #[tokio::test]
 async fn repeatedly_killing_an_http_server_under_load() {
-    let _alone = ALONE.lock().await;
     let node = Node::start().await;
     let bystander = Bystander::start(&node).await;
     let mut server = add_http(&node).await;
@@ -295,7 +290,6 @@ const LARGE: u64 = 100 * MIB;
 
 #[tokio::test]
 async fn each_fault_of_a_process_has_its_error() {
-    let _alone = ALONE.lock().await;
     let node = Node::start().await;
     let bystander = Bystander::start(&node).await;
     add_stdio(&node).await;
@@ -319,7 +313,6 @@ async fn each_fault_of_a_process_has_its_error() {
 
 #[tokio::test]
 async fn each_fault_of_an_http_server_has_its_error() {
-    let _alone = ALONE.lock().await;
     let node = Node::start().await;
     let bystander = Bystander::start(&node).await;
     let mut server = add_http(&node).await;
@@ -358,7 +351,6 @@ async fn each_fault_of_an_http_server_has_its_error() {
 
 #[tokio::test]
 async fn calls_to_hanging_servers_end_at_the_servers_timeout() {
-    let _alone = ALONE.lock().await;
     let node = Node::start().await;
     let bystander = Bystander::start(&node).await;
     add_stdio(&node).await;
@@ -383,7 +375,6 @@ async fn calls_to_hanging_servers_end_at_the_servers_timeout() {
 
 #[tokio::test]
 async fn progress_restarts_the_timeout_at_each_entrance() {
-    let _alone = ALONE.lock().await;
     let limited = NodeOptions::default().environment("TROUPE_UPSTREAM_CALL_DURATION_MS_MAX", "20000");
     let node = limited.start().await;
     add_stdio(&node).await;
@@ -411,7 +402,6 @@ async fn progress_restarts_the_timeout_at_each_entrance() {
 
 #[tokio::test]
 async fn calls_beyond_a_servers_limit_are_rejected() {
-    let _alone = ALONE.lock().await;
     let node = Node::start().await;
     let bystander = Bystander::start(&node).await;
     add_stdio(&node).await;
@@ -462,7 +452,6 @@ async fn calls_beyond_a_servers_limit_are_rejected() {
 
 #[tokio::test]
 async fn a_server_whose_calls_all_fail_is_paused_and_tested_again() {
-    let _alone = ALONE.lock().await;
     let node = Node::start().await;
     let bystander = Bystander::start(&node).await;
     let _server = add_http(&node).await;
@@ -484,7 +473,6 @@ async fn a_server_whose_calls_all_fail_is_paused_and_tested_again() {
 
 #[tokio::test]
 async fn clients_that_stop_reading_are_disconnected_and_occupy_no_memory() {
-    let _alone = ALONE.lock().await;
     let quick = NodeOptions::default().environment("TROUPE_EDGE_WRITE_STALL_TIMEOUT_MS", "2000");
     let node = quick.start().await;
     let bystander = Bystander::start(&node).await;
@@ -562,17 +550,11 @@ async fn a_killed_node_leaves_no_server_process() {
             process::signal(waiting.expect("a shell waits for the node's end"), "KILL");
         }
         node.kill().await;
-        let killed = Instant::now();
         if is_watched {
             eventually("its server ended", PATIENCE, async || {
                 (!process::is_running(old[0])).then_some(())
             })
             .await;
-            figure(
-                "kill of a node to the end of its servers",
-                format_args!("{:.2?}", killed.elapsed()),
-                "1 s",
-            );
         }
         node.start_again().await;
         assert!(!process::is_running(old[0]), "ended before its successor starts");
