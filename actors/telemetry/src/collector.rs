@@ -6,6 +6,10 @@ use std::time::Duration;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+// The responses for metrics and logs have the same fields as that for traces.
+use opentelemetry_proto::tonic::collector::trace::v1::{
+    ExportTracePartialSuccess as PartialSuccess, ExportTraceServiceResponse as ExportResponse,
+};
 use parking_lot::Mutex;
 use prost::Message;
 use reqwest::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderMap};
@@ -15,7 +19,6 @@ use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::error::innermost;
 use url::Url;
 
-use crate::otlp::messages::{ExportResponse, PartialSuccess};
 use crate::settings::{Signal, TelemetrySettings};
 
 const PROTOBUF: &str = "application/x-protobuf";
@@ -194,7 +197,7 @@ impl Outlet {
         let (lost, reason) = loop {
             let error = match collector.send(&self.url, body.clone()).await {
                 Ok(PartialSuccess {
-                    rejected,
+                    rejected_spans: rejected,
                     error_message,
                 }) => break (u64::try_from(rejected).unwrap_or_default(), error_message),
                 Err(error) => error,
@@ -248,9 +251,9 @@ mod tests {
     use std::io::Read;
 
     use flate2::read::GzDecoder;
+    use opentelemetry_proto::tonic::common::v1::KeyValue;
 
     use super::*;
-    use crate::otlp::messages::KeyValue;
 
     #[tokio::test]
     async fn a_compressed_request_unpacks_to_the_same_bytes() {

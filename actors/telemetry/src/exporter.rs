@@ -5,6 +5,14 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
+use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
+use opentelemetry_proto::tonic::collector::metrics::v1::ExportMetricsServiceRequest;
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
+use opentelemetry_proto::tonic::common::v1::InstrumentationScope;
+use opentelemetry_proto::tonic::logs::v1::{ResourceLogs, ScopeLogs};
+use opentelemetry_proto::tonic::metrics::v1::{ResourceMetrics, ScopeMetrics};
+use opentelemetry_proto::tonic::resource::v1::Resource;
+use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans};
 use serde_json::json;
 use troupe_protocol::id::CorrelationId;
 use troupe_protocol::metric::MetricFamily;
@@ -15,10 +23,6 @@ use troupe_runtime::{
 
 use crate::collector::{Collector, Outlet};
 use crate::log_layer::{self, now_unix_ns};
-use crate::otlp::messages::{
-    ExportLogs, ExportMetrics, ExportTraces, InstrumentationScope, Resource, ResourceLogs, ResourceMetrics,
-    ResourceSpans, ScopeLogs, ScopeMetrics, ScopeSpans,
-};
 use crate::otlp::metrics::{Period, metric_of};
 use crate::otlp::{self, logs, spans};
 use crate::queue::Queue;
@@ -163,10 +167,15 @@ impl ExportContext {
         }
         let (items, (resource, scope)) = (waiting.len(), self.described());
         let spans = waiting.into_iter().map(spans::span_of).collect();
-        let request = ExportTraces {
+        let request = ExportTraceServiceRequest {
             resource_spans: vec![ResourceSpans {
                 resource,
-                scope_spans: vec![ScopeSpans { scope, spans }],
+                scope_spans: vec![ScopeSpans {
+                    scope,
+                    spans,
+                    ..Default::default()
+                }],
+                ..Default::default()
             }],
         };
         outlet.send(&self.collector, items, &request).await;
@@ -180,10 +189,15 @@ impl ExportContext {
         }
         let (items, (resource, scope)) = (waiting.len(), self.described());
         let log_records = waiting.into_iter().map(logs::record_of).collect();
-        let request = ExportLogs {
+        let request = ExportLogsServiceRequest {
             resource_logs: vec![ResourceLogs {
                 resource,
-                scope_logs: vec![ScopeLogs { scope, log_records }],
+                scope_logs: vec![ScopeLogs {
+                    scope,
+                    log_records,
+                    ..Default::default()
+                }],
+                ..Default::default()
             }],
         };
         outlet.send(&self.collector, items, &request).await;
@@ -203,10 +217,15 @@ impl ExportContext {
             .filter_map(|family| metric_of(family, period))
             .collect();
         let (items, (resource, scope)) = (metrics.len(), self.described());
-        let request = ExportMetrics {
+        let request = ExportMetricsServiceRequest {
             resource_metrics: vec![ResourceMetrics {
                 resource,
-                scope_metrics: vec![ScopeMetrics { scope, metrics }],
+                scope_metrics: vec![ScopeMetrics {
+                    scope,
+                    metrics,
+                    ..Default::default()
+                }],
+                ..Default::default()
             }],
         };
         outlet.send(&self.collector, items, &request).await;

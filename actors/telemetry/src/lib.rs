@@ -2,16 +2,15 @@
 //!
 //! Without a collector in the settings there is no exporter: no actor, no log layer, and nothing on the path of a call.
 //!
-//! Spans come from the runtime's traces and metrics from `/metrics`, so the libraries of OpenTelemetry that measure have nothing
-//! to do here, and only its protocol is spoken: the few messages in `otlp::messages` cost a release build a second, the crate
-//! with all of them and the SDK that it needs a quarter of a minute. The end-to-end tests decode with that crate.
+//! Spans come from the runtime's traces and metrics from `/metrics`, so only the messages of OpenTelemetry are used
+//! (`opentelemetry-proto`), and not its SDK.
 //!
 //! # Layout
 //! - [`settings`]: `[telemetry]` and the standard `OTEL_*` variables; [`sampler`]: which traces are exported
 //! - [`exporter`]: the actor, and the handle that takes spans
 //! - [`log_layer`]: takes log events
 //! - `queue`: what waits for the next export; `collector`: HTTP
-//! - `otlp`: the protocol's messages, and the conversion of spans, metrics and logs; pure
+//! - `otlp`: converts spans, metrics and logs to the protocol's messages; pure
 //!
 //! State: cached. Spans and logs that wait are lost with the node.
 

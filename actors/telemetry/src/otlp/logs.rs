@@ -1,17 +1,20 @@
 //! Log events as log records.
 
-use super::messages::{AnyValue, LogRecord, Value};
+use opentelemetry_proto::tonic::common::v1::AnyValue;
+use opentelemetry_proto::tonic::common::v1::any_value::Value;
+use opentelemetry_proto::tonic::logs::v1::{LogRecord, SeverityNumber};
+
 use super::text;
 use crate::log_layer::LogEvent;
 
 /// The log record of an event.
 pub fn record_of(event: LogEvent) -> LogRecord {
-    let severity_number = match event.level {
-        tracing::Level::ERROR => 17,
-        tracing::Level::WARN => 13,
-        tracing::Level::INFO => 9,
-        tracing::Level::DEBUG => 5,
-        tracing::Level::TRACE => 1,
+    let severity = match event.level {
+        tracing::Level::ERROR => SeverityNumber::Error,
+        tracing::Level::WARN => SeverityNumber::Warn,
+        tracing::Level::INFO => SeverityNumber::Info,
+        tracing::Level::DEBUG => SeverityNumber::Debug,
+        tracing::Level::TRACE => SeverityNumber::Trace,
     };
     let mut attributes = vec![text("code.namespace", event.target)];
     attributes.extend(event.fields.into_iter().map(|(name, value)| text(name, value)));
@@ -23,14 +26,15 @@ pub fn record_of(event: LogEvent) -> LogRecord {
     });
     LogRecord {
         time_unix_nano: event.at_unix_ns,
-        severity_number,
+        severity_number: severity.into(),
         severity_text: event.level.to_string(),
         body: Some(AnyValue {
-            value: Some(Value::Text(event.message)),
+            value: Some(Value::StringValue(event.message)),
         }),
         attributes,
         trace_id,
         span_id,
         observed_time_unix_nano: event.at_unix_ns,
+        ..Default::default()
     }
 }

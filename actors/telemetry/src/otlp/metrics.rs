@@ -1,12 +1,14 @@
 //! The metrics of `/metrics` for OTLP. Calls have the name and attributes of the semantic conventions for MCP.
 
+use opentelemetry_proto::tonic::common::v1::KeyValue;
+use opentelemetry_proto::tonic::metrics::v1::metric::Data;
+use opentelemetry_proto::tonic::metrics::v1::number_data_point::Value;
+use opentelemetry_proto::tonic::metrics::v1::{
+    AggregationTemporality, Gauge, Histogram, HistogramDataPoint, Metric, NumberDataPoint, Sum,
+};
 use troupe_protocol::mcp::method;
 use troupe_protocol::metric::{Distribution, MetricFamily, MetricKind, MetricSample, MetricValue};
 
-use super::messages::{
-    CUMULATIVE, Data, Gauge, Histogram, HistogramDataPoint, KeyValue, Metric, NumberDataPoint, PointValue,
-    Sum,
-};
 use super::text;
 
 /// The name on `/metrics` of what the conventions call `mcp.client.operation.duration`.
@@ -43,14 +45,14 @@ pub fn metric_of(family: MetricFamily, period: Period) -> Option<Metric> {
             data_points: samples
                 .filter_map(|sample| number_point(sample, period))
                 .collect(),
-            aggregation_temporality: CUMULATIVE,
+            aggregation_temporality: AggregationTemporality::Cumulative.into(),
             is_monotonic: true,
         }),
         MetricKind::Histogram => Data::Histogram(Histogram {
             data_points: samples
                 .filter_map(|sample| histogram_point(sample, period))
                 .collect(),
-            aggregation_temporality: CUMULATIVE,
+            aggregation_temporality: AggregationTemporality::Cumulative.into(),
         }),
     };
     let name = if is_call_duration {
@@ -63,13 +65,14 @@ pub fn metric_of(family: MetricFamily, period: Period) -> Option<Metric> {
         description: family.help.to_owned(),
         unit: unit.to_owned(),
         data: Some(data),
+        ..Default::default()
     })
 }
 
 fn number_point(sample: MetricSample, period: Period) -> Option<NumberDataPoint> {
     let value = match sample.value {
-        MetricValue::Integer(value) => PointValue::Integer(i64::try_from(value).unwrap_or(i64::MAX)),
-        MetricValue::Number(value) => PointValue::Number(value),
+        MetricValue::Integer(value) => Value::AsInt(i64::try_from(value).unwrap_or(i64::MAX)),
+        MetricValue::Number(value) => Value::AsDouble(value),
         MetricValue::Distribution(_) => return None,
     };
     Some(NumberDataPoint {
@@ -77,6 +80,7 @@ fn number_point(sample: MetricSample, period: Period) -> Option<NumberDataPoint>
         start_time_unix_nano: period.started_unix_ns,
         time_unix_nano: period.read_unix_ns,
         value: Some(value),
+        ..Default::default()
     })
 }
 
@@ -94,6 +98,7 @@ fn histogram_point(sample: MetricSample, period: Period) -> Option<HistogramData
         sum: Some(sum),
         bucket_counts: counts,
         explicit_bounds: bounds,
+        ..Default::default()
     })
 }
 

@@ -1,28 +1,30 @@
-//! OTLP 1.x: its messages, and spans, metrics and logs in them. Pure.
+//! Spans, metrics and logs as messages of OTLP 1.x. Pure.
 
 pub mod logs;
-pub mod messages;
 pub mod metrics;
 pub mod spans;
 
-use messages::{AnyValue, InstrumentationScope, KeyValue, Resource, Value};
+use opentelemetry_proto::tonic::common::v1::any_value::Value;
+use opentelemetry_proto::tonic::common::v1::{AnyValue, InstrumentationScope, KeyValue};
+use opentelemetry_proto::tonic::resource::v1::Resource;
 
 use crate::settings::{NodeIdentity, TelemetrySettings};
 
 /// An attribute with a text.
 pub fn text(key: impl Into<String>, value: impl Into<String>) -> KeyValue {
-    attribute(key, Value::Text(value.into()))
+    attribute(key, Value::StringValue(value.into()))
 }
 
 /// An attribute with a whole number.
 pub fn number(key: impl Into<String>, value: u64) -> KeyValue {
-    attribute(key, Value::Integer(i64::try_from(value).unwrap_or(i64::MAX)))
+    attribute(key, Value::IntValue(i64::try_from(value).unwrap_or(i64::MAX)))
 }
 
 fn attribute(key: impl Into<String>, value: Value) -> KeyValue {
     KeyValue {
         key: key.into(),
         value: Some(AnyValue { value: Some(value) }),
+        ..Default::default()
     }
 }
 
@@ -38,7 +40,10 @@ pub fn resource(node: &NodeIdentity, settings: &TelemetrySettings) -> Resource {
         attributes.retain(|attribute| attribute.key != *name);
         attributes.push(text(name, value));
     }
-    Resource { attributes }
+    Resource {
+        attributes,
+        ..Default::default()
+    }
 }
 
 /// What makes the telemetry.
@@ -46,5 +51,6 @@ pub fn scope() -> InstrumentationScope {
     InstrumentationScope {
         name: "troupe".to_owned(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        ..Default::default()
     }
 }

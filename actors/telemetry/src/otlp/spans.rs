@@ -1,15 +1,16 @@
 //! Steps of traces as spans, with the attributes of the semantic conventions for MCP, GenAI and HTTP.
 
+use opentelemetry_proto::tonic::common::v1::KeyValue;
+use opentelemetry_proto::tonic::trace::v1::span::SpanKind;
+use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
+use opentelemetry_proto::tonic::trace::v1::{Span, Status};
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 use troupe_protocol::trace::{FORWARD_STEP, Outcome, TOOL_ERROR};
 use troupe_runtime::trace::export::FinishedSpan;
 
-use super::messages::{KeyValue, Span, Status, span_kind};
 use super::{number, text};
 
-/// `Status.code` of a span that failed.
-const ERROR: i32 = 2;
 /// The trace is sampled (W3C Trace Context).
 const SAMPLED: u32 = 1;
 /// The step of a conversation that asks the language model.
@@ -23,18 +24,14 @@ pub fn span_of(step: FinishedSpan) -> Span {
         "http" => http(&step.message),
         "mcp" => {
             let attributes = vec![text("mcp.method.name", &*step.message)];
-            (step.message.to_string(), span_kind::SERVER, attributes)
+            (step.message.to_string(), SpanKind::Server, attributes)
         }
-        "websocket" => (step.message.to_string(), span_kind::SERVER, Vec::new()),
+        "websocket" => (step.message.to_string(), SpanKind::Server, Vec::new()),
         "task" if step.message == MODEL_STEP => {
             let attributes = vec![text("gen_ai.operation.name", "chat")];
-            ("chat".to_owned(), span_kind::CLIENT, attributes)
+            ("chat".to_owned(), SpanKind::Client, attributes)
         }
-        kind => (
-            format!("{kind} {}", step.message),
-            span_kind::INTERNAL,
-            Vec::new(),
-        ),
+        kind => (format!("{kind} {}", step.message), SpanKind::Internal, Vec::new()),
     };
     attributes.push(text("troupe.actor", step.actor.as_str()));
     // The names of other actors in this place start with a dot.
@@ -50,7 +47,7 @@ pub fn span_of(step: FinishedSpan) -> Span {
         attributes.push(text("error.type", kind));
         Status {
             message: message.to_owned(),
-            code: ERROR,
+            code: StatusCode::Error.into(),
         }
     });
     let duration_ns = (step.waited_us + step.handled_us).saturating_mul(1_000);
@@ -61,12 +58,13 @@ pub fn span_of(step: FinishedSpan) -> Span {
             .parent
             .map_or_else(Vec::new, |parent| parent.0.to_be_bytes().to_vec()),
         name,
-        kind,
+        kind: kind.into(),
         start_time_unix_nano: step.queued_at_unix_ns,
         end_time_unix_nano: step.queued_at_unix_ns.saturating_add(duration_ns),
         attributes,
         status,
         flags: SAMPLED,
+        ..Default::default()
     }
 }
 
@@ -77,7 +75,7 @@ fn is_request(message: &str) -> bool {
 }
 
 /// A request to an MCP server: `tools/call get_weather`.
-fn request(step: &FinishedSpan) -> (String, i32, Vec<KeyValue>) {
+fn request(step: &FinishedSpan) -> (String, SpanKind, Vec<KeyValue>) {
     let (requested, name) = match step.message.split_once(' ') {
         Some((requested, name)) => (requested, Some(name)),
         None => (&*step.message, None),
@@ -101,24 +99,24 @@ fn request(step: &FinishedSpan) -> (String, i32, Vec<KeyValue>) {
         }
         None => requested.to_owned(),
     };
-    (title, span_kind::CLIENT, attributes)
+    (title, SpanKind::Client, attributes)
 }
 
 /// A request that is forwarded to the node that runs the server. Only the client span of that node has the attributes of a
 /// call, so that backends count the call once.
-fn forwarded(step: &FinishedSpan) -> (String, i32, Vec<KeyValue>) {
+fn forwarded(step: &FinishedSpan) -> (String, SpanKind, Vec<KeyValue>) {
     let (title, ..) = request(step);
     let attributes = vec![text("troupe.server", step.actor.name())];
-    (format!("{FORWARD_STEP} {title}"), span_kind::INTERNAL, attributes)
+    (format!("{FORWARD_STEP} {title}"), SpanKind::Internal, attributes)
 }
 
 /// A request of a client: `POST /api/v1/ask`.
-fn http(title: &str) -> (String, i32, Vec<KeyValue>) {
+fn http(title: &str) -> (String, SpanKind, Vec<KeyValue>) {
     let attributes = match title.split_once(' ') {
         Some((requested, route)) => vec![text("http.request.method", requested), text("http.route", route)],
         None => Vec::new(),
     };
-    (title.to_owned(), span_kind::SERVER, attributes)
+    (title.to_owned(), SpanKind::Server, attributes)
 }
 
 /// The error type and a fixed description of it. The text of the error stays on the node: a server may have written data into it
@@ -147,10 +145,10 @@ fn code_of(error: &str) -> Option<(&str, &'static str)> {
 mod tests {
     use std::borrow::Cow;
 
+    use opentelemetry_proto::tonic::common::v1::any_value::Value;
     use troupe_protocol::id::{ActorPath, CorrelationId, SpanId};
 
     use super::*;
-    use crate::otlp::messages::Value;
 
     fn span(kind: &'static str, message: &'static str, outcome: Outcome) -> Span {
         span_at("node/upstreams/shop@session-1", kind, message, outcome)
@@ -174,8 +172,8 @@ mod tests {
     fn attribute<'a>(span: &'a Span, key: &str) -> Option<&'a str> {
         let found = span.attributes.iter().find(|attribute| attribute.key == key)?;
         match found.value.as_ref()?.value.as_ref()? {
-            Value::Text(text) => Some(text),
-            Value::Integer(_) => None,
+            Value::StringValue(text) => Some(text),
+            _ => None,
         }
     }
 
@@ -186,8 +184,8 @@ mod tests {
         };
         let call = span("upstream", "tools/call order", failed(TOOL_ERROR));
         assert_eq!(
-            (call.name.as_str(), call.kind),
-            ("tools/call order", span_kind::CLIENT)
+            (call.name.as_str(), call.kind()),
+            ("tools/call order", SpanKind::Client)
         );
         for (key, value) in [
             ("mcp.method.name", "tools/call"),
@@ -210,8 +208,8 @@ mod tests {
         let actor = "node/upstreams/shop";
         let call = span_at(actor, FORWARD_STEP, "tools/call order", Outcome::Done);
         assert_eq!(
-            (call.name.as_str(), call.kind),
-            ("forward tools/call order", span_kind::INTERNAL)
+            (call.name.as_str(), call.kind()),
+            ("forward tools/call order", SpanKind::Internal)
         );
         assert_eq!(attribute(&call, "troupe.server"), Some("shop"));
         for key in ["mcp.method.name", "gen_ai.operation.name", "gen_ai.tool.name"] {
@@ -230,8 +228,8 @@ mod tests {
     fn messages_of_actors_are_neither_mcp_requests_nor_conversations() {
         let connected = span("upstream", "Connected", Outcome::Done);
         assert_eq!(
-            (connected.name.as_str(), connected.kind),
-            ("upstream Connected", span_kind::INTERNAL)
+            (connected.name.as_str(), connected.kind()),
+            ("upstream Connected", SpanKind::Internal)
         );
         assert_eq!(attribute(&connected, "mcp.method.name"), None);
         for (name, id) in [("01MAFQ5MP8", Some("01MAFQ5MP8")), (".keeper", None)] {
