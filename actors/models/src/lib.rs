@@ -20,3 +20,6 @@ pub mod reranking;
 pub mod speech;
 pub mod vision;
 pub mod worker;
+
+#[cfg(test)]
+mod tests;

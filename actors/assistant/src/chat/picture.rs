@@ -1,21 +1,25 @@
 //! Pictures in a form that every provider accepts.
 
-use std::io::Cursor;
 use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use image::codecs::jpeg::JpegEncoder;
 use image::metadata::Orientation;
-use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits, Rgba, RgbaImage, imageops};
+use image::{DynamicImage, ImageFormat, Rgba, RgbaImage, imageops};
 use serde::{Deserialize, Serialize};
+use troupe_models::vision::decode::{Bounds, Decoded, decode_within};
 
 /// Largest file that is sent as it is.
 const FILE_BYTES_MAX: usize = 1024 * 1024;
 /// Anthropic refuses longer sides in a request with many pictures.
 const SIDE_PIXELS_MAX: u32 = 2_000;
-/// Memory for decoding: a photograph of 64 megapixels.
-const DECODED_BYTES_MAX: u64 = 256 * 1024 * 1024;
+/// A photograph of 64 megapixels, or a screenshot of a long page.
+const BOUNDS: Bounds = Bounds {
+    pixels_max: 64 * 1024 * 1024,
+    side_pixels_max: u32::MAX,
+    decoder_bytes_max: 256 * 1024 * 1024,
+};
 const JPEG_QUALITY: u8 = 85;
 
 /// A picture for a language model.
@@ -36,17 +40,11 @@ impl Picture {
     }
 
     fn prepared(file: &[u8]) -> Option<Self> {
-        let mut reader = ImageReader::new(Cursor::new(file)).with_guessed_format().ok()?;
-        let format = reader.format()?;
-        let mut limits = Limits::default();
-        limits.max_alloc = Some(DECODED_BYTES_MAX);
-        reader.limits(limits);
-        let mut decoder = reader.into_decoder().ok()?;
-        if decoder.total_bytes() > DECODED_BYTES_MAX {
-            return None;
-        }
-        let orientation = decoder.orientation().unwrap_or(Orientation::NoTransforms);
-        let mut image = DynamicImage::from_decoder(decoder).ok()?;
+        let Decoded {
+            pixels: mut image,
+            format,
+            orientation,
+        } = decode_within(BOUNDS, file).ok()?;
         let is_large = image.width().max(image.height()) > SIDE_PIXELS_MAX;
         let is_accepted = matches!(format, ImageFormat::Png | ImageFormat::Jpeg | ImageFormat::WebP);
         if is_accepted
@@ -82,6 +80,8 @@ impl Picture {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use std::io::Cursor;
+
     use super::*;
 
     fn transparent_png(width: u32, height: u32) -> Vec<u8> {

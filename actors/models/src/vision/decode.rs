@@ -3,17 +3,56 @@
 use std::io::Cursor;
 
 use image::error::ImageError;
-use image::{DynamicImage, ImageDecoder, ImageReader, Limits, Rgb, RgbImage};
+use image::metadata::Orientation;
+use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits, Rgb, RgbImage};
 
 use super::VisionError;
+use crate::onnx::guarded;
 
 pub const FILE_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Most pixels: a telephone's best, 600 dpi of A4.
 pub const PIXELS_MAX: u64 = 50_000_000;
 /// Longest side in pixels.
 pub const SIDE_PIXELS_MAX: u32 = 30_000;
-/// Most that a decoder may hold, pixels included.
-const DECODER_BYTES_MAX: u64 = 512 * 1024 * 1024;
+const BOUNDS: Bounds = Bounds {
+    pixels_max: PIXELS_MAX,
+    side_pixels_max: SIDE_PIXELS_MAX,
+    decoder_bytes_max: 512 * 1024 * 1024,
+};
+
+/// How large a picture may be.
+#[derive(Debug, Clone, Copy)]
+pub struct Bounds {
+    pub pixels_max: u64,
+    pub side_pixels_max: u32,
+    /// Most that a decoder may hold, pixels included.
+    pub decoder_bytes_max: u64,
+}
+
+impl Bounds {
+    fn check(self, (width, height): (u32, u32)) -> Result<(), VisionError> {
+        let Self {
+            pixels_max,
+            side_pixels_max,
+            ..
+        } = self;
+        if u64::from(width) * u64::from(height) > pixels_max || width.max(height) > side_pixels_max {
+            return Err(VisionError::TooLarge(format!(
+                "{width} × {height} pixels; the limit is {pixels_max} in total and {side_pixels_max} per side"
+            )));
+        }
+        Ok(())
+    }
+}
+
+/// A picture as its file has it.
+#[derive(Debug)]
+pub struct Decoded {
+    pub pixels: DynamicImage,
+    pub format: ImageFormat,
+    /// Not applied to the pixels yet.
+    pub orientation: Orientation,
+}
 
 /// The pixels of a png, jpeg, webp, gif (its first picture), bmp or tiff file, turned as its EXIF data say.
 ///
@@ -24,41 +63,105 @@ pub fn decode(file: &[u8]) -> Result<RgbImage, VisionError> {
         let text = format!("{} bytes; the limit is {FILE_BYTES_MAX}", file.len());
         return Err(VisionError::TooLarge(text));
     }
-    let mut reader = ImageReader::new(Cursor::new(file))
-        .with_guessed_format()
-        .map_err(|error| VisionError::Unreadable(error.to_string()))?;
-    if reader.format().is_none() {
-        let text = "the file is not a PNG, JPEG, WebP, GIF, BMP or TIFF file".to_owned();
-        return Err(VisionError::Unreadable(text));
-    }
+    let Decoded {
+        mut pixels,
+        orientation,
+        ..
+    } = decode_within(BOUNDS, file)?;
+    pixels.apply_orientation(orientation);
+    Ok(match pixels.color().has_alpha() {
+        true => on_paper(&pixels),
+        false => pixels.into_rgb8(),
+    })
+}
+
+/// The one decoder for all pictures that reach the node.
+///
+/// # Errors
+/// As [`decode`].
+pub fn decode_within(bounds: Bounds, file: &[u8]) -> Result<Decoded, VisionError> {
+    let decoded = guarded(|| Ok::<_, String>(read(bounds, file)));
+    decoded.map_err(|_| VisionError::Unreadable("the file is damaged".to_owned()))?
+}
+
+fn read(bounds: Bounds, file: &[u8]) -> Result<Decoded, VisionError> {
+    let format = image::guess_format(file).map_err(|_| {
+        VisionError::Unreadable("the file is not a PNG, JPEG, WebP, GIF, BMP or TIFF file".to_owned())
+    })?;
+    let mut reader = ImageReader::with_format(Cursor::new(file), format);
     // Sides are checked here, where there are words for what is wrong.
     let mut limits = Limits::no_limits();
-    limits.max_alloc = Some(DECODER_BYTES_MAX);
+    limits.max_alloc = Some(bounds.decoder_bytes_max);
     reader.limits(limits);
     let mut decoder = reader.into_decoder().map_err(refused)?;
-    let (width, height) = decoder.dimensions();
-    if u64::from(width) * u64::from(height) > PIXELS_MAX || width.max(height) > SIDE_PIXELS_MAX {
-        return Err(VisionError::TooLarge(format!(
-            "{width} × {height} pixels; the limit is {PIXELS_MAX} in total and {SIDE_PIXELS_MAX} per side"
-        )));
+    bounds.check(decoder.dimensions())?;
+    if matches!(format, ImageFormat::WebP | ImageFormat::Tiff) {
+        let mut frames = (0..file.len()).filter_map(|at| frame_size(format, &file[at..]));
+        frames.try_for_each(|size| bounds.check(size))?;
     }
-    if decoder.total_bytes() > DECODER_BYTES_MAX {
-        let text = format!(
-            "{} bytes after decoding; the limit is {DECODER_BYTES_MAX}",
-            decoder.total_bytes()
-        );
-        return Err(VisionError::TooLarge(text));
+    match decoder.total_bytes() {
+        0 => return Err(VisionError::Unreadable("the file has no pixels".to_owned())),
+        bytes if bytes > bounds.decoder_bytes_max => {
+            let text = format!(
+                "{bytes} bytes after decoding; the limit is {}",
+                bounds.decoder_bytes_max
+            );
+            return Err(VisionError::TooLarge(text));
+        }
+        _ => {}
     }
-    // Where the data are broken, the pixels may still be good.
-    let orientation = decoder.orientation().ok();
-    let mut picture = DynamicImage::from_decoder(decoder).map_err(refused)?;
-    if let Some(orientation) = orientation {
-        picture.apply_orientation(orientation);
-    }
-    Ok(match picture.color().has_alpha() {
-        true => on_paper(&picture),
-        false => picture.into_rgb8(),
+    // Where the EXIF data are broken, the pixels may still be good.
+    let orientation = match format {
+        ImageFormat::WebP if !has_whole_chunks(file) => None,
+        _ => decoder.orientation().ok(),
+    };
+    Ok(Decoded {
+        pixels: DynamicImage::from_decoder(decoder).map_err(refused)?,
+        format,
+        orientation: orientation.unwrap_or(Orientation::NoTransforms),
     })
+}
+
+/// The size of the frame that begins here: VP8 in WebP (RFC 6386, 9.1), JPEG in TIFF (ITU-T T.81, B.2.2). The decoders reserve
+/// memory for a frame before they compare it with the size of the picture.
+fn frame_size(format: ImageFormat, bytes: &[u8]) -> Option<(u32, u32)> {
+    let side = |high: u8, low: u8| u32::from(u16::from_be_bytes([high, low]));
+    match (format, bytes) {
+        (ImageFormat::WebP, [b'V', b'P', b'8', b' ', chunk @ ..]) => match *chunk.get(7..14)? {
+            [0x9D, 0x01, 0x2A, w0, w1, h0, h1] => Some((side(w1 & 0x3F, w0), side(h1 & 0x3F, h0))),
+            _ => None,
+        },
+        (
+            ImageFormat::Tiff,
+            &[
+                0xFF,
+                0xC0..=0xC2,
+                0,
+                length,
+                8,
+                h1,
+                h0,
+                w1,
+                w0,
+                colours @ 1..=4,
+                ..,
+            ],
+        ) if length == 8 + 3 * colours => Some((side(w1, w0), side(h1, h0))),
+        _ => None,
+    }
+}
+
+/// Whether each chunk of a WebP file is as long as it declares. The decoder reserves that length for EXIF data, up to 4 GB.
+fn has_whole_chunks(webp: &[u8]) -> bool {
+    let mut rest = webp.get(12..).unwrap_or_default();
+    while let Some((&[_, _, _, _, length @ ..], after)) = rest.split_first_chunk::<8>() {
+        let length = u32::from_le_bytes(length) as usize;
+        if length > after.len() {
+            return false;
+        }
+        rest = after.get(length.next_multiple_of(2)..).unwrap_or_default();
+    }
+    true
 }
 
 /// What is transparent becomes white; black, where what is drawn is bright: either way it can be read.
@@ -97,7 +200,7 @@ fn refused(error: ImageError) -> VisionError {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use image::{GrayImage, ImageFormat, Luma, Rgba, RgbaImage};
+    use image::{GrayImage, Luma, Rgba, RgbaImage};
 
     use super::*;
 

@@ -157,6 +157,8 @@ fn reading_stops_when_the_receiver_is_gone() {
 }
 
 proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: prop::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
     // PROPTEST_CASES says how many; `make fuzz` takes many.
     #[test]
     fn damaged_files_are_read_or_refused(

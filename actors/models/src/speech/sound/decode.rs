@@ -6,7 +6,7 @@ use std::io::{Cursor, ErrorKind};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use symphonia::core::codecs::audio::well_known::CODEC_ID_OPUS;
+use symphonia::core::codecs::audio::well_known::{CODEC_ID_OPUS, CODEC_ID_VORBIS};
 use symphonia::core::codecs::audio::{AudioCodecParameters, AudioDecoder, AudioDecoderOptions};
 use symphonia::core::common::Limit;
 use symphonia::core::errors::Error;
@@ -26,6 +26,10 @@ use crate::speech::error::SpeechError;
 const RATES_HZ: std::ops::RangeInclusive<u32> = 4_000..=384_000;
 /// Bytes of texts beside the sound that are read.
 const TAG_BYTES_MAX: usize = 64 * 1024;
+/// Samples of all channels that a header may declare for a packet. Decoders reserve their memory at once.
+const PACKET_SAMPLES_MAX: u64 = 1 << 20;
+/// Numbers in all codebooks of a Vorbis stream. The decoder limits only each one: a header of 5 KB can declare 4 GB.
+const CODEBOOK_NUMBERS_MAX: u64 = 4_000_000;
 /// A file that says it is longer than this says nothing about its length: it was sent while it came about.
 const STATED_SECONDS_MAX: u64 = 12 * 3_600;
 /// Longest work on a file, which takes seconds, unless the machine is very busy. Of one that is made for it a few megabytes
@@ -153,14 +157,16 @@ impl Reading {
                 resampler = Some(Resampler::new(rate, self.heard_hz).map_err(SpeechError::Unreadable)?);
             }
             frames += mono.len() as u64;
+            // Before resampling: one packet can hold hours.
+            let coming = mono.len() as u64 * u64::from(self.heard_hz) / u64::from(rate);
+            if self.heard.len() as u64 + coming > u64::from(self.seconds_max) * u64::from(self.heard_hz) {
+                let seconds_max = self.seconds_max;
+                return Err(SpeechError::TooLong { seconds_max });
+            }
             if let Some(resampler) = &mut resampler {
                 resampler
                     .push(&mono, &mut self.heard)
                     .map_err(SpeechError::Unreadable)?;
-            }
-            if self.heard.len() > self.seconds_max as usize * self.heard_hz as usize {
-                let seconds_max = self.seconds_max;
-                return Err(SpeechError::TooLong { seconds_max });
             }
         };
         if let Some(resampler) = &mut resampler {
@@ -189,11 +195,19 @@ enum Decoder {
 
 impl Decoder {
     fn of(parameters: &AudioCodecParameters) -> Result<Self, SpeechError> {
+        let channels = parameters
+            .channels
+            .as_ref()
+            .map_or(1, |channels| channels.count());
+        let frames = parameters.max_frames_per_packet.unwrap_or_default();
+        let setup = parameters.extra_data.as_deref().unwrap_or_default();
+        if frames.saturating_mul(channels as u64) > PACKET_SAMPLES_MAX
+            || (parameters.codec == CODEC_ID_VORBIS && codebook_numbers(setup) > CODEBOOK_NUMBERS_MAX)
+        {
+            let reason = "the header declares impossible sizes; encode the recording again";
+            return Err(SpeechError::Unreadable(reason.to_owned()));
+        }
         if parameters.codec == CODEC_ID_OPUS {
-            let channels = parameters
-                .channels
-                .as_ref()
-                .map_or(1, |channels| channels.count());
             return Opus::new(channels)
                 .map(|opus| Self::Opus(Box::new(opus)))
                 .map_err(SpeechError::Unreadable);
@@ -227,10 +241,38 @@ impl Decoder {
     }
 }
 
+/// How many numbers the codebooks in these Vorbis headers declare. A codebook begins at any bit with `BCV`, its dimensions and its
+/// entries (Vorbis I specification, 3.2.1).
+fn codebook_numbers(headers: &[u8]) -> u64 {
+    let (mut window, mut numbers) = (0_u64, 0_u64);
+    for bit in headers
+        .iter()
+        .flat_map(|byte| (0..8).map(move |at| (byte >> at) & 1))
+    {
+        window = (window >> 1) | (u64::from(bit) << 63);
+        let (dimensions, entries) = ((window >> 24) & 0xFFFF, window >> 40);
+        // The decoder refuses larger ones, so these are other data that look like the mark.
+        if window.to_le_bytes().starts_with(b"BCV") && dimensions <= 32 && entries <= 1 << 17 {
+            numbers += dimensions * entries;
+        }
+    }
+    numbers
+}
+
 fn mono(samples: &[f32], channels: usize) -> Vec<f32> {
     let share = 1.0 / channels.max(1) as f32;
     let frames = samples.chunks_exact(channels.max(1));
-    frames.map(|frame| frame.iter().sum::<f32>() * share).collect()
+    // Floating-point formats hold any value, and the resampler spreads one that is not a number.
+    let sound = |sample: f32| {
+        if sample.is_nan() {
+            0.0
+        } else {
+            sample.clamp(-1.0, 1.0)
+        }
+    };
+    frames
+        .map(|frame| sound(frame.iter().sum::<f32>() * share))
+        .collect()
 }
 
 #[cfg(test)]
