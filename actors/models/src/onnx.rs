@@ -11,7 +11,6 @@ use std::time::Duration;
 use ort::environment::{Environment, GlobalThreadPoolOptions};
 use ort::inputs;
 use ort::session::Session;
-use ort::session::builder::SessionBuilder;
 use ort::value::Tensor;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 
@@ -103,36 +102,27 @@ pub fn environment(library: &Path) -> Result<Environment, ModelError> {
 /// Idle threads sleep: spinning, the default, would take processor time from all other work. With sleeping threads, a run with two
 /// threads is nearly twice as fast as with one on an idle machine, and not slower on a busy one.
 fn threads() -> ort::Result<GlobalThreadPoolOptions> {
+    let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
     GlobalThreadPoolOptions::default()
         .with_spin_control(false)?
-        .with_intra_threads(threads_max())
-}
-
-fn threads_max() -> usize {
-    let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
-    processors.min(THREADS_MAX)
+        .with_intra_threads(processors.min(THREADS_MAX))
 }
 
 /// The model in this file (`.onnx` or `.ort`).
 pub fn session(library: &Path, model: &Path) -> Result<Session, ModelError> {
-    session_of(library, model, |builder| builder.commit_from_file(model))
+    load(library, model, |environment| {
+        Session::builder(&environment)?.commit_from_file(model)
+    })
 }
 
-/// The model that is made like this, of what is in `path`.
-pub fn session_of(
+/// The model that `make` loads from `path`, in the environment of this process.
+pub fn load<Model, E: std::fmt::Display>(
     library: &Path,
     path: &Path,
-    make: impl FnOnce(&mut SessionBuilder) -> ort::Result<Session>,
-) -> Result<Session, ModelError> {
+    make: impl FnOnce(Environment) -> Result<Model, E>,
+) -> Result<Model, ModelError> {
     let environment = environment(library)?;
-    // Models from files share the environment's threads; those that are put together here have their own, which sleep too.
-    let builder = || {
-        Session::builder(&environment)?
-            .with_intra_threads(threads_max())?
-            .with_intra_op_spinning(false)
-            .map_err(ort::Error::from)
-    };
-    guarded(|| make(&mut builder()?)).map_err(|reason| ModelError::Model {
+    guarded(|| make(environment)).map_err(|reason| ModelError::Model {
         path: path.to_path_buf(),
         reason,
     })

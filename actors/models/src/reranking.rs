@@ -7,10 +7,14 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use fastembed::{RerankInitOptionsUserDefined, TextRerank, UserDefinedRerankingModel};
+use ort::ep::CPU;
+
 use super::files::{InstalledModel, RERANKER};
 use super::network::ANY;
-use super::network::text::TextNetwork;
-use super::onnx::ModelError;
+use super::network::bert::BertConfig;
+use super::network::published::Published;
+use super::onnx::{ModelError, guarded, load};
 use super::worker::{IsWanted, Priority, WorkError, Worker};
 
 /// Timeout for loading the model. Questions wait for the model that long.
@@ -94,18 +98,30 @@ impl Reranker {
 }
 
 /// The loaded model: 90 MB of files, some 40 MB of memory.
-pub struct CrossEncoder(TextNetwork);
+pub struct CrossEncoder(TextRerank);
 
 impl CrossEncoder {
     pub fn load(found: &InstalledModel) -> Result<Self, ModelError> {
-        let network = TextNetwork::load(found, TOKENS_MAX, |network, read| {
-            let first = network.first(&read.tokens)?;
+        let published = Published::<BertConfig>::read(found)?;
+        let file = published.onnx_file(|network| {
+            let tokens = network.bert(published.config)?;
+            let first = network.first(&tokens);
             let first = network.linear(&first, "bert.pooler.dense")?;
-            let first = network.add("Tanh", [&first], [])?;
-            let answers = network.linear(&first, "classifier")?;
-            network.output("answers", &answers, &[ANY, 1, 1])
+            let first = network.add("Tanh", [&first], []);
+            let logits = network.linear(&first, "classifier")?;
+            let logits = network.add("Flatten", [&logits], []);
+            network.output("logits", &logits, &[ANY, 1]);
+            Ok(())
         })?;
-        Ok(Self(network))
+        let definition = UserDefinedRerankingModel::new(file, published.tokenizer_files()?);
+        load(&found.runtime, &found.folder, |environment| {
+            let options = RerankInitOptionsUserDefined::new()
+                .with_environment(environment)
+                // Without an arena, which would keep the memory of the largest batch.
+                .with_execution_providers(vec![CPU::default().build()])
+                .with_max_length(TOKENS_MAX);
+            TextRerank::try_new_from_user_defined(definition, options).map(Self)
+        })
     }
 
     /// How sure it is that each text answers this question, in logits.
@@ -123,7 +139,7 @@ impl CrossEncoder {
         texts: &[String],
         is_wanted: IsWanted<'_>,
     ) -> Result<Vec<f32>, ModelError> {
-        // Texts that are read together are padded to the longest.
+        // fastembed pads a batch to its longest text, and limits only the number of texts.
         let mut order: Vec<usize> = (0..texts.len()).collect();
         order.sort_by_key(|text| texts[*text].len());
         let lengths: Vec<usize> = order
@@ -136,10 +152,10 @@ impl CrossEncoder {
                 return Err(ModelError::Run("the request was cancelled".to_owned()));
             }
             let batch = &order[batch];
-            let pairs = batch.iter().map(|text| (question, texts[*text].as_str()));
-            let answers = self.0.read(pairs.collect())?;
-            for (text, answer) in batch.iter().zip(answers) {
-                judged[*text] = answer;
+            let passages: Vec<&str> = batch.iter().map(|text| texts[*text].as_str()).collect();
+            let ranked = guarded(|| self.0.rerank(question, &passages, false, Some(passages.len())));
+            for result in ranked.map_err(ModelError::Run)? {
+                judged[batch[result.index]] = result.score;
             }
         }
         Ok(judged)

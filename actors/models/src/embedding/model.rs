@@ -1,17 +1,18 @@
 //! The node's own models in ONNX Runtime: texts in, vectors of length 1 out. Blocking.
 //!
-//! A text's vector is the mean of what its tokens mean. The model for English comes as a file for fastembed, the one for many
-//! languages is put together here.
+//! fastembed runs both: a text's vector is the mean of what its tokens mean. The model for English comes as an ONNX file, the one
+//! for many languages as weights.
 
 use fastembed::{InitOptionsUserDefined, Pooling, TextEmbedding, TokenizerFiles, UserDefinedEmbeddingModel};
 use ort::ep::CPU;
 use troupe_protocol::openai::chat::tokens_of;
 
-use crate::embedding::vector::{Embed, Vector, normalised};
+use crate::embedding::vector::{Embed, Vector};
 use crate::files::{InstalledModel, MINILM, MULTILINGUAL_MINILM, ModelRequirement};
 use crate::network::ANY;
-use crate::network::text::TextNetwork;
-use crate::onnx::{ModelError, environment, guarded, read};
+use crate::network::bert::BertConfig;
+use crate::network::published::Published;
+use crate::onnx::{ModelError, guarded, load, read};
 
 /// Most texts that go through the model together.
 const BATCH_TEXTS_MAX: usize = 16;
@@ -24,10 +25,11 @@ const TOKENS_MAX: usize = 256;
 /// Which models of its own a node has for this.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum OwnModel {
+    /// MiniLM-L6-v2.
     #[default]
     English,
-    /// For fifty languages, of which each finds the others. It takes twice as long, and 400 MB more of memory: half of that for its
-    /// 250,000 words.
+    /// MiniLM-L12-v2 for fifty languages, of which each finds the others (Reimers and Gurevych, "Making Monolingual Sentence
+    /// Embeddings Multilingual", 2020). It takes twice as long, and 400 MB more of memory: half of that for its 250,000 words.
     Multilingual,
 }
 
@@ -47,76 +49,33 @@ impl OwnModel {
     }
 }
 
-pub enum EmbeddingModel {
-    /// MiniLM-L6-v2.
-    English(TextEmbedding),
-    /// MiniLM-L12-v2, taught to give translations the same vector (Reimers and Gurevych, "Making Monolingual Sentence Embeddings
-    /// Multilingual", 2020).
-    Multilingual(TextNetwork),
+pub struct EmbeddingModel {
+    own: OwnModel,
+    model: TextEmbedding,
 }
 
 impl EmbeddingModel {
     /// Loads the runtime (once in a process) and the model: some 0.2 s and 80 MB for English.
-    pub fn load(model: OwnModel, found: &InstalledModel) -> Result<Self, ModelError> {
-        match model {
-            OwnModel::English => Self::english(found),
-            OwnModel::Multilingual => Self::multilingual(found),
-        }
-    }
-
-    fn english(found: &InstalledModel) -> Result<Self, ModelError> {
-        let environment = environment(&found.runtime)?;
-        let onnx_file = read(&found.file("model.onnx"))?;
-        let tokenizer_files = TokenizerFiles {
-            tokenizer_file: read(&found.file("tokenizer.json"))?,
-            config_file: read(&found.file("config.json"))?,
-            special_tokens_map_file: read(&found.file("special_tokens_map.json"))?,
-            tokenizer_config_file: read(&found.file("tokenizer_config.json"))?,
+    pub fn load(own: OwnModel, found: &InstalledModel) -> Result<Self, ModelError> {
+        let definition = match own {
+            OwnModel::English => english(found)?,
+            OwnModel::Multilingual => multilingual(found)?,
         };
-        let definition =
-            UserDefinedEmbeddingModel::new(onnx_file, tokenizer_files).with_pooling(Pooling::Mean);
-        let options = InitOptionsUserDefined::new()
-            .with_environment(environment)
-            // Without an arena, which would keep for ever what the longest texts once took: 250 MB.
-            .with_execution_providers(vec![CPU::default().build()])
-            .with_max_length(TOKENS_MAX);
-        let model =
-            guarded(|| TextEmbedding::try_new_from_user_defined(definition, options)).map_err(|reason| {
-                ModelError::Model {
-                    path: found.folder.clone(),
-                    reason,
-                }
-            })?;
-        Ok(Self::English(model))
-    }
-
-    fn multilingual(found: &InstalledModel) -> Result<Self, ModelError> {
-        let network = TextNetwork::load(found, TOKENS_MAX, |network, read| {
-            let axis = network.places([1])?;
-            let mask = network.add("Unsqueeze", [&read.mask, &axis], [])?;
-            // The sum points where the mean does.
-            let sum = network.add("MatMul", [&mask, &read.tokens], [])?;
-            network.output("sums", &sum, &[ANY, 1, ANY])
+        let model = load(&found.runtime, &found.folder, |environment| {
+            let options = InitOptionsUserDefined::new()
+                .with_environment(environment)
+                // Without an arena, which would keep for ever what the longest texts once took: 250 MB.
+                .with_execution_providers(vec![CPU::default().build()])
+                .with_max_length(TOKENS_MAX);
+            TextEmbedding::try_new_from_user_defined(definition.with_pooling(Pooling::Mean), options)
         })?;
-        Ok(Self::Multilingual(network))
+        Ok(Self { own, model })
     }
 
     /// The vectors of the first of these texts: as many as go through the model together.
     pub fn embed_first(&mut self, texts: &[String]) -> Result<Vec<Vector>, ModelError> {
         let batch = &texts[..batch_size(texts)];
-        let vectors: Vec<Vector> = match self {
-            Self::English(model) => {
-                let vectors = guarded(|| model.embed(batch, Some(BATCH_TEXTS_MAX)));
-                let vectors = vectors.map_err(ModelError::Run)?;
-                vectors.into_iter().map(Vector::from).collect()
-            }
-            Self::Multilingual(network) => {
-                let sums = network.read(batch.iter().map(String::as_str).collect())?;
-                let length = (sums.len() / batch.len().max(1)).max(1);
-                let sums = sums.chunks_exact(length);
-                sums.map(|sum| normalised(sum.to_vec())).collect()
-            }
-        };
+        let vectors = guarded(|| self.model.embed(batch, Some(BATCH_TEXTS_MAX))).map_err(ModelError::Run)?;
         if vectors.len() != batch.len() {
             let reason = format!(
                 "the model returned {} vectors for {} texts",
@@ -125,7 +84,7 @@ impl EmbeddingModel {
             );
             return Err(ModelError::Run(reason));
         }
-        Ok(vectors)
+        Ok(vectors.into_iter().map(Vector::from).collect())
     }
 
     /// The vectors of these texts, in their order.
@@ -136,6 +95,27 @@ impl EmbeddingModel {
         }
         Ok(vectors)
     }
+}
+
+fn english(found: &InstalledModel) -> Result<UserDefinedEmbeddingModel, ModelError> {
+    let tokenizer_files = TokenizerFiles {
+        tokenizer_file: read(&found.file("tokenizer.json"))?,
+        config_file: read(&found.file("config.json"))?,
+        special_tokens_map_file: read(&found.file("special_tokens_map.json"))?,
+        tokenizer_config_file: read(&found.file("tokenizer_config.json"))?,
+    };
+    let file = read(&found.file("model.onnx"))?;
+    Ok(UserDefinedEmbeddingModel::new(file, tokenizer_files))
+}
+
+fn multilingual(found: &InstalledModel) -> Result<UserDefinedEmbeddingModel, ModelError> {
+    let published = Published::<BertConfig>::read(found)?;
+    let file = published.onnx_file(|network| {
+        let tokens = network.bert(published.config)?;
+        network.output("last_hidden_state", &tokens, &[ANY, ANY, ANY]);
+        Ok(())
+    })?;
+    Ok(UserDefinedEmbeddingModel::new(file, published.tokenizer_files()?))
 }
 
 /// How many of these texts go through the model together; one at least. It fills all of a batch up to the longest.
@@ -155,7 +135,7 @@ impl Embed for EmbeddingModel {
     }
 
     fn knows_languages(&self) -> bool {
-        matches!(self, Self::Multilingual(_))
+        self.own == OwnModel::Multilingual
     }
 }
 

@@ -76,3 +76,26 @@ async fn the_real_model_knows_what_is_alike() {
     assert!((cosine(&vectors[0], &vectors[0]) - 1.0).abs() < 1e-3);
     assert!(cosine(&vectors[0], &vectors[1]) > cosine(&vectors[0], &vectors[2]) + 0.3);
 }
+
+/// Stored vectors are recomputed only when the name of the model changes, so the same name must give the same vectors.
+#[test]
+#[ignore = "needs the model files; run with TROUPE_MODELS=DIR and --ignored"]
+fn questions_in_other_languages_keep_their_vectors() {
+    const STORED: [f32; 12] = [
+        0.033, 0.024, 0.051, 0.006, 0.070, -0.010, 0.0, -0.040, 0.0, 0.112, 0.014, -0.099,
+    ];
+    let models = std::env::var_os("TROUPE_MODELS").map(PathBuf::from).unwrap();
+    let own = OwnModel::Multilingual;
+    let found = own.wanted().find(&[models.join("../languages"), models]).unwrap();
+    let mut model = model::EmbeddingModel::load(own, &found).unwrap();
+    let vectors = model.embed(&["Wie spät ist es in Tokio?".to_owned()]).unwrap();
+    let first = &vectors[0][..STORED.len()];
+    println!("{first:?}");
+    // Processors round products of eight bits differently.
+    assert!(
+        first
+            .iter()
+            .zip(STORED)
+            .all(|(new, old)| (new - old).abs() < 0.01)
+    );
+}

@@ -1,8 +1,8 @@
 //! What transformers are made of (Vaswani et al., "Attention Is All You Need", 2017).
 
-use ort::Result;
-use ort::operator::Attribute;
+use std::io::Result;
 
+use super::format::Attribute;
 use super::{Network, Value};
 
 /// How attention is split.
@@ -27,26 +27,23 @@ impl Network<'_> {
     pub fn norm(&mut self, value: &Value, name: &str, epsilon: f32) -> Result<Value> {
         let scale = self.weight(&format!("{name}.weight"))?;
         let bias = self.weight(&format!("{name}.bias"))?;
-        let attributes = [
-            Attribute::new("axis", -1_i64)?,
-            Attribute::new("epsilon", epsilon)?,
-        ];
-        self.add("LayerNormalization", [value, &scale, &bias], attributes)
+        let attributes = [Attribute::int("axis", -1), Attribute::float("epsilon", epsilon)];
+        Ok(self.add("LayerNormalization", [value, &scale, &bias], attributes))
     }
 
     /// Two linear layers with a bend between them.
     pub fn feed_forward(&mut self, value: &Value, [wide, narrow]: [&str; 2]) -> Result<Value> {
         let widened = self.linear(value, wide)?;
-        let bent = self.add("Gelu", [&widened], [])?;
+        let bent = self.add("Gelu", [&widened], []);
         self.linear(&bent, narrow)
     }
 
     /// A linear layer's value, `[batch, sequence, numbers]`, as `[batch, heads, sequence, numbers of a head]`.
     pub fn split(&mut self, value: &Value, name: &str, heads: Heads) -> Result<Value> {
         let projected = self.linear(value, name)?;
-        let shape = self.places([0, 0, heads.count as i64, heads.numbers as i64])?;
-        let split = self.add("Reshape", [&projected, &shape], [])?;
-        self.transpose(&split, [0, 2, 1, 3])
+        let shape = self.places([0, 0, heads.count as i64, heads.numbers as i64]);
+        let split = self.add("Reshape", [&projected, &shape], []);
+        Ok(self.transpose(&split, [0, 2, 1, 3]))
     }
 
     /// What a value, `[batch, sequence, numbers]`, finds in itself, by a publisher's weights: for queries, keys, values, and what is
@@ -60,7 +57,7 @@ impl Network<'_> {
     ) -> Result<Value> {
         let [queries, keys, values, found] = weights;
         let [queries, keys, values] = [queries, keys, values].map(|name| self.split(value, name, heads));
-        let value = self.attend([&queries?, &keys?, &values?], bias, heads)?;
+        let value = self.attend([&queries?, &keys?, &values?], bias, heads);
         self.linear(&value, found)
     }
 
@@ -70,28 +67,28 @@ impl Network<'_> {
         [queries, keys, values]: [&Value; 3],
         bias: Option<&Value>,
         heads: Heads,
-    ) -> Result<Value> {
-        let keys = self.transpose(keys, [0, 1, 3, 2])?;
-        let scale = self.number((heads.numbers as f32).powf(-0.5))?;
-        let fits = self.add("MatMul", [queries, &keys], [])?;
-        let mut fits = self.add("Mul", [&fits, &scale], [])?;
+    ) -> Value {
+        let keys = self.transpose(keys, [0, 1, 3, 2]);
+        let scale = self.number((heads.numbers as f32).powf(-0.5));
+        let fits = self.add("MatMul", [queries, &keys], []);
+        let mut fits = self.add("Mul", [&fits, &scale], []);
         if let Some(bias) = bias {
-            fits = self.add("Add", [&fits, bias], [])?;
+            fits = self.add("Add", [&fits, bias], []);
         }
-        let shares = self.add("Softmax", [&fits], [Attribute::new("axis", -1_i64)?])?;
-        let found = self.add("MatMul", [&shares, values], [])?;
-        let found = self.transpose(&found, [0, 2, 1, 3])?;
-        let shape = self.places([0, 0, (heads.count * heads.numbers) as i64])?;
+        let shares = self.add("Softmax", [&fits], [Attribute::int("axis", -1)]);
+        let found = self.add("MatMul", [&shares, values], []);
+        let found = self.transpose(&found, [0, 2, 1, 3]);
+        let shape = self.places([0, 0, (heads.count * heads.numbers) as i64]);
         self.add("Reshape", [&found, &shape], [])
     }
 
     /// What stands first in a sequence, which means all of it where a network was taught that: `[batch, 1, numbers]`.
-    pub fn first(&mut self, value: &Value) -> Result<Value> {
-        let [from, to] = [self.places([0])?, self.places([1])?];
+    pub fn first(&mut self, value: &Value) -> Value {
+        let [from, to] = [self.places([0]), self.places([1])];
         self.add("Slice", [value, &from, &to, &to], [])
     }
 
-    fn transpose(&mut self, value: &Value, order: [i64; 4]) -> Result<Value> {
-        self.add("Transpose", [value], [Attribute::new("perm", order.to_vec())?])
+    fn transpose(&mut self, value: &Value, order: [i64; 4]) -> Value {
+        self.add("Transpose", [value], [Attribute::ints("perm", &order)])
     }
 }

@@ -1,5 +1,8 @@
 //! A model as its publisher has it: weights, what they are, and how texts become tokens.
 
+use std::io;
+
+use fastembed::TokenizerFiles;
 use ort::session::Session;
 use serde::de::DeserializeOwned;
 use tokenizers::Tokenizer;
@@ -7,7 +10,7 @@ use tokenizers::Tokenizer;
 use super::Network;
 use super::weights::Weights;
 use crate::files::InstalledModel;
-use crate::onnx::{ModelError, guarded, read, session_of};
+use crate::onnx::{ModelError, guarded, load, read};
 
 const WEIGHTS: &str = "model.safetensors";
 const CONFIG: &str = "config.json";
@@ -40,18 +43,38 @@ impl<Config: DeserializeOwned> Published<Config> {
         tokenizer.map_err(|reason| self.wrong_tokens(&reason))
     }
 
-    /// The network that is put together like this.
+    /// The tokenizer for fastembed, which takes the rest of its configuration from `config.json` and the caller's options.
+    pub fn tokenizer_files(&self) -> Result<TokenizerFiles, ModelError> {
+        Ok(TokenizerFiles {
+            tokenizer_file: read(&self.found.file(TOKENIZER))?,
+            config_file: read(&self.found.file(CONFIG))?,
+            special_tokens_map_file: b"{}".to_vec(),
+            // The name is only a label: `config.json` has the id of the token.
+            tokenizer_config_file: br#"{"model_max_length": 512, "pad_token": "[PAD]"}"#.to_vec(),
+        })
+    }
+
+    /// The ONNX file of the network that is put together like this.
+    pub fn onnx_file(
+        &self,
+        put_together: impl FnOnce(&mut Network<'_>) -> io::Result<()>,
+    ) -> Result<Vec<u8>, ModelError> {
+        let file = guarded(|| {
+            let weights = Weights::open(&self.found.file(WEIGHTS))?;
+            let mut network = Network::new(&weights);
+            put_together(&mut network).map(|()| network.into_file())
+        });
+        file.map_err(|reason| unusable(&self.found, WEIGHTS, &reason))
+    }
+
+    /// The same network, ready to run.
     pub fn network(
         &self,
-        put_together: impl FnOnce(&mut Network<'_>) -> ort::Result<()>,
+        put_together: impl FnOnce(&mut Network<'_>) -> io::Result<()>,
     ) -> Result<Session, ModelError> {
-        let path = self.found.file(WEIGHTS);
-        let weights = Weights::open(&path);
-        let weights = weights.map_err(|error| unusable(&self.found, WEIGHTS, &error.to_string()))?;
-        session_of(&self.found.runtime, &path, |builder| {
-            let mut network = Network::new(&weights)?;
-            put_together(&mut network)?;
-            network.into_session(builder)
+        let file = self.onnx_file(put_together)?;
+        load(&self.found.runtime, &self.found.file(WEIGHTS), |environment| {
+            Session::builder(&environment)?.commit_from_memory(&file)
         })
     }
 

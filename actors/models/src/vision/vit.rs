@@ -2,12 +2,12 @@
 //!
 //! Source: Dosovitskiy et al., "An Image is Worth 16x16 Words" (2021); the weights have the names of Transformers.
 
-use ort::operator::Attribute;
-use ort::value::TensorElementType;
-use ort::{Error, Result};
+use std::io::{Error, Result};
+
 use serde::Deserialize;
 
 use crate::network::Network;
+use crate::network::format::{Attribute, DataType};
 use crate::network::layers::Heads;
 
 /// What `config.json` says of a checkpoint.
@@ -27,29 +27,29 @@ pub struct Config {
 pub fn network(network: &mut Network<'_>, config: Config, kinds: usize) -> Result<()> {
     let known = network.shape("classifier.bias").unwrap_or_default();
     if known != [kinds] {
-        return Err(Error::new(format!(
+        return Err(Error::other(format!(
             "the model has {known:?} classes, not {kinds}"
         )));
     }
     let side = config.image_size as i64;
-    let picture = network.input("picture", TensorElementType::Float32, &[1, 3, side, side]);
+    let picture = network.input("picture", DataType::Float, &[1, 3, side, side]);
     let weight = network.weight("vit.embeddings.patch_embeddings.projection.weight")?;
     let bias = network.weight("vit.embeddings.patch_embeddings.projection.bias")?;
-    let squares = vec![config.patch_size as i64; 2];
+    let squares = [config.patch_size as i64; 2];
     let squares = network.add(
         "Conv",
         [&picture, &weight, &bias],
-        [Attribute::new("strides", squares)?],
-    )?;
+        [Attribute::ints("strides", &squares)],
+    );
     let numbers = config.hidden_size as i64;
-    let shape = network.places([1, numbers, -1])?;
-    let squares = network.add("Reshape", [&squares, &shape], [])?;
-    let order = Attribute::new("perm", vec![0_i64, 2, 1])?;
-    let squares = network.add("Transpose", [&squares], [order])?;
+    let shape = network.places([1, numbers, -1]);
+    let squares = network.add("Reshape", [&squares, &shape], []);
+    let order = Attribute::ints("perm", &[0, 2, 1]);
+    let squares = network.add("Transpose", [&squares], [order]);
     let whole = network.weight("vit.embeddings.cls_token")?;
-    let all = network.add("Concat", [&whole, &squares], [Attribute::new("axis", 1_i64)?])?;
+    let all = network.add("Concat", [&whole, &squares], [Attribute::int("axis", 1)]);
     let places = network.weight("vit.embeddings.position_embeddings")?;
-    let mut value = network.add("Add", [&all, &places], [])?;
+    let mut value = network.add("Add", [&all, &places], []);
     let heads = Heads::of(config.num_attention_heads, config.hidden_size);
     for layer in 0..config.num_hidden_layers {
         let name = |part: &str| format!("vit.encoder.layer.{layer}.{part}");
@@ -62,14 +62,15 @@ pub fn network(network: &mut Network<'_>, config: Config, kinds: usize) -> Resul
         ];
         let weights = weights.map(|part| name(&format!("attention.{part}")));
         let found = network.attend_to_itself(&normal, &weights, None, heads)?;
-        value = network.add("Add", [&value, &found], [])?;
+        value = network.add("Add", [&value, &found], []);
         let normal = network.norm(&value, &name("layernorm_after"), config.layer_norm_eps)?;
         let thought = network.feed_forward(&normal, [&name("intermediate.dense"), &name("output.dense")])?;
-        value = network.add("Add", [&value, &thought], [])?;
+        value = network.add("Add", [&value, &thought], []);
     }
-    let whole = network.first(&value)?;
+    let whole = network.first(&value);
     let look = network.norm(&whole, "vit.layernorm", config.layer_norm_eps)?;
-    network.output("look", &look, &[1, 1, numbers])?;
+    network.output("look", &look, &[1, 1, numbers]);
     let shown = network.linear(&look, "classifier")?;
-    network.output("kinds", &shown, &[1, 1, kinds as i64])
+    network.output("kinds", &shown, &[1, 1, kinds as i64]);
+    Ok(())
 }

@@ -1,10 +1,10 @@
 //! Whisper's encoder and decoder, put together of OpenAI's weights.
 
-use ort::operator::Attribute;
-use ort::value::TensorElementType;
-use ort::{Error, Result};
+use std::io::{Error, Result};
+
 use serde::Deserialize;
 
+use crate::network::format::{Attribute, DataType};
 use crate::network::layers::Heads;
 use crate::network::{ANY, Network, Value};
 
@@ -49,26 +49,22 @@ impl Config {
 pub fn encoder(network: &mut Network<'_>, config: Config) -> Result<()> {
     let heard = network.shape("model.encoder.conv1.weight");
     if heard.is_some_and(|shape| shape.get(1) != Some(&config.num_mel_bins)) {
-        return Err(Error::new("the weights do not match config.json"));
+        return Err(Error::other("the weights do not match config.json"));
     }
-    let sound = network.input(
-        "sound",
-        TensorElementType::Float32,
-        &[1, config.num_mel_bins as i64, ANY],
-    );
+    let sound = network.input("sound", DataType::Float, &[1, config.num_mel_bins as i64, ANY]);
     let sound = convolution(network, &sound, "model.encoder.conv1", 1)?;
     let sound = convolution(network, &sound, "model.encoder.conv2", 2)?;
-    let order = Attribute::new("perm", vec![0_i64, 2, 1])?;
-    let sound = network.add("Transpose", [&sound], [order])?;
+    let order = Attribute::ints("perm", &[0, 2, 1]);
+    let sound = network.add("Transpose", [&sound], [order]);
     let places = first_places(network, &sound)?;
-    let mut value = network.add("Add", [&sound, &places], [])?;
+    let mut value = network.add("Add", [&sound, &places], []);
     let heads = Heads::of(config.encoder_attention_heads, config.d_model);
     for layer in 0..config.encoder_layers {
         let name = |part: &str| format!("model.encoder.layers.{layer}.{part}");
         let normal = network.norm(&value, &name("self_attn_layer_norm"), EPSILON)?;
         let weights = ["q", "k", "v", "out"].map(|part| name(&format!("self_attn.{part}_proj")));
         let found = network.attend_to_itself(&normal, &weights, None, heads)?;
-        value = network.add("Add", [&value, &found], [])?;
+        value = network.add("Add", [&value, &found], []);
         value = thought(network, &value, &name(""))?;
     }
     let heard = network.norm(&value, "model.encoder.layer_norm", EPSILON)?;
@@ -77,7 +73,7 @@ pub fn encoder(network: &mut Network<'_>, config: Config) -> Result<()> {
     for ((layer, part), name) in parts.zip(config.cache(Cache::Heard)) {
         let weights = format!("model.decoder.layers.{layer}.encoder_attn.{part}_proj");
         let value = network.split(&heard, &weights, heads)?;
-        network.output(&name, &value, &cache_shape(heads))?;
+        network.output(&name, &value, &cache_shape(heads));
     }
     Ok(())
 }
@@ -85,14 +81,13 @@ pub fn encoder(network: &mut Network<'_>, config: Config) -> Result<()> {
 /// `token` and its `place`, and what is kept → `scores` of all tokens that may come next, and what is to be kept.
 pub fn decoder(network: &mut Network<'_>, config: Config) -> Result<()> {
     let heads = config.decoder_heads();
-    let [token, place] =
-        ["token", "place"].map(|name| network.input(name, TensorElementType::Int64, &[1, 1]));
+    let [token, place] = ["token", "place"].map(|name| network.input(name, DataType::Int64, &[1, 1]));
     let token = network.rows(&token, "model.decoder.embed_tokens.weight")?;
     let place = network.rows(&place, "model.decoder.embed_positions.weight")?;
-    let mut value = network.add("Add", [&token, &place], [])?;
+    let mut value = network.add("Add", [&token, &place], []);
     let mut given = |cache: Cache| -> Vec<Value> {
         let names = config.cache(cache);
-        let input = |name: String| network.input(&name, TensorElementType::Float32, &cache_shape(heads));
+        let input = |name: String| network.input(&name, DataType::Float, &cache_shape(heads));
         names.map(input).collect()
     };
     let (heard, before) = (given(Cache::Heard), given(Cache::Before));
@@ -108,7 +103,8 @@ pub fn decoder(network: &mut Network<'_>, config: Config) -> Result<()> {
     let value = network.norm(&value, "model.decoder.layer_norm", EPSILON)?;
     // A token is as likely as the value is like it.
     let scores = network.linear(&value, "model.decoder.embed_tokens")?;
-    network.output("scores", &scores, &[1, 1, ANY])
+    network.output("scores", &scores, &[1, 1, ANY]);
+    Ok(())
 }
 
 /// Keys and values of one layer, and the names of those that it is to keep.
@@ -131,19 +127,19 @@ fn decoder_layer(
     let mut written = Vec::new();
     for ((part, before), after) in ["k", "v"].into_iter().zip(kept.before).zip(kept.after) {
         let new = network.split(&normal, &name(&format!("self_attn.{part}_proj")), heads)?;
-        let all = network.add("Concat", [before, &new], [Attribute::new("axis", 2_i64)?])?;
-        network.output(after, &all, &cache_shape(heads))?;
+        let all = network.add("Concat", [before, &new], [Attribute::int("axis", 2)]);
+        network.output(after, &all, &cache_shape(heads));
         written.push(all);
     }
-    let found = network.attend([&queries, &written[0], &written[1]], None, heads)?;
+    let found = network.attend([&queries, &written[0], &written[1]], None, heads);
     let found = network.linear(&found, &name("self_attn.out_proj"))?;
-    let value = network.add("Add", [value, &found], [])?;
+    let value = network.add("Add", [value, &found], []);
 
     let normal = network.norm(&value, &name("encoder_attn_layer_norm"), EPSILON)?;
     let queries = network.split(&normal, &name("encoder_attn.q_proj"), heads)?;
-    let found = network.attend([&queries, &kept.heard[0], &kept.heard[1]], None, heads)?;
+    let found = network.attend([&queries, &kept.heard[0], &kept.heard[1]], None, heads);
     let found = network.linear(&found, &name("encoder_attn.out_proj"))?;
-    let value = network.add("Add", [&value, &found], [])?;
+    let value = network.add("Add", [&value, &found], []);
     thought(network, &value, &name(""))
 }
 
@@ -156,25 +152,25 @@ fn convolution(network: &mut Network<'_>, value: &Value, name: &str, stride: i64
     let weight = network.weight(&format!("{name}.weight"))?;
     let bias = network.weight(&format!("{name}.bias"))?;
     let attributes = [
-        Attribute::new("kernel_shape", vec![3_i64])?,
-        Attribute::new("pads", vec![1_i64, 1])?,
-        Attribute::new("strides", vec![stride])?,
+        Attribute::ints("kernel_shape", &[3]),
+        Attribute::ints("pads", &[1, 1]),
+        Attribute::ints("strides", &[stride]),
     ];
-    let heard = network.add("Conv", [value, &weight, &bias], attributes)?;
-    network.add("Gelu", [&heard], [])
+    let heard = network.add("Conv", [value, &weight, &bias], attributes);
+    Ok(network.add("Gelu", [&heard], []))
 }
 
 /// As many of the encoder's places as this value has: `[1, frames, numbers]`.
 fn first_places(network: &mut Network<'_>, value: &Value) -> Result<Value> {
     let places = network.weight("model.encoder.embed_positions.weight")?;
-    let [from, second] = [network.places([0])?, network.places([1])?];
-    let shape = network.add("Shape", [value], [])?;
-    let length = network.add("Gather", [&shape, &second], [])?;
-    network.add("Slice", [&places, &from, &length], [])
+    let [from, second] = [network.places([0]), network.places([1])];
+    let shape = network.add("Shape", [value], []);
+    let length = network.add("Gather", [&shape, &second], []);
+    Ok(network.add("Slice", [&places, &from, &length], []))
 }
 
 fn thought(network: &mut Network<'_>, value: &Value, layer: &str) -> Result<Value> {
     let normal = network.norm(value, &format!("{layer}final_layer_norm"), EPSILON)?;
     let thought = network.feed_forward(&normal, [&format!("{layer}fc1"), &format!("{layer}fc2")])?;
-    network.add("Add", [value, &thought], [])
+    Ok(network.add("Add", [value, &thought], []))
 }
