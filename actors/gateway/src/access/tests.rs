@@ -428,19 +428,3 @@ async fn of_two_nodes_at_once_one_uses_the_code_and_one_admin_key_stays() {
     assert_eq!(error.code(), Code::LastAdminKey);
     two.end().await;
 }
-
-/// `cargo test --release -p troupe-actors --lib figures -- --ignored --nocapture`
-#[tokio::test]
-#[ignore = "measures, asserts nothing"]
-async fn figures() {
-    let folder = tempfile::tempdir().unwrap();
-    let (access, first, root, _) = started(folder.path()).await;
-    let key = first.unwrap().key;
-    let began = std::time::Instant::now();
-    let calls = 1_000_000;
-    for _ in 0..calls {
-        assert!(std::hint::black_box(access.authenticate(key.expose_secret())).is_some());
-    }
-    println!("authenticate: {:?} each", began.elapsed() / calls);
-    let _ = root.shutdown().await;
-}

@@ -1,12 +1,11 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 use std::path::Path;
-use std::time::Duration;
 
 use troupe_protocol::access::{AuditOutcome, AuditQuery, KeyId, Principal, Role};
 
 use super::*;
-use troupe_runtime::{Deadline, Root, SystemConfig, testkit};
+use troupe_runtime::{Root, SystemConfig, testkit};
 
 async fn started(folder: &Path, events_max: u64) -> (AuditHandle, Root) {
     let store = Store::open(folder).unwrap();
@@ -22,10 +21,7 @@ async fn started(folder: &Path, events_max: u64) -> (AuditHandle, Root) {
 }
 
 async fn flush(audit: &AuditHandle) {
-    audit
-        .flush(Deadline::within(Duration::from_secs(10)))
-        .await
-        .unwrap();
+    audit.flush(testkit::soon()).await.unwrap();
 }
 
 async fn subjects(audit: &AuditHandle, query: AuditQuery) -> Vec<String> {
@@ -113,7 +109,7 @@ async fn events_of_a_leaving_node_are_kept_once() {
     }
     flush(&leaving).await;
     let events = leaving.list(AuditQuery::default()).await.unwrap().items;
-    let deadline = || Deadline::within(Duration::from_secs(10));
+    let deadline = testkit::soon;
     assert_eq!(staying.adopt(events.clone(), deadline()).await.unwrap(), 2);
     assert_eq!(staying.adopt(events.clone(), deadline()).await.unwrap(), 0);
     let page = staying.list(AuditQuery::default()).await.unwrap();
@@ -206,11 +202,7 @@ async fn events_for_a_full_or_stopped_actor_are_counted_as_lost() {
 }
 
 async fn flush_when_there_is_room(audit: &AuditHandle) {
-    while audit
-        .flush(Deadline::within(Duration::from_secs(10)))
-        .await
-        .is_err()
-    {
+    while audit.flush(testkit::soon()).await.is_err() {
         tokio::task::yield_now().await;
     }
 }

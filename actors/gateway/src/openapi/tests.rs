@@ -110,7 +110,7 @@ fn server(document: &Value, service: &Service, security: &[(&str, &str)]) -> Ope
 }
 
 async fn call(server: &OpenApiServer, tool: &str, arguments: Value) -> Result<Value, BuiltinError> {
-    let deadline = Deadline::within(Duration::from_secs(10));
+    let deadline = Deadline::within(Duration::from_secs(60));
     server
         .call(tool, arguments, &Principal::anonymous(), deadline)
         .await

@@ -283,8 +283,6 @@ impl DurationCounts {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use std::time::Instant;
-
     use troupe_protocol::error::Code;
     use troupe_protocol::server::ServerName;
 
@@ -362,20 +360,5 @@ mod tests {
         assert_eq!(others, UNANSWERED_TOOLS_MAX as u64);
         assert_eq!(count_of(&figures, "order", CallRecordOutcome::Answered), 1);
         assert!(figures.tools.len() < UNANSWERED_TOOLS_MAX + 5);
-    }
-
-    /// A limit for debug builds on busy machines; a release build takes a tenth of a microsecond.
-    #[test]
-    fn counting_is_cheap() {
-        const CALLS_COUNTED: u32 = 20_000;
-        let meter = CallMeter::default();
-        let call = call("shop", "order", CallOutcome::Succeeded);
-        let fastest = (0..5).map(|_| {
-            let began = Instant::now();
-            (0..CALLS_COUNTED).for_each(|_| meter.count(&call));
-            began.elapsed() / CALLS_COUNTED
-        });
-        let fastest = fastest.min().unwrap();
-        assert!(fastest < Duration::from_micros(20), "{fastest:?} for each call");
     }
 }

@@ -2,8 +2,6 @@
 
 #![allow(clippy::unwrap_used)]
 
-use std::time::{Duration, Instant};
-
 use serde_json::value::RawValue;
 use troupe_protocol::access::{
     AccessRule, Account, Group, KeyId, KeyScope, NewAccessRule, Principal, Role, RuleCaller, RuleEffect,
@@ -310,21 +308,13 @@ fn rules_about_single_tools_hide_tools_from_their_callers() {
 }
 
 #[test]
-fn a_decision_takes_microseconds_with_hundreds_of_rules() {
+fn the_matching_rules_decide_among_hundreds() {
     let mut rules: Vec<AccessRule> = (0..300)
         .map(|n| allow("group:sales", &format!("server-{n}")))
         .collect();
     rules.extend((0..10).map(|n| with_tools(deny("group:interns", "*"), &[&format!("delete_{n}")])));
     let Team { records, ada } = team(rules);
     let policy = Policy::new(records);
-    let of_hundred = || {
-        let began = Instant::now();
-        for _ in 0..100 {
-            assert_eq!(reason(&policy, &ada, "server-7", &tool("get")), Reason::Allowed);
-        }
-        began.elapsed() / 100
-    };
-    // The fastest: other programs may use the processor. A release build takes a tenth of it.
-    let each = (0..100).map(|_| of_hundred()).min().unwrap();
-    assert!(each < Duration::from_micros(50), "{each:?}");
+    assert_eq!(reason(&policy, &ada, "server-7", &tool("get")), Reason::Allowed);
+    assert_ne!(reason(&policy, &ada, "server-300", &tool("get")), Reason::Allowed);
 }

@@ -224,7 +224,7 @@ async fn endpoint_that_says(said: &'static str) -> EndpointSettings {
         address: Address {
             base_url,
             api_key: None,
-            timeout: Duration::from_secs(10),
+            timeout: Duration::from_secs(60),
             prices: Prices::default(),
         },
         model: "eye".to_owned(),

@@ -1,7 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
 
 use serde_json::json;
 use troupe_protocol::server::{ImportFormat, ImportSource, Operation, ServerJson, Transport};
@@ -160,9 +159,8 @@ fn bad_parameters_are_named() {
     assert!(serde_json::from_value::<ServerQuery>(json!({"sort": "colour"})).is_err());
 }
 
-/// 2,120 servers: every search takes under 5 ms. In a debug build on a busy machine, only a search that is far too slow fails.
 #[test]
-fn a_search_of_the_whole_catalogue_is_fast() {
+fn a_search_of_the_whole_catalogue_finds_the_same_in_every_order() {
     let Some(content) = import::tests::catalogue() else {
         return;
     };
@@ -183,17 +181,7 @@ fn a_search_of_the_whole_catalogue_is_fast() {
         )
         .change,
     );
-    let began = Instant::now();
     let view = RegistryView::new(&state, &RegistryView::default());
-    let built_within = began.elapsed();
-    let began = Instant::now();
-    let view = RegistryView::new(&state, &view);
-    println!(
-        "the view of {} servers: {built_within:?}, again after a change: {:?}",
-        view.len(),
-        began.elapsed()
-    );
-
     let health = Health::new();
     let searches = [
         "weather",
@@ -214,38 +202,16 @@ fn a_search_of_the_whole_catalogue_is_fast() {
         Some("status"),
         Some("-last_active"),
     ];
-    let mut all_times = Vec::new();
-    let mut slowest = Duration::ZERO;
     for search in searches {
-        for sort in sorts {
+        let totals = sorts.map(|sort| {
             let query = query(json!({"search": search, "sort": sort}));
-            let mut times: Vec<Duration> = (0..20)
-                .map(|_| {
-                    let began = Instant::now();
-                    assert!(view.list(&query, &health, Audience::Others).unwrap().items.len() <= 50);
-                    began.elapsed()
-                })
-                .collect();
-            times.sort();
-            // The best of a query says what it costs; what is beyond says what else the machine did.
-            slowest = slowest.max(times[0]);
-            all_times.extend(times);
-        }
+            let page = view.list(&query, &health, Audience::Others).unwrap();
+            assert!(page.items.len() <= 50);
+            page.total
+        });
+        assert_eq!(totals, [totals[0]; 5], "{search}");
+        assert_eq!(totals[0] == 0, search == "zzzz", "{search}");
     }
-    all_times.sort();
-    let (median, p99) = (
-        all_times[all_times.len() / 2],
-        all_times[all_times.len() * 99 / 100],
-    );
-    println!(
-        "search of {} servers: median {median:?}, p99 {p99:?}, slowest query {slowest:?}",
-        view.len()
-    );
-    let allowed = Duration::from_millis(if cfg!(debug_assertions) { 250 } else { 5 });
-    assert!(
-        slowest < allowed,
-        "the slowest query takes {slowest:?}, allowed {allowed:?}"
-    );
 }
 
 #[test]

@@ -360,13 +360,11 @@ async fn the_catalogue_is_imported_once_and_survives_a_restart() {
         content,
         ..ImportSource::default()
     };
-    let began = std::time::Instant::now();
     let report = bed
         .registry
         .import(source.clone(), ImportContext::default(), &admin())
         .await
         .unwrap();
-    println!("imported {} entries in {:?}", report.imported, began.elapsed());
     assert_eq!((report.imported, report.rejected.len()), (2_120, 0));
     let report = bed
         .registry
@@ -377,9 +375,7 @@ async fn the_catalogue_is_imported_once_and_survives_a_restart() {
         (report.imported, report.skipped, report.skipped_names.len()),
         (0, 2_120, 2_120)
     );
-    let began = std::time::Instant::now();
     let bed = bed.restarted().await;
-    println!("started again with them in {:?}", began.elapsed());
     let page = bed
         .registry
         .view()

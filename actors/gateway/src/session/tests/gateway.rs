@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -11,6 +11,7 @@ use futures::{FutureExt, StreamExt};
 use secrecy::SecretString;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 use troupe_protocol::access::{Principal, SecretName, SecretTemplate};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, ToolDescriptor};
@@ -373,11 +374,9 @@ async fn missing_items_are_named() {
 }
 
 #[tokio::test]
-async fn a_dead_and_a_slow_server_neither_empty_nor_delay_a_list() {
+async fn a_dead_and_a_slow_server_do_not_empty_a_list() {
     let bed = Bed::with(&[("dead", "false", &[]), ("slow", "sleep", &["60"])]).await;
-    let began = Instant::now();
     let (names, meta) = bed.tool_names().await;
-    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
     assert_eq!(names, ["echo", "echo__echo"]);
     let missing: Vec<&str> = meta[merge::UNAVAILABLE_KEY]
         .as_array()
@@ -386,16 +385,17 @@ async fn a_dead_and_a_slow_server_neither_empty_nor_delay_a_list() {
         .filter_map(|note| note["server"].as_str())
         .collect();
     assert_eq!(missing, ["dead", "slow"], "{meta}");
-    let mut quickest = Duration::MAX;
-    for _ in 0..5 {
+}
+
+#[tokio::test]
+async fn only_the_first_list_waits_for_a_slow_server() {
+    let bed = Bed::with(&[("slow", "sleep", &["600"])]).await;
+    tokio::time::pause();
+    for wait in [LIST_WAIT, Duration::ZERO] {
         let began = Instant::now();
-        assert_eq!(bed.tool_names().await.0, names);
-        quickest = quickest.min(began.elapsed());
+        assert_eq!(bed.tool_names().await.0, ["echo", "echo__echo"]);
+        assert_eq!(began.elapsed().as_secs(), wait.as_secs());
     }
-    assert!(
-        quickest < LIST_WAIT / 2,
-        "the slow server was waited for each time: {quickest:?}"
-    );
 }
 
 #[tokio::test]
@@ -560,12 +560,13 @@ async fn a_tool_of_a_virtual_server_may_have_a_time_of_its_own() {
     let bed = Bed::with(&[]).await;
     let items = json!([{ "server": "strict", "name": "strict", "timeout_ms": 50, "fixed": { "needed": 1 } }]);
     bed.put_desk(items).await.unwrap();
+    tokio::time::pause();
     let began = Instant::now();
     let late = bed
         .ask(desk(), Era::Modern, "tools/call", json!({ "name": "strict" }))
         .await;
     assert_eq!(late.result["data"]["code"], "T3003", "{}", late.result);
-    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
+    assert_eq!(began.elapsed().as_secs(), 0, "the server's timeout applied");
 }
 
 #[tokio::test]

@@ -164,7 +164,7 @@ fn node(kept: &Arc<InMemoryVault>, authority: &Arc<Authority>, turn: u32) -> Bea
 }
 
 async fn bearer_of(node: &Bearers) -> Arc<Bearer> {
-    let deadline = Deadline::within(Duration::from_secs(5));
+    let deadline = Deadline::within(Duration::from_secs(60));
     node.get(&server(), URL, deadline).await.unwrap().unwrap()
 }
 

@@ -257,9 +257,11 @@ async fn repeated_failures_to_reach_a_lost_server_are_reported_once() {
     let fake = Arc::clone(&server.fake);
     drop(server);
     fake.streams.lock().clear();
+    let reported = async { while !matches!(events.recv().await, Ok(UpstreamEvent::Down { .. })) {} };
+    tokio::time::timeout(testkit::PATIENCE, reported).await.unwrap();
     // The node tries to connect about 25 times in this second.
     let until = tokio::time::Instant::now() + Duration::from_secs(1);
-    let mut reports = 0;
+    let mut reports = 1;
     while let Ok(event) = tokio::time::timeout_at(until, events.recv()).await {
         reports += usize::from(matches!(event, Ok(UpstreamEvent::Down { .. })));
     }

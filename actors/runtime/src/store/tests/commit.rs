@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use futures::FutureExt;
 use parking_lot::Mutex;
 use troupe_protocol::error::{Code, Coded};
 
@@ -80,6 +81,24 @@ async fn a_write_is_acknowledged_only_after_the_sync() {
     let (committer, tree, diary) = watched(folder.path());
     committer.write(tree, put("a")).await.unwrap();
     assert_eq!(*diary.lines.lock(), ["apply", "apply", "sync"]); // the record, the commit's number
+}
+
+#[tokio::test]
+async fn concurrent_writers_share_syncs() {
+    let folder = tempfile::tempdir().unwrap();
+    let (committer, tree, diary) = watched(folder.path());
+    let write = |number: u32| Box::pin(committer.write(Arc::clone(&tree), put(&number.to_string())));
+    let mut writes: Vec<_> = (0..64).map(write).collect();
+    {
+        // The first commit stands still until all writes are queued.
+        let _held = diary.lines.lock();
+        for write in &mut writes {
+            assert!(write.now_or_never().is_none());
+        }
+    }
+    futures::future::try_join_all(writes).await.unwrap();
+    let status = committer.status();
+    assert!(status.writes == 64 && status.syncs <= 2, "{status:?}");
 }
 
 #[tokio::test]

@@ -134,7 +134,6 @@ async fn write_lane(trees: &Trees, lane: u64) {
 #[test]
 fn acknowledged_records_survive_kills() {
     let kills = kills_wanted(40);
-    let began = Instant::now();
     let folder = tempfile::tempdir().unwrap();
     let mut random = fastrand::Rng::with_seed(SEED);
     let mut acknowledged = [0_u64; LANES as usize];
@@ -149,10 +148,7 @@ fn acknowledged_records_survive_kills() {
         check(folder.path(), round, &mut acknowledged);
     }
     let steps: u64 = acknowledged.iter().sum();
-    println!(
-        "{kills} kills, {kills_while_writing} while writing, {steps} steps, {:?}",
-        began.elapsed()
-    );
+    println!("{kills} kills, {kills_while_writing} while writing, {steps} steps");
     assert!(
         kills_while_writing >= kills / 2,
         "only {kills_while_writing} kills hit a writing process"

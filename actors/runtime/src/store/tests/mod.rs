@@ -3,7 +3,6 @@
 mod bulk;
 mod commit;
 mod damage;
-mod figures;
 mod kill;
 mod kill_apply;
 mod pieces;
@@ -186,25 +185,6 @@ async fn a_folder_in_use_names_its_process() {
     assert!(error.to_string().contains("--data"));
     drop(first);
     Store::open(folder.path()).unwrap();
-}
-
-#[tokio::test]
-async fn concurrent_writers_share_syncs() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::open(folder.path()).unwrap();
-    let numbers = store.tree::<u64>("numbers", 1).unwrap();
-    let writers = (0..64).map(|n| {
-        let numbers = numbers.clone();
-        async move { numbers.put(&n.to_string(), &n).await.unwrap() }
-    });
-    futures::future::join_all(writers).await;
-    let status = store.status();
-    assert_eq!(status.writes, 64);
-    assert!(
-        status.syncs < 32,
-        "64 concurrent writes took {} syncs",
-        status.syncs
-    );
 }
 
 #[tokio::test]
