@@ -30,6 +30,8 @@ pub struct StartReport {
     starts: usize,
     best_ms: f64,
     median_ms: f64,
+    /// Median of `troupe --version`, in turn with the starts: what loading the program takes on this machine.
+    baseline_ms: f64,
 }
 
 /// Starts and kills a node several times.
@@ -47,15 +49,24 @@ pub async fn measure(
         .await;
     node.stop().await;
     registered?;
-    let mut times_ms = Vec::new();
+    let (mut times_ms, mut baselines_ms) = (Vec::new(), Vec::new());
     for _ in 0..repeats {
+        baselines_ms.push(print_version(&setup).await?.as_secs_f64() * 1e3);
         times_ms.push(start(&setup).await?.as_secs_f64() * 1e3);
     }
     Ok(StartReport {
         starts: repeats,
         best_ms: times_ms.iter().copied().fold(f64::NAN, f64::min),
         median_ms: median(times_ms),
+        baseline_ms: median(baselines_ms),
     })
+}
+
+async fn print_version(setup: &NodeSetup) -> Result<Duration, BenchError> {
+    let mut command = tokio::process::Command::new(&setup.command.program);
+    let started = Instant::now();
+    command.arg("--version").output().await.map_err(failed("start"))?;
+    Ok(started.elapsed())
 }
 
 async fn start(setup: &NodeSetup) -> Result<Duration, BenchError> {
@@ -82,20 +93,20 @@ async fn call(target: &Target) -> Result<(), BenchError> {
 }
 
 impl StartReport {
-    /// Limit of the best time, which depends least on other load of the machine.
+    /// Limit of the median.
     pub fn limits(&self) -> Vec<Limit> {
         let quantity = format!(
-            "start of the process to its first answered call, the best of {}",
+            "start of the process to its first answered call, median of {}",
             self.starts
         );
-        vec![Limit::at_most(quantity, self.best_ms, MS_MAX, "ms")]
+        vec![Limit::at_most(quantity, self.median_ms, MS_MAX, "ms")]
     }
 
     /// The report for people.
     pub fn text(&self) -> [Section; 1] {
         let text = format!(
-            "\nstart to first answer, of {}: best {:.1} ms, median {:.1} ms\n",
-            self.starts, self.best_ms, self.median_ms
+            "\nstart to first answer, median of {}: {:.1} ms; `troupe --version`: {:.1} ms\n",
+            self.starts, self.median_ms, self.baseline_ms
         );
         [text.into()]
     }
