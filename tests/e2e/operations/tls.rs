@@ -18,7 +18,6 @@ use tokio::process::{Child, Command};
 use troupe_tests::dns::DnsServer;
 use troupe_tests::forward::Forward;
 use troupe_tests::mcp::{self, Era};
-use troupe_tests::node::free_address;
 use troupe_tests::{Cluster, ClusterOptions, Node, NodeOptions, binary, eventually, parts};
 
 const HOST: &str = "troupe.example.org";
@@ -104,12 +103,15 @@ impl Authority {
     async fn start() -> Option<Self> {
         let program = parts::pebble()?;
         let folder = tempfile::tempdir().unwrap();
-        let (certificate, key) = write_certificate(folder.path(), "127.0.0.1");
         let balancer = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let host = balancer.local_addr().unwrap();
         let dns = DnsServer::start_at(SocketAddr::new(host.ip(), 0)).await;
         dns.set([host.ip()]);
-        let (directory, management) = (free_address(), free_address());
+        // Pebble binds its ports seconds after its start. At an address of its own, no other test can take them first.
+        let [high, low] = host.port().to_be_bytes();
+        let [directory, management] =
+            [10_400, 10_500].map(|port| SocketAddr::from(([127, 64, high, low], port)));
+        let (certificate, key) = write_certificate(folder.path(), &directory.ip().to_string());
         let settings = json!({ "pebble": {
             "listenAddress": directory, "managementListenAddress": management, "certificate": certificate, "privateKey": key,
             "httpPort": host.port(), "tlsPort": host.port(),
