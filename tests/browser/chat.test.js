@@ -180,3 +180,22 @@ test("without speech models, administrators can install them and others see no m
   assert.equal(await other.getByRole("region", { name: "Node status" }).count(), 0);
   assertNoComplaints(other, "chat of a user");
 });
+
+test("missing models that limit an answer are offered to administrators only", async () => {
+  const { key } = await node.cli("key", "add", "ben", "--role", "user");
+  const [admin, user] = [await loggedIn(browser, node), await loggedIn(browser, node, {}, key)];
+  const offer = (page) => page.getByRole("note", { name: "Missing models" });
+  const photo = { name: "photo.png", mimeType: "image/png", buffer: await user.screenshot() };
+  for (const page of [user, admin]) {
+    await ask(page, "frobnicate the widget");
+    await page.locator("input[type=file]").first().setInputFiles(photo);
+    await page.getByText("an administrator can install it").waitFor();
+  }
+  for (const text of ["only keywords find tools", "cannot read photos"]) {
+    await offer(admin).filter({ hasText: text }).getByRole("button", { name: /^Install \(/ }).waitFor();
+  }
+  await screenshot(admin, "missing-models");
+  assert.equal(await offer(user).count(), 0);
+  assert.equal(await user.getByText("model fetch").count(), 0);
+  assertNoComplaints(user, "missing models");
+});

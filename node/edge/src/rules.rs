@@ -56,6 +56,7 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/status", OPERATOR),
     rule("GET", "/api/v1/live", USER), // each topic asks for its own role
     rule("GET", "/api/v1/live/feed", OPERATOR),
+    rule("GET", "/api/v1/log", ADMIN), // errors can quote the arguments and addresses of servers
     rule("GET", "/api/v1/models", OPERATOR),
     rule("POST", "/api/v1/models/{name}/fetch", ADMIN),
     rule("GET", "/api/v1/language-model", ADMIN),

@@ -19,7 +19,13 @@ use troupe_protocol::{
     routing::Route,
 };
 
-use super::{client::Client, document, error::CliError, output::Output};
+use super::{
+    client::Client,
+    document,
+    error::CliError,
+    model::offer::{self, Work},
+    output::Output,
+};
 use troupe_config::data_dir_default;
 
 #[derive(Debug, Args)]
@@ -67,6 +73,7 @@ pub async fn run(
     if let Some(model) = &args.model {
         body["model"] = json!(model);
     }
+    let mut has_unread_images = false;
     if !args.document.is_empty() {
         let mut attached = Vec::new();
         for file in &args.document {
@@ -74,7 +81,7 @@ pub async fn run(
         }
         // Reading a book takes longer than the timeout of an answer.
         for id in &attached {
-            document::read(client, *id, output).await?;
+            has_unread_images |= document::has_unread_images(&document::read(client, *id, output).await?);
         }
         body["attachments"] = json!(attached);
     }
@@ -93,7 +100,13 @@ pub async fn run(
         _ => "--continue".to_owned(),
     };
     let offers = offers(&answer);
+    let work = has_unread_images
+        .then_some(Work::Images)
+        .or(Work::of_answer(&answer));
     output.show(answer, |answer: AskAnswer| in_words(&answer))?;
+    if let Some(work) = work {
+        offer::note(client, work, output).await;
+    }
     if is_waiting {
         output.note(&format!("Reply with: troupe ask {conversation} \"…\""));
         let commands = offers.iter().map(|offer| forms::command(offer, &conversation));

@@ -67,6 +67,9 @@ struct Check {
     check: String,
     verdict: Verdict,
     detail: String,
+    /// Whether something optional is absent. The verdict is then `ok`, because scripts know only three verdicts.
+    #[serde(default)]
+    is_note: bool,
 }
 
 impl Check {
@@ -75,6 +78,14 @@ impl Check {
             check: check.to_owned(),
             verdict,
             detail: detail.into(),
+            is_note: false,
+        }
+    }
+
+    fn note(check: &str, detail: impl Into<String>) -> Self {
+        Self {
+            is_note: true,
+            ..Self::new(check, Verdict::Ok, detail)
         }
     }
 }
@@ -100,6 +111,7 @@ fn in_words(checks: &[Check]) -> String {
     let mut table = Table::new(&["check", "verdict", "detail"]);
     for check in checks {
         let verdict = match check.verdict {
+            Verdict::Ok if check.is_note => "note",
             Verdict::Ok => "ok",
             Verdict::Warning => "warning",
             Verdict::Error => "ERROR",
@@ -113,11 +125,7 @@ fn in_words(checks: &[Check]) -> String {
 /// The full detail of a missing model has several lines. People need only the command that installs the model, which the detail
 /// names last.
 fn for_people(detail: &str) -> String {
-    let quoted = detail.split('`').skip(1).step_by(2);
-    match quoted
-        .filter(|text| text.starts_with("troupe model fetch"))
-        .last()
-    {
+    match model::offer::commands_in(detail).last() {
         Some(command) => format!("not installed; `{command}` installs it"),
         None => detail.to_owned(),
     }
@@ -353,52 +361,52 @@ fn model_files(config: &Config, data: &Path) -> Check {
             Verdict::Ok,
             format!("{}, {}", found.folder.display(), found.runtime.display()),
         ),
-        Err(missing) => Check::new(
-            "model files",
-            Verdict::Warning,
-            format!("{missing}. Until the model is installed, only keyword search finds tools"),
-        ),
+        Err(missing) => {
+            let detail = format!("{missing}. Until the model is installed, only keyword search finds tools");
+            // A model that the settings name is not optional.
+            match config.embedding.model.is_empty() {
+                true => Check::note("model files", detail),
+                false => Check::new("model files", Verdict::Warning, detail),
+            }
+        }
     }
 }
 
 /// The model that fills arguments in the node; where there is none, rules do.
 fn language_model(config: &Config, data: &Path) -> Check {
-    let found = file::find(&model_folders(config, data));
-    let (verdict, detail) = match (found, HAS_ENGINE) {
-        (Some(path), true) => (Verdict::Ok, path.display().to_string()),
-        (Some(path), false) => (
+    let name = "model for arguments";
+    match (file::find(&model_folders(config, data)), HAS_ENGINE) {
+        (Some(path), true) => Check::new(name, Verdict::Ok, path.display().to_string()),
+        (Some(path), false) => Check::new(
+            name,
             Verdict::Warning,
             format!(
                 "this build of Troupe cannot use {}; to connect another language model, run `troupe llm connect`",
                 path.display()
             ),
         ),
-        (None, true) => (
-            Verdict::Warning,
+        (None, true) => Check::note(
+            name,
             format!(
                 "{} is not installed, so the built-in rules fill in arguments",
                 file::FILE
             ),
         ),
-        (None, false) => (
-            Verdict::Ok,
-            "the node has no language model; to connect a language model, run `troupe llm connect`"
-                .to_owned(),
+        (None, false) => Check::note(
+            name,
+            "the node has no language model; to connect a language model, run `troupe llm connect`",
         ),
-    };
-    Check::new("model for arguments", verdict, detail)
+    }
 }
 
 fn files_of_models(config: &Config, data: &Path) -> Vec<Check> {
     let folders = model_folders(config, data);
     let check = |wanted: ModelRequirement| {
         let status = wanted.status(&folders);
-        let verdict = match status.state {
-            ModelState::Ready => Verdict::Ok,
-            _ if wanted.on_request => Verdict::Ok,
-            _ => Verdict::Warning,
-        };
-        Check::new(wanted.job, verdict, status.detail)
+        match status.state {
+            ModelState::Ready => Check::new(wanted.job, Verdict::Ok, status.detail),
+            _ => Check::note(wanted.job, status.detail),
+        }
     };
     [RERANKER, SILERO, MOONSHINE, HIBARI, KOKORO, PP_OCR, VIT]
         .map(check)
@@ -448,17 +456,15 @@ fn open_files() -> Check {
 /// Runs `tool --version` with a timeout, because a broken installation may hang.
 fn command(tool: &str, purpose: &str) -> Check {
     let hint = install_hint(tool).map_or_else(String::new, |hint| format!("; {hint}"));
-    let absent = || {
-        let detail = format!("not on PATH; needed for {purpose}{hint}");
-        Check::new(tool, Verdict::Warning, detail)
-    };
     let started = Command::new(tool)
         .arg("--version")
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn();
-    let Ok(mut child) = started else { return absent() };
+    let Ok(mut child) = started else {
+        return Check::note(tool, format!("not on PATH; needed only for {purpose}{hint}"));
+    };
     let deadline = Instant::now() + TOOL_TIMEOUT;
     loop {
         match child.try_wait() {

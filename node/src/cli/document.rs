@@ -13,6 +13,7 @@ use troupe_protocol::document::{
 use super::{
     client::Client,
     error::CliError,
+    model::offer::{self, Work},
     output::{Output, Table, ago, or_dash, shortened},
 };
 
@@ -124,6 +125,7 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
                 client.get(&["documents", "search"], &query).await?,
                 found_in_words,
             )?;
+            offer::note(client, Work::DocumentSearch, output).await;
         }
         DocumentCommand::Show { document } => {
             let id = id_of(client, &document).await?.to_string();
@@ -248,11 +250,20 @@ async fn add_all(
     for (file, error) in failures {
         output.note(&format!("cannot add {file} ({error})"));
     }
+    if added.iter().any(has_unread_images) {
+        offer::note(client, Work::Images, output).await;
+    }
     Ok(if has_failed {
         ExitCode::FAILURE
     } else {
         ExitCode::SUCCESS
     })
+}
+
+/// Whether a document has failed for lack of the model for images, as a photo or a scan does.
+pub fn has_unread_images(document: &Document) -> bool {
+    let problem = document.problem.as_ref();
+    problem.is_some_and(|problem| offer::blames_image_model(&problem.detail))
 }
 
 /// Whether the cause is the node or the key, not the file.

@@ -2,7 +2,7 @@
 //! offer the same functions.
 //!
 //! # Layout
-//! - this file: commands and flags; one file per family of commands;
+//! - this file: commands and flags; one file per family of commands; `help`: their groups in `--help`, and shell completions;
 //! - `client`: finds the node and its key, and sends requests; `error`: error messages and exit codes;
 //! - `output`: tables and text for people, JSON for programs;
 //! - `program`, `text_file`: for commands that edit configuration files of other programs.
@@ -24,9 +24,11 @@ mod document;
 pub mod error;
 mod guard;
 mod held_tools;
+mod help;
 mod key;
 mod language_model;
 mod limit;
+mod log;
 mod log_filter;
 mod log_format;
 mod model;
@@ -43,6 +45,7 @@ mod secret;
 mod server;
 mod service;
 mod status;
+mod stop;
 mod text_file;
 mod tool;
 mod tool_details;
@@ -63,6 +66,7 @@ use output::Output;
 
 const AFTER_HELP: &str = "\
 Without a command, `troupe` starts a node, like `troupe up`.
+`troupe help COMMAND` describes a command.
 
 Exit codes:
   0  success
@@ -113,8 +117,20 @@ pub struct Target {
 enum Command {
     /// Start a node (a Troupe server), alone or in a cluster.
     Up(up::UpArgs),
+    /// Stop the node on this machine, and wait until it has ended.
+    ///
+    /// Running calls finish first, and a node of a cluster hands over its work. The data stays; `troupe up` starts the
+    /// node again.
+    Stop(stop::StopArgs),
     /// Show the status and the warnings of the node.
     Status,
+    /// Show the latest lines of the node's log.
+    ///
+    /// The node keeps its last 2,000 lines in memory; administrators can read them. The node's standard error has the
+    /// complete log, with debug lines and the error messages of failed requests. For the log of an MCP server, use
+    /// `troupe server log NAME`.
+    #[command(alias = "logs")]
+    Log(log::LogArgs),
     /// Add, list, change, test, restart and remove MCP servers.
     #[command(subcommand)]
     Server(Box<server::ServerCommand>),
@@ -202,6 +218,8 @@ enum Command {
     Bench(BenchCommand),
     /// Check this installation: settings, data folder, ports, programs, models and clock.
     Doctor(doctor::DoctorArgs),
+    /// Print the script that completes commands and flags in a shell.
+    Completions(help::completions::CompletionsArgs),
     /// Parse a document from standard input; the node starts this command for each document.
     #[command(name = parser_process::COMMAND, hide = true)]
     ReadDocument {
@@ -240,6 +258,10 @@ const VALUES: [(&str, &str); 4] = [
 pub fn run() -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
+        Err(error) if error.kind() == ErrorKind::DisplayHelp => {
+            let grouped = help::grouped(Cli::command()).try_get_matches();
+            return wrong_line(&grouped.err().unwrap_or(error));
+        }
         Err(error) => return wrong_line(&error),
     };
     let output = Output {
@@ -248,6 +270,8 @@ pub fn run() -> ExitCode {
     let outcome = match cli.command {
         None => up::run(&cli.target, up::UpArgs::default()),
         Some(Command::Up(args)) => up::run(&cli.target, args),
+        Some(Command::Stop(args)) => in_runtime(stop::run(&cli.target, args, output)),
+        Some(Command::Completions(args)) => help::completions::run(&args, output),
         Some(Command::Doctor(args)) => in_runtime(doctor::run(&cli.target, args, output)),
         Some(Command::Model(command)) => in_runtime(model::run(&cli.target, command, output)),
         Some(Command::ReadDocument { kind }) => {
@@ -309,6 +333,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
     let client = Client::find(target)?;
     let outcome = match command {
         Command::Status => status::run(&client, output).await,
+        Command::Log(args) => log::run(&client, args, output).await,
         Command::Server(command) => server::run(&client, *command, output).await,
         Command::Virtual(command) => virtual_server::run(&client, command, output).await,
         Command::Tool(command) => tool::run(&client, command, output).await,
@@ -333,6 +358,8 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         Command::Llm(command) => language_model::run(&client, command, output).await,
         // handled by the caller
         Command::Up(_)
+        | Command::Stop(_)
+        | Command::Completions(_)
         | Command::Backup(_)
         | Command::Doctor(_)
         | Command::Model(_)

@@ -1,6 +1,8 @@
 //! `troupe model`: the models that nodes on this machine use. A running node lists its own models; without one, the settings of the
 //! command name the folders.
 
+pub mod offer;
+
 use std::{
     io::{self, IsTerminal, Write as _},
     path::PathBuf,

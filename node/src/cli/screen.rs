@@ -9,6 +9,7 @@ use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
 use super::{
     client::Client,
     error::CliError,
+    model::offer::{self, Work},
     output::{Output, ago},
 };
 
@@ -51,8 +52,11 @@ pub async fn run(client: &Client, args: ScreenArgs, output: Output) -> Result<Ex
         None => {
             let age = [("max_age_ms", AGE_MS_DEFAULT.to_string())];
             let query = if args.known { &age[..0] } else { &age[..] };
-            let context = client.get(&["screen"], query).await?;
-            output.show(context, |context: ScreenContext| in_words(&context))?;
+            let context = client.get(&["screen"], query).await;
+            if offer::blames_image_model(&format!("{context:?}")) {
+                offer::note(client, Work::Images, output).await;
+            }
+            output.show(context?, |context: ScreenContext| in_words(&context))?;
         }
     }
     Ok(ExitCode::SUCCESS)

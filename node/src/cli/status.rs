@@ -12,6 +12,7 @@ use troupe_protocol::{
 use super::{
     client::Client,
     error::CliError,
+    model::offer::{FETCH, commands_in},
     node,
     output::{Output, counted, duration},
 };
@@ -112,9 +113,8 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus) -> String {
     text
 }
 
-/// How to install missing models. Some are downloaded only by name: their details quote the command.
+/// How to install missing models.
 fn missing_models(models: &[&ModelStatus]) -> Option<String> {
-    const FETCH: &str = "troupe model fetch";
     let missing: Vec<_> = models
         .iter()
         .filter(|model| model.state == ModelState::Missing)
@@ -122,10 +122,10 @@ fn missing_models(models: &[&ModelStatus]) -> Option<String> {
     if missing.is_empty() {
         return None;
     }
-    let quoted = missing
+    let mut commands: BTreeSet<&str> = missing
         .iter()
-        .flat_map(|model| model.detail.split('`').skip(1).step_by(2));
-    let mut commands: BTreeSet<&str> = quoted.filter(|text| text.starts_with(FETCH)).collect();
+        .flat_map(|model| commands_in(&model.detail))
+        .collect();
     if commands.is_empty() {
         commands.insert(FETCH);
     }

@@ -13,6 +13,7 @@ use super::{
     client::Client,
     error::CliError,
     held_tools,
+    model::offer::{self, Work},
     output::{Output, Table, ago, in_one_line, shortened},
 };
 
@@ -94,6 +95,7 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             let query = [("q", query), ("limit", limit.to_string())];
             let found = client.get(&["tools", "search"], &query).await?;
             output.show(found, |found: Page<ToolMatch>| found_in_words(&found.items))?;
+            offer::note(client, Work::ToolSearch, output).await;
         }
         ToolCommand::Outcomes { server } => {
             let query: Vec<_> = server.map(|server| ("server", server)).into_iter().collect();

@@ -28,6 +28,7 @@ use super::{
     client::{NODE_FILE, NodeFile},
     connect::members,
     error::CliError,
+    log::KeptLines,
     log_filter,
     log_format::{EscapedFields, JsonLines},
     recovery,
@@ -145,7 +146,7 @@ fn join_string(given: String) -> Result<SecretString, CliError> {
 
 fn start_logging(config: &LogConfig, exports_logs: bool) {
     let filter = log_filter::parse(config.filter.as_str());
-    let lines = tracing_subscriber::registry().with(filter);
+    let lines = tracing_subscriber::registry().with(filter).with(KeptLines);
     match config.format {
         LogFormat::Human => {
             let colour = std::io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none();

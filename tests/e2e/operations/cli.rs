@@ -43,6 +43,8 @@ async fn every_command_prints_json_when_asked_to() {
         &["audit"],
         &["model", "list"],
         &["doctor"],
+        &["log"],
+        &["completions", "bash"],
         &["server", "disable", "time"],
         &["server", "enable", "time"],
         &["server", "remove", "time"],
@@ -163,23 +165,6 @@ async fn errors_name_the_mistake() {
         .await
         .failed();
     assert!(said.contains("troupe up"), "it says how to start a node: {said}");
-}
-
-#[tokio::test]
-async fn help_names_every_command() {
-    let folder = tempfile::tempdir().unwrap();
-    let help = tokio::process::Command::new(troupe_tests::binary::path())
-        .arg("--help")
-        .output()
-        .await
-        .unwrap();
-    let text = String::from_utf8(help.stdout).unwrap();
-    for command in [
-        "up", "status", "server", "tool", "ask", "actor", "key", "secret", "audit", "bench", "doctor",
-    ] {
-        assert!(text.contains(command), "{command} is missing in {text}");
-    }
-    drop(folder);
 }
 
 #[tokio::test]

@@ -26,7 +26,11 @@ pub async fn gather() -> Section {
                     .chain(variables(text))
                     .map(|(entry, kind)| (format!("{name} : {entry}"), kind)),
             );
-            for subcommand in names(text, "Commands:").filter(|subcommand| *subcommand != "help") {
+            let titles = text
+                .lines()
+                .filter(|line| *line == "Commands:" || line.ends_with(" commands:"));
+            let subcommands = titles.flat_map(|title| names(text, title));
+            for subcommand in subcommands.filter(|subcommand| *subcommand != "help") {
                 further.push([command.clone(), vec![subcommand.to_owned()]].concat());
             }
         }

@@ -1,6 +1,7 @@
 // The models of the node: which are missing for a feature, and installing them.
 import { here } from "./address";
 import { get, problemOf } from "./api";
+import type { Turn } from "./types";
 import type { FetchStep } from "./wire/FetchStep";
 import type { ModelShelf } from "./wire/ModelShelf";
 
@@ -9,7 +10,20 @@ const RUNTIME = "onnxruntime";
 export const FEATURES = {
   speech: [RUNTIME, "silero-vad", "moonshine-tiny-en", "hibari"],
   search: [RUNTIME, "minilm-l6-v2"],
+  documents: [RUNTIME, "minilm-l6-v2", "ms-marco-minilm-l6-v2"],
+  images: [RUNTIME, "pp-ocrv6-small", "vit-base"],
 } as const;
+
+/** Whether a reason is the missing model for images. Errors of documents and screens have no code for this reason. */
+export const blamesImageModel = (reason: string | null | undefined): boolean => reason?.includes("the model that reads text in images is not installed") ?? false;
+
+/** The feature on whose models an answer depends. */
+export function featureOf(turn: Turn): "search" | "documents" | "images" | null {
+  const hasCalled = (name: string) => turn.calls.some(({ server, tool }) => server === "troupe" && tool === name);
+  if ([turn.problem?.detail, turn.screen?.unread].some(blamesImageModel)) return "images";
+  if (hasCalled("search_documents")) return "documents";
+  return turn.status === "nothing_fits" || hasCalled("find_tools") ? "search" : null;
+}
 
 export type Missing = { names: string[]; bytes: number };
 

@@ -10,8 +10,8 @@ use crate::worker::WorkError;
 /// Why a picture was not read.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum VisionError {
-    /// Files of a model are not there.
-    #[error(transparent)]
+    /// Files of a model are not there. People who chat read this message, so only the status names files and commands.
+    #[error("the model that reads text in images is not installed; an administrator can install it")]
     Missing(#[from] Missing),
     /// The file is no picture that can be read.
     #[error("cannot read the image: {0}")]

@@ -260,10 +260,8 @@ async fn without_the_models_it_says_what_is_missing() {
         .await
         .unwrap_err();
     assert_eq!(error.code(), Code::ModelMissing);
-    assert!(
-        error.to_string().contains("pp-ocrv6-small/{det.onnx,rec.onnx}"),
-        "{error}"
-    );
+    let detail = vision.reads().detail;
+    assert!(detail.contains("pp-ocrv6-small/{det.onnx,rec.onnx}"), "{detail}");
 }
 
 #[test]

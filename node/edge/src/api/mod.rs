@@ -20,6 +20,7 @@ mod key_rotation;
 mod keys;
 mod language_model;
 mod limits;
+pub mod log;
 mod logins;
 mod models;
 mod observe;
@@ -65,6 +66,7 @@ fn documented() -> OpenApiRouter<EdgeState> {
         .merge(call_records::routes())
         .merge(call_statistics::routes())
         .merge(status::routes())
+        .merge(log::routes())
         .merge(models::routes())
         .merge(language_model::routes())
         .merge(records::routes())

@@ -70,6 +70,7 @@ const OBSERVED: &[(&str, Default)] = &[
     ("/api/v1/servers/{name}/log", Default::All),
     ("/api/v1/accounts/{server}/log", Default::All),
     ("/api/v1/status", Default::ThisNode),
+    ("/api/v1/log", Default::ThisNode),
     ("/api/v1/secret-sources", Default::ThisNode),
 ];
 

@@ -19,8 +19,9 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+pub use self::systemd::SERVICE;
 use self::{
-    systemd::{SERVICE, Systemd},
+    systemd::Systemd,
     unit::{ACCOUNT, SYSTEM_DATA, Scope, Unit},
 };
 use super::{
@@ -245,7 +246,7 @@ fn check_installable(unit: &Unit, systemd: &Systemd) -> Result<(), CliError> {
         && !systemd.is_active()
     {
         return Err(CliError::Failed(format!(
-            "a node is running with the data folder {} (process {}); stop the node first",
+            "a node is running with the data folder {} (process {}); stop the node first with `troupe stop`",
             unit.data.display(),
             node.pid
         )));

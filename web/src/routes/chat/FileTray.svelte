@@ -5,6 +5,8 @@
   import type { Attachments, GivenFile } from "$lib/documents/attachments.svelte";
   import { now } from "$lib/clock.svelte";
   import { ago, percent } from "$lib/format";
+  import { blamesImageModel } from "$lib/models";
+  import ModelOffer from "./ModelOffer.svelte";
 
   let { attachments }: { attachments: Attachments } = $props();
 
@@ -42,4 +44,5 @@
       </li>
     {/each}
   </ul>
+  {#if attachments.items.some(({ problem }) => blamesImageModel(problem))}<div class="px-1 pb-2"><ModelOffer feature="images" /></div>{/if}
 {/if}

@@ -10,6 +10,7 @@
   import { isFinal } from "$lib/chat/turns";
   import { now } from "$lib/clock.svelte";
   import { duration } from "$lib/format";
+  import { featureOf } from "$lib/models";
   import { session } from "$lib/session.svelte";
   import { speech } from "$lib/voice/available.svelte";
   import { citationsOf } from "$lib/documents/citations";
@@ -26,6 +27,7 @@
   import AttachmentChips from "./AttachmentChips.svelte";
   import CallLine from "./CallLine.svelte";
   import HeldCalls from "./HeldCalls.svelte";
+  import ModelOffer from "./ModelOffer.svelte";
   import OfferForm from "./OfferForm.svelte";
   import Question from "./Question.svelte";
   import ScreenCard from "./ScreenCard.svelte";
@@ -41,6 +43,7 @@
   const approval = $derived(last && turn.status === "approval_needed" ? turn.approval : undefined);
   const offers = $derived(last && final ? (turn.offers ?? []) : []);
   const withoutAccount = $derived(last && final ? serversWithoutAccount(turn.calls) : []);
+  const feature = $derived(last && final ? featureOf(turn) : null);
   const isOnlyAccounts = $derived(withoutAccount.length > 0 && turn.status === "failed" && turn.calls.every((call) => call.problem?.code === ACCOUNT_NEEDED));
   /** Above forms the first paragraph is enough: the rest names the same tools. Cards for approvals and accounts replace the answer. */
   const answer = $derived(approval || isOnlyAccounts ? "" : offers.length > 0 ? (turn.answer.split("\n\n")[0] ?? "") : turn.answer);
@@ -88,6 +91,7 @@
         <OfferForm {offer} first={index === 0} name="offers-{turn.id}" onrun={(text) => onsay({ text })} />
       {/each}
       {#if last}<HeldCalls {turn} onagain={askAgain} />{/if}
+      {#if feature}<ModelOffer {feature} />{/if}
 
       {#if final}
         <footer class="text-faint flex min-h-7 flex-wrap items-center gap-x-3 gap-y-1 text-xs">

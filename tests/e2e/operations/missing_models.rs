@@ -1,0 +1,81 @@
+//! A new node has no models: `troupe doctor` takes that for healthy, and limited answers say how to install them.
+
+use serde_json::Value;
+use troupe_testbed::node::clean_command;
+use troupe_tests::{Node, binary};
+
+const FETCH: &str = "`troupe model fetch`";
+
+#[tokio::test]
+async fn the_doctor_has_only_notes_for_a_new_node() {
+    let node = Node::start().await;
+    // Neither npx nor another program for servers is installed.
+    let doctor = async |arguments: &[&str], model: &str| {
+        let mut doctor = clean_command(binary::path());
+        doctor
+            .arg("doctor")
+            .args(arguments)
+            .arg("--data")
+            .arg(node.data());
+        doctor
+            .env("PATH", node.scratch())
+            .env("TROUPE_EMBEDDING_MODEL", model);
+        let printed = doctor.output().await.unwrap();
+        assert!(printed.status.success(), "{printed:?}");
+        String::from_utf8(printed.stdout).unwrap()
+    };
+    let warnings = |report: String| -> Vec<Value> {
+        let report: Value = serde_json::from_str(&report).unwrap();
+        let checks = report["checks"].as_array().unwrap().iter();
+        // The limit on open files is the machine's.
+        let warnings = checks.filter(|check| check["verdict"] != "ok" && check["check"] != "open files");
+        warnings.map(|check| check["check"].clone()).collect()
+    };
+    assert_eq!(warnings(doctor(&["--json"], "").await), [""; 0]);
+    let text = doctor(&[], "").await;
+    for (check, advice) in [("speech to text", FETCH), ("uvx", "install uv")] {
+        let line = text.lines().find(|line| line.starts_with(check)).unwrap();
+        assert!(line.contains("  note  ") && line.contains(advice), "{text}");
+    }
+    let with_chosen_model = doctor(&["--json"], "multilingual-minilm-l12-v2").await;
+    assert_eq!(warnings(with_chosen_model), ["model files"]);
+}
+
+#[tokio::test]
+async fn limited_results_offer_the_models_except_to_the_role_user() {
+    let node = Node::start().await;
+    let user = node
+        .cli(&["key", "add", "ada", "--role", "user", "--json"])
+        .await
+        .json();
+    let as_user = ["--key", user["key"].as_str().unwrap()];
+    let [text, photo] = ["rent.txt", "photo.png"].map(|name| node.scratch().join(name).display().to_string());
+    std::fs::write(&text, "The rent is 900 euros a month.").unwrap();
+    std::fs::write(&photo, b"\x89PNG\r\n\x1a\n").unwrap();
+    for (command, limit) in [
+        (&["tool", "find", "clock"][..], "only keywords"),
+        (&["document", "search", "housing"], "only keywords"),
+        (&["ask", "frobnicate the widget"], "only keywords"),
+        (
+            &["ask", "--document", &text, "what is the rent?"],
+            "only keywords",
+        ),
+        (&["document", "add", &photo], "to read images"),
+        (&["ask", "--image", &photo, "what does it say?"], "to read images"),
+    ] {
+        let printed = node.cli(command).await;
+        assert!(
+            printed.stderr.contains(limit) && printed.stderr.contains(FETCH),
+            "{command:?}: {printed:?}"
+        );
+        for flags in [&as_user[..], &["--json"]] {
+            let printed = node.cli(&[command, flags].concat()).await;
+            assert!(
+                !format!("{printed:?}").contains("model fetch"),
+                "{command:?}: {printed:?}"
+            );
+        }
+    }
+    let complete = node.cli(&["ask", "what time is it?"]).await;
+    assert_eq!((complete.code, complete.stderr.as_str()), (Some(0), ""));
+}
