@@ -22,7 +22,8 @@ RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RE
 # Asked when it is used: the setup just before may have put it there.
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
-.PHONY: help run setup build budgets test test-rust test-timed test-routing test-speech test-sight test-planner test-clients test-browser test-upgrade bench-index faults fuzz web web-check bench bench-cluster bench-documents lint fmt deny clean-cache dist test-packages
+.PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
+.PHONY: web web-check bench bench-requests bench-index bench-cluster bench-documents bench-browser lint deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -32,7 +33,6 @@ run: ## build from source and start a node
 
 setup: ## fetch what the tests need: real MCP servers, model, Chromium
 	tests/setup
-	tests/setup nextest
 
 build: ## the program that packages ship
 	$(CARGO) build --profile dist
@@ -40,48 +40,15 @@ build: ## the program that packages ship
 dist: $(if $(TROUPE_BIN),,build) ## packages for users, in target/packages; TROUPE_BIN names a program that is already built
 	.ci/package/build "$(or $(TROUPE_BIN),$(DIST_BIN))" "$(TARGET_DIR)/packages"
 
-test: setup test-rust test-timed test-browser ## everything: unit, end-to-end with real servers, browser
+test: setup test-rust test-models test-browser ## set up and run the tests: unit, end-to-end with real servers, models, browser
 
 # All is built at once, as later steps need it: what is built for one crate alone has other features and begins anew.
-test-rust: ## unit and end-to-end tests, except those of test-timed; needs setup once
+test-rust: ## unit and end-to-end tests; needs setup once
 	$(CARGO) build --workspace --bins --tests
-	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --untimed
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run
 
-test-timed: ## tests that need idle processors: clusters, measurements, models; needs setup and test-rust once
-	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --timed
-	@$(MAKE) --no-print-directory test-routing test-speech test-sight
-
-# With the whole workspace, as test-rust builds it: a single crate would have all that it depends on built anew.
-test-routing: ## how well tools are found with the real model; needs setup once
-	@models="$(CURDIR)/tests/.cache/models"; data="$${TROUPE_SHARED_DATA:-$(CURDIR)/../shared/data}"; \
-	if [ ! -d "$$models" ]; then \
-	    echo "routing with the model: SKIPPED: $$models is absent (make setup)"; test -z "$${CI:-}"; exit; \
-	fi; \
-	tests="the_real_model_knows the_kept_examples_are_answered_with_the_model"; \
-	if [ -d "$$data/routing-tuning" ]; then tests="$$tests the_tuning_queries_find"; \
-	else echo "tuning queries: SKIPPED: $$data/routing-tuning is absent (TROUPE_SHARED_DATA names the folder)"; fi; \
-	if [ -d "$$models/../languages/multilingual-minilm-l12-v2" ]; then tests="$$tests questions_in_other_languages"; \
-	else echo "questions in other languages: SKIPPED: their model is absent (make setup)"; test -z "$${CI:-}"; fi; \
-	TROUPE_MODELS="$$models" TROUPE_SHARED_DATA="$$data" $(CARGO) test --workspace --lib -- --ignored $$tests
-
-test-speech: ## how well people are understood, with the real models; needs setup once
-	@models="$(CURDIR)/tests/.cache/models"; \
-	if [ ! -d "$$models/hibari" ]; then \
-	    echo "speech with the models: SKIPPED: $$models/hibari is absent (make setup)"; test -z "$${CI:-}"; exit; \
-	fi; \
-	without=; \
-	if [ ! -d "$$models/kokoro" ]; then \
-	    echo "the better voices: SKIPPED: $$models/kokoro is absent (make setup)"; test -z "$${CI:-}"; \
-	    without="--skip the_better_voice"; \
-	fi; \
-	TROUPE_MODELS="$$models" $(CARGO) test --workspace --lib -- --ignored --nocapture --test-threads=1 $$without speech::
-
-test-sight: ## how well text in images is read and photographs are recognised, with the real models; needs setup once
-	@models="$(CURDIR)/tests/.cache/models"; \
-	if [ ! -d "$$models/pp-ocrv6-small" ] || [ ! -d "$$models/vit-base" ]; then \
-	    echo "images with the models: SKIPPED: $$models lacks pp-ocrv6-small or vit-base (make setup)"; test -z "$${CI:-}"; exit; \
-	fi; \
-	TROUPE_MODELS="$$models" $(CARGO) test --workspace --lib -- --ignored --nocapture --test-threads=1 vision::
+test-models: ## how well the real models find tools, hear, speak and read; needs setup once
+	tests/models/run
 
 test-planner: ## a real llama-server, and the language model in the node; needs cmake, libclang and tests/setup planner once; minutes to compile
 	@models="$(CURDIR)/tests/.cache/models"; \
@@ -110,9 +77,6 @@ test-upgrade: ## a rolling upgrade from the last release, under load; builds tha
 	TROUPE_RELEASED="$(RELEASED)" TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory \
 	    $(CARGO) test --workspace --test upgrade -- --ignored --nocapture
 
-budgets: build ## what a node promises to cost: start, memory, CPU, search; needs setup once
-	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test budgets -- --nocapture
-
 faults: ## the long fault tests: 50 kills, pauses, partitions, disks slow and full; needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --no-fail-fast \
 	    --test cluster -- --ignored --test-threads=1
@@ -135,6 +99,12 @@ web-check: ## type-check and unit-test the UI
 
 bench: ## what a proxied call costs beside nginx, memory, start, restarts, first token; three minutes on a quiet machine
 	$(CARGO) run --profile dist -- bench gateway
+
+bench-requests: build ## what searches and questions cost beside a plain request; needs setup once
+	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --bench requests
+
+bench-browser: build ## how fast a long chat opens and streams, beside a short one; needs setup once
+	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench.js
 
 bench-index: ## what 17,578 tools cost: memory, search, restart; needs setup and build once; minutes
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture index::
