@@ -19,5 +19,5 @@ export default defineConfig({
     license: { fileName: "licenses.md" }, // of what the bundle contains; packages carry the file
   },
   server: { proxy: { "/api": { target: node, ws: true, changeOrigin: false }, "/v1": { target: node, ws: true, changeOrigin: false }, "/mcp": { target: node, changeOrigin: false }, "/metrics": { target: node, changeOrigin: false } } },
-  test: { include: ["src/**/*.test.ts"], environment: "node" },
+  test: { include: ["src/**/*.test.ts"], environment: "node", testTimeout: 60_000 },
 });

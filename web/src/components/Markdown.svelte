@@ -1,27 +1,27 @@
+<script lang="ts" module>
+  // The renderer is a chunk of its own, as are formulas and colours; until they are here the text is shown as it came.
+  let renderer = $state.raw<typeof import("$lib/chat/markdown") | null>(null);
+</script>
+
 <script lang="ts">
   import { untrack } from "svelte";
   import { copyText } from "$lib/clipboard";
 
   let { text, sources = 0, oncite }: { text: string; sources?: number; oncite?: (number: number) => void } = $props();
 
-  // The renderer is a chunk of its own, as are formulas and colours; until they are here the text is shown as it came.
-  type Renderer = typeof import("$lib/chat/markdown");
-  let renderer = $state.raw<Renderer | null>(null);
   import("$lib/chat/markdown").then((module) => (renderer = module));
 
   /** A long answer may come all at once: it is drawn over several frames, so that none holds up the page. */
-  const CHARS_A_FRAME = 3_000;
+  const CHARS_A_FRAME = 1_000;
   let shown = $state(untrack(() => text.slice(0, CHARS_A_FRAME)));
   /** Counts what was loaded, so that the text is drawn again. */
   let loaded = $state(0);
-  const blocks = $derived.by(() => {
-    loaded;
-    return renderer?.render(shown, sources) ?? null;
-  });
+  const answer = $derived(renderer?.blocksOfAnswer());
+  const blocks = $derived(answer?.render(shown, { sources, loaded }));
 
   $effect(() => {
-    if (shown === text) return;
-    const next = text.startsWith(shown) ? text.slice(0, shown.length + CHARS_A_FRAME) : text;
+    if (shown === text || !renderer) return;
+    const next = text.slice(0, (text.startsWith(shown) ? shown.length : 0) + CHARS_A_FRAME);
     const frame = requestAnimationFrame(() => (shown = next));
     return () => cancelAnimationFrame(frame);
   });

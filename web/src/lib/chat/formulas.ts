@@ -34,6 +34,7 @@ export function formulas(markdown: InstanceType<typeof MarkdownIt>, draw: (tex: 
     const opening = DELIMITERS.find(({ open, display }) => display && state.src.startsWith(open, start));
     if (!opening) return false;
     const end = state.src.indexOf(opening.close, start + opening.open.length);
+    if (end < 0) state.env.hasOpenFormula = true;
     if (end < 0 || end >= state.eMarks[endLine - 1]!) return false;
     const after = end + opening.close.length;
     let line = startLine;

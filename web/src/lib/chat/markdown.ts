@@ -1,6 +1,7 @@
-// Markdown to safe HTML, block by block, so that a growing answer redraws only its last block.
+// Markdown to safe HTML.
 import DOMPurify from "dompurify";
 import MarkdownIt from "markdown-it";
+import { Blocks } from "./blocks";
 import { formulas, hasFormula } from "./formulas";
 
 const markdown = new MarkdownIt({ html: false, linkify: true, breaks: true, typographer: false });
@@ -58,33 +59,14 @@ export async function prepare(text: string): Promise<boolean> {
   return needsCode || needsMaths;
 }
 
-/** The HTML of each top-level block; of `[1]` to `[sources]` buttons are made. */
-export function render(text: string, sources = 0): string[] {
-  const environment: Environment = { sources };
-  const tokens = markdown.parse(text, environment);
-  const blocks: string[] = [];
-  let start = 0;
-  let depth = 0;
-  tokens.forEach((token, index) => {
-    depth += token.nesting;
-    if (depth !== 0) return;
-    const html = markdown.renderer.render(tokens.slice(start, index + 1), markdown.options, environment);
-    blocks.push(sanitized(html));
-    start = index + 1;
-  });
-  return blocks;
+/** The blocks of one answer. With `sources` in the environment, `[1]` to `[sources]` become buttons. */
+export function blocksOfAnswer(): Blocks {
+  return new Blocks(markdown, sanitize);
 }
 
-/** More than the blocks of a long answer: otherwise each of its pieces has all blocks sanitized again. */
-const SANITIZED_MAX = 5_000;
-const known = new Map<string, string>();
-
-/** Of a growing answer, all blocks but the last are the same as before. */
-function sanitized(html: string): string {
-  let safe = known.get(html);
-  if (safe !== undefined) return safe;
-  safe = DOMPurify.sanitize(html, { USE_PROFILES: { html: true, mathMl: true }, ADD_ATTR: ["target"] });
-  if (known.size >= SANITIZED_MAX) known.clear();
-  known.set(html, safe);
-  return safe;
+/** All blocks in one call: each call creates a document, and collecting hundreds of documents holds up the page. */
+function sanitize(blocks: string[]): string[] {
+  const html = blocks.map((block) => `<div>${block}</div>`).join("");
+  const safe = DOMPurify.sanitize(html, { USE_PROFILES: { html: true, mathMl: true }, ADD_ATTR: ["target"], RETURN_DOM_FRAGMENT: true });
+  return [...safe.children].map((block) => block.innerHTML);
 }
