@@ -23,6 +23,7 @@
   import { type Theme, theme } from "$lib/theme.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import { routes } from "../routes";
+  import Loading from "./Loading.svelte";
   import Logo from "./Logo.svelte";
   import Menu from "./Menu.svelte";
   import StatusStrip from "./StatusStrip.svelte";
@@ -49,6 +50,7 @@
   const toDecide = $derived(approvals.toDecide.length);
   const here = $derived(places.find(({ href, also }) => location.startsWith(href) || (also !== null && location.startsWith(also))));
   let main: HTMLElement;
+  let isLoading = $state(false);
 
   $effect(() => approvals.watch());
 
@@ -150,7 +152,8 @@
     {/if}
     {#if session.may("operator") && here?.href !== "/chat"}<StatusStrip />{/if}
     <main bind:this={main} id="main" tabindex="-1" class="min-h-0 flex-1 outline-none">
-      <Router {routes} />
+      {#if isLoading}<Loading />{/if}
+      <Router {routes} onRouteLoading={() => (isLoading = true)} onRouteLoaded={() => (isLoading = false)} />
     </main>
   </div>
 </div>

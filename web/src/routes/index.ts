@@ -2,7 +2,6 @@
 import type { Component } from "svelte";
 import type { RouteDefinition } from "svelte-spa-router";
 import { wrap } from "svelte-spa-router/wrap";
-import Loading from "../components/Loading.svelte";
 import LoadFailed from "./LoadFailed.svelte";
 import Moved from "./Moved.svelte";
 
@@ -11,7 +10,8 @@ type Page = () => Promise<{ default: Component<any> }>;
 
 function page(load: Page) {
   const asyncComponent: Page = () => load().catch(() => ({ default: LoadFailed }));
-  return wrap({ asyncComponent, loadingComponent: Loading });
+  // No `loadingComponent`: the router would show it for ever if the address changes within the page while the chunk loads.
+  return wrap({ asyncComponent });
 }
 
 /** The former address of a page. */
