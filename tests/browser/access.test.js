@@ -1,9 +1,9 @@
-// Every route in both themes and on a phone: axe finds nothing, nothing complains, screenshots for eyes.
+// Every route in both themes and on a phone: axe finds nothing, nothing complains.
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { DESKTOP, PHONE, THEMES, assertAccessible, assertFitsWidth, assertNoComplaints, launch, loaded, loggedIn, open, screenshot } from "./support/browser.js";
+import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, visit } from "./support/browser.js";
 import { TroupeNode, servers } from "./support/node.js";
 
 let node;
@@ -68,33 +68,35 @@ after(async () => {
   await node?.stop();
 });
 
-for (const theme of THEMES) {
-  for (const [device, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
-    test(`every route, ${theme}, ${device}`, async (t) => {
-      const page = await loggedIn(browser, node, { theme, viewport });
-      for (const [name, route] of Object.entries(routes)) {
-        await t.test(name, async () => {
-          await page.goto(`${node.base}/#${route}`);
-          await page.getByRole("main").waitFor();
-          await page.getByRole("heading", { level: 1 }).first().waitFor({ state: "attached" });
-          await loaded(page);
-          await screenshot(page, `${theme}-${device}-${name}`);
-          await assertAccessible(page, `${name} (${theme}, ${device})`);
-          await assertFitsWidth(page, `${name} (${device})`);
-          assertNoComplaints(page, name);
-        });
-      }
+test("every route, in both themes, on a desktop and on a phone", async (t) => {
+  const page = await loggedIn(browser, node);
+  for (const [name, route] of Object.entries(routes)) {
+    await t.test(name, async () => {
+      await visit(page, route);
+      await assertAccessibleOnAllScreens(page, name);
+      assertNoComplaints(page, name);
     });
   }
+});
 
-  test(`the door, ${theme}`, async () => {
-    const page = await open(browser, { theme });
-    await page.goto(node.base);
-    await page.getByLabel("Key").waitFor();
-    await screenshot(page, `${theme}-desktop-login`);
-    await assertAccessible(page, `login (${theme})`);
-  });
-}
+test("the sign-in page, in both themes", async () => {
+  const page = await open(browser);
+  await page.goto(node.base);
+  await page.getByLabel("Key").waitFor();
+  await assertAccessibleInBothThemes(page, "login", "desktop-login");
+});
+
+test("a page opens although its address changes while its script loads", async () => {
+  const page = await loggedIn(browser, node);
+  await visit(page, "/chat");
+  const script = new Promise((held) => page.route("**/assets/Console-*.js", held));
+  await page.goto(`${node.base}/#/console`);
+  await page.getByRole("main").getByText("Loading").waitFor();
+  await page.goto(`${node.base}/#/console/actors`);
+  await (await script).continue();
+  await page.getByRole("table", { name: "Actors" }).waitFor();
+  assertNoComplaints(page, "a slow script");
+});
 
 test("a chosen theme is remembered, and is there before the first paint", async () => {
   const page = await loggedIn(browser, node, { theme: "light" });
@@ -117,7 +119,9 @@ test("the first paint is small", async () => {
   page.on("response", (response) => {
     if (response.url().endsWith(".js")) scripts.push(response);
   });
-  await page.goto(node.base, { waitUntil: "networkidle" });
+  await page.goto(node.base);
+  await page.getByLabel("Key").waitFor();
+  await page.waitForLoadState("networkidle");
   let bytes = 0;
   for (const response of scripts) {
     const sizes = await response.request().sizes();

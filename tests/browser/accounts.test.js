@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PHONE, assertAccessibleInBothThemes, assertFitsWidth, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
+import { PHONE, assertAccessible, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, open, screenshot } from "./support/browser.js";
 import { TroupeNode, eventually } from "./support/node.js";
 import { IssueTracker } from "./support/tracker.js";
 
@@ -48,7 +48,7 @@ test("an account is connected by a login at the service", async () => {
   await assertAccessibleInBothThemes(page, "a connected account");
   await screenshot(page, "accounts-connected");
   await page.setViewportSize(PHONE);
-  await assertFitsWidth(page, "accounts");
+  await assertAccessible(page, "accounts on a phone");
   await screenshot(page, "accounts-phone");
   // Pages outside the web UI have no icon.
   page.complaints = page.complaints.filter((complaint) => !complaint.includes("404"));
@@ -64,13 +64,9 @@ test("a question that requires an account leads there and back", async () => {
   await node.cli("user", "add", "ada");
   const { key } = await node.cli("key", "add", "ada-laptop", "--user", "ada");
   // People without an account see the tools of the administrator's login.
-  const started = await fetch(`${node.base}/api/v1/servers/tracker/oauth/start`, {
-    method: "POST",
-    headers: { authorization: `Bearer ${node.key}`, "content-type": "application/json" },
-    body: JSON.stringify({ origin: node.base }),
-  });
+  const started = await node.send("POST", "/api/v1/servers/tracker/oauth/start", { origin: node.base });
   const login = await open(browser);
-  await login.goto((await started.json()).url);
+  await login.goto(started.url);
   await allow(login, "service");
   await eventually("the tools of the tracker", 60_000, async () => {
     const tools = await fetch(`${node.base}/api/v1/tools?server=tracker`, { headers: { authorization: `Bearer ${key}` } });
@@ -113,7 +109,7 @@ test("a token is entered, tested and deleted", async () => {
   await dialog.getByRole("button", { name: "Connect", exact: true }).click();
   await page.getByText("notes account connected.").waitFor();
   await dialog.waitFor({ state: "detached" });
-  await assertFitsWidth(page, "accounts with a token");
+  await assertAccessible(page, "accounts with a token");
   assert.ok(!(await page.content()).includes(token), "the page shows the token");
 
   await page.getByRole("button", { name: "Disconnect: notes" }).click();

@@ -3,14 +3,14 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
-import { PHONE, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, longestTaskMs, screenshot } from "./support/browser.js";
-import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
+import { PHONE, assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot, visit } from "./support/browser.js";
+import { REPORT_PARAGRAPHS, conversation, receiveReport, scrollToFirstTurn } from "./support/chat.js";
+import { TroupeNode, assertEventually, servers } from "./support/node.js";
 
-const LONG_TURNS = 200;
-const FRAME_MS_MAX = 50;
-const FRAME_ROUNDS_MAX = 12;
-const SLOW_NETWORK_MS = 1_000;
+const LONG_TURNS = 60;
+const TURNS_AT_FIRST = 30;
+/** Of the report; about 1,000 characters. */
+const PARAGRAPHS_A_FRAME_MAX = 30;
 
 let node;
 let browser;
@@ -35,16 +35,6 @@ async function ask(page, text) {
   const article = articles(page).nth(before);
   await article.getByRole("button", { name: "Copy answer" }).waitFor();
   return article;
-}
-
-async function post(path, body) {
-  const answer = await fetch(`${node.base}/api/v1${path}`, {
-    method: "POST",
-    headers: { authorization: `Bearer ${node.key}`, "content-type": "application/json" },
-    body: JSON.stringify(body),
-  });
-  assert.ok(answer.ok, `${path}: ${answer.status}`);
-  return answer.json();
 }
 
 /** Whether all of an element is between the top of the messages and the message field. */
@@ -177,12 +167,7 @@ test("a conversation is found by its texts, and exported", async () => {
 
 test("a conversation uses all tools, or those of a virtual server", async () => {
   const definition = { title: "Front office", items: [{ server: "office", name: "list_invoices" }] };
-  const put = await fetch(`${node.base}/api/v1/virtual/front`, {
-    method: "PUT",
-    headers: { authorization: `Bearer ${node.key}`, "content-type": "application/json" },
-    body: JSON.stringify(definition),
-  });
-  assert.ok(put.ok);
+  await node.send("PUT", "/api/v1/virtual/front", definition);
   const page = await loggedIn(browser, node);
   const tools = page.getByLabel("Tools", { exact: true });
   await tools.selectOption("Front office");
@@ -196,13 +181,19 @@ test("a conversation uses all tools, or those of a virtual server", async () => 
   assert.deepEqual({ shown, kept }, { shown: "front", kept: "front" });
 
   // A question that follows the choice at once does not overtake it on a slow network.
-  await page.route(`**${address}`, async (route) => {
-    if (route.request().method() === "PATCH") await pause(SLOW_NETWORK_MS);
-    await route.continue();
-  });
+  const sent = [];
+  await page.route(`**${address}{,/messages}`, (route) => (route.request().method() === "GET" ? route.continue() : sent.push(route)));
   await tools.selectOption("All tools");
-  const answered = await ask(page, "what time is it in Tokyo?");
-  await answered.getByText(/It is \d\d:\d\d in Tokyo/).waitFor();
+  const field = page.getByRole("textbox", { name: "Message" });
+  await field.fill("what time is it in Tokyo?");
+  await page.keyboard.press("Enter");
+  await assertEventually(async () => assert.equal(await field.inputValue(), ""));
+  await page.evaluate((address) => fetch(address), address); // passes the route after all earlier requests
+  assert.deepEqual(sent.map((route) => route.request().method()), ["PATCH"]);
+  await sent[0].continue();
+  await assertEventually(() => assert.equal(sent.length, 2));
+  await sent[1].continue();
+  await articles(page).nth(1).getByText(/It is \d\d:\d\d in Tokyo/).waitFor();
   assertNoComplaints(page, "choice of tools");
 });
 
@@ -233,62 +224,46 @@ test("on a phone nothing is wider than the screen", async () => {
   assertNoComplaints(page, "phone");
 });
 
-test("200 turns open about as fast as 10, earlier ones follow, and no frame is long while text streams", async () => {
-  const conversation = async (turns) => {
-    const { id } = await post("/conversations", { title: `${turns} turns` });
-    for (let turn = 0; turn < turns; turn++) await post("/ask", { conversation_id: id, text: `what is ${turn} plus 1?` });
-    return id;
-  };
-  const [short, long] = [await conversation(10), await conversation(LONG_TURNS)];
-  const page = await loggedIn(browser, node);
-  const openedAfter = async (id) => {
-    await page.evaluate(() => (location.hash = "#/documents"));
-    await page.getByRole("heading", { name: "Documents" }).waitFor();
-    const openedMs = page.evaluate(async (id) => {
-      const start = performance.now();
-      location.hash = `#/chat/${id}`;
-      while (!document.querySelector("[aria-label='Regenerate answer']")) await new Promise(requestAnimationFrame);
-      return performance.now() - start;
-    }, id);
-    await page.getByRole("button", { name: "Regenerate answer" }).waitFor();
-    return openedMs;
-  };
-  await openedAfter(short); // The first time includes loading the scripts.
-  const times = { short: [], long: [] };
-  for (let round = 0; round < 5; round++) {
-    times.short.push(await openedAfter(short));
-    times.long.push(await openedAfter(long));
-  }
-  // Other programs can only make a round slower.
-  const [shortMs, longMs] = [Math.min(...times.short), Math.min(...times.long)];
-  assert.ok(longMs < 3 * shortMs + 50, `10 turns: ${shortMs} ms, ${LONG_TURNS} turns: ${longMs} ms`);
-  assert.ok((await articles(page).count()) <= 40);
-
-  // Earlier turns come while the person scrolls up, and the page stays where it was.
-  await page.getByRole("group", { name: "Messages" }).hover();
-  await eventually("the first question", 60_000, async () => {
-    await page.mouse.wheel(0, -2_000);
-    return page.getByText("what is 0 plus 1?", { exact: true }).count();
+/** Runs in the page: counts what is added to the chat from now on. */
+function countChanges() {
+  const changes = (globalThis.changes = { paragraphsOfFrames: [0], inEarlierTurns: 0, documents: 0 });
+  globalThis.DOMParser.prototype.parseFromString = new Proxy(DOMParser.prototype.parseFromString, {
+    apply: (...call) => ++changes.documents && Reflect.apply(...call),
   });
+  // The last turn loses its buttons when the next one begins.
+  const earlier = new Set([...document.querySelectorAll("article")].slice(0, -1));
+  new MutationObserver((records) => {
+    for (const { target, addedNodes } of records) {
+      const added = [...addedNodes].filter((node) => node instanceof Element);
+      if (earlier.has((target instanceof Element ? target : target.parentElement)?.closest("article"))) changes.inEarlierTurns++;
+      if (target.className === "prose") changes.paragraphsOfFrames[changes.paragraphsOfFrames.length - 1] += added.length;
+    }
+  }).observe(document.body, { subtree: true, childList: true, attributes: true, characterData: true });
+  const nextFrame = () => changes.paragraphsOfFrames.push(0) && requestAnimationFrame(nextFrame);
+  nextFrame();
+}
+
+// bench.js measures the times.
+test("a long chat opens with its last turns, earlier ones follow, and a long answer is drawn in small steps", async () => {
+  const id = await conversation(node, LONG_TURNS);
+  const page = await loggedIn(browser, node);
+  await visit(page, `/chat/${id}`);
+  await page.getByRole("button", { name: "Regenerate answer" }).waitFor();
+  assert.equal(await articles(page).count(), TURNS_AT_FIRST);
+  await scrollToFirstTurn(page);
   assert.equal(await articles(page).count(), LONG_TURNS);
 
-  // A slow page has a long frame in each round. A busy machine, or scripts that are not yet optimised, cause one only in some.
-  const longestMs = [];
-  for (let drawn = LONG_TURNS; drawn < LONG_TURNS + FRAME_ROUNDS_MAX; drawn++) {
-    await page.getByRole("textbox", { name: "Message" }).fill("build the annual report");
-    const longest = await longestTaskMs(browser, page, async () => {
-      await page.keyboard.press("Enter");
-      // A locator would search the whole page, which takes longer than a frame.
-      const isComplete = (drawn) => {
-        const articles = document.querySelectorAll("article");
-        return articles.length > drawn && articles[articles.length - 1].textContent.includes("Line 399 of the report has");
-      };
-      await page.waitForFunction(isComplete, drawn, { polling: 250 });
-    });
-    longestMs.push(longest);
-    if (longest <= FRAME_MS_MAX) break;
-  }
-  console.log(`MEASURED longest frame of each round: ${longestMs.map(Math.round).join(", ")} ms (limit ${FRAME_MS_MAX} ms in one round)`);
-  assert.ok(Math.min(...longestMs) <= FRAME_MS_MAX, `the longest frames took ${longestMs} ms`);
+  await page.getByRole("textbox", { name: "Message" }).fill("build the annual report");
+  await page.evaluate(countChanges);
+  await receiveReport(page);
+  const { paragraphsOfFrames, inEarlierTurns, documents } = await page.evaluate(() => globalThis.changes);
+  assert.equal(await articles(page).last().locator(".prose > p").count(), REPORT_PARAGRAPHS);
+  assert.equal(inEarlierTurns, 0, "earlier turns were drawn again");
+  const drawing = paragraphsOfFrames.filter((count) => count > 0);
+  assert.ok(Math.max(...drawing) <= PARAGRAPHS_A_FRAME_MAX, `paragraphs of each frame: ${drawing}`);
+  // A frame may end within a paragraph, which the next frame replaces.
+  const drawn = drawing.reduce((sum, count) => sum + count);
+  assert.ok(drawn <= REPORT_PARAGRAPHS + drawing.length, `${drawn} paragraphs were drawn in ${drawing.length} frames`);
+  assert.ok(documents <= 2 * drawing.length, `the sanitizer created ${documents} documents in ${drawing.length} frames`);
   assertNoComplaints(page, "a long conversation");
 });

@@ -3,13 +3,12 @@ import assert from "node:assert/strict";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
-import { PHONE, THEMES, assertAccessible, assertAccessibleInBothThemes, assertFitsWidth, assertNoComplaints, launch, loaded, loggedIn, open, screenshot } from "./support/browser.js";
+import { PHONE, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
 import { CACHE, TroupeNode, eventually } from "./support/node.js";
 
 /** A browser would round it. */
 const LONG_ID = "9007199254740993";
 const APPROVAL_PENDING = "T4201";
-const CALL_TRIES_MAX = 5;
 const LONG_NOTE = "The customer has asked for it. ".repeat(40).trim();
 
 let node;
@@ -44,12 +43,15 @@ async function send(method, path, body, key = node.key) {
   return { status: answer.status, body: await answer.json() };
 }
 
-/** Calls a tool of the CRM as ada. A call waits 30 seconds for its approval; a client then repeats the call. */
-async function callTool(tool, args) {
-  for (let tries = 1; ; tries++) {
-    const answer = await send("POST", `/api/v1/servers/crm/tools/${tool}/call`, { arguments: args }, adaKey);
-    if (answer.body.code !== APPROVAL_PENDING || tries === CALL_TRIES_MAX) return answer;
-  }
+/** Calls a tool of the CRM as ada. */
+const callTool = (tool, args) => send("POST", `/api/v1/servers/crm/tools/${tool}/call`, { arguments: args }, adaKey);
+
+/** The response after an approver has decided. An undecided call ends after 30 seconds, and its client has to send it again. */
+function decidedCall(tool, args) {
+  return eventually("the decision of the approver", 300_000, async () => {
+    const answer = await callTool(tool, args);
+    return answer.body.code !== APPROVAL_PENDING && answer;
+  });
 }
 
 const row = (page, text) => page.getByRole("row").filter({ hasText: text });
@@ -63,12 +65,6 @@ async function signedIn(name, options) {
   await page.getByRole("navigation", { name: "Main" }).waitFor();
   ignore(page, 401); // before the login
   return page;
-}
-
-async function visit(page, path) {
-  await page.goto(`${node.base}/#${path}`);
-  await page.getByRole("heading", { level: 1 }).first().waitFor();
-  await loaded(page);
 }
 
 /** Enters several names into one field. */
@@ -113,7 +109,7 @@ test("an access rule requires the approval of another user", async () => {
 test("a waiting call appears at its approver, who approves it", async () => {
   const page = await signedIn("grace");
   assert.equal(await approvalsLink(page).count(), 0);
-  const call = callTool("delete_customer", { name: "Contoso", id: LONG_ID, note: LONG_NOTE });
+  const call = decidedCall("delete_customer", { name: "Contoso", id: LONG_ID, note: LONG_NOTE });
   await page.getByText("1 call waits for your approval").waitFor({ state: "attached" });
   await approvalsLink(page).click();
   const request = page.getByRole("article", { name: "delete_customer on crm for ada with laptop" });
@@ -133,7 +129,7 @@ test("a waiting call appears at its approver, who approves it", async () => {
 
 test("a call is rejected with a reason, which its caller reads", async () => {
   const page = await signedIn("grace", { viewport: PHONE });
-  const call = callTool("delete_customer", { name: "Fabrikam" });
+  const call = decidedCall("delete_customer", { name: "Fabrikam" });
   await approvalsLink(page).click();
   await page.getByRole("button", { name: "Reject delete_customer for ada with laptop" }).click();
   const dialog = page.getByRole("dialog", { name: /^Reject/ });
@@ -272,15 +268,11 @@ test("a changed tool is compared and accepted", async () => {
   assertNoComplaints(page, "accepting a changed tool");
 });
 
-for (const theme of THEMES) {
-  test(`the pages fit on a phone, ${theme}`, async () => {
-    const page = await loggedIn(browser, node, { theme, viewport: PHONE });
-    for (const path of ["/approvals", "/access/guards"]) {
-      await visit(page, path);
-      await screenshot(page, `${theme}-phone${path.replaceAll("/", "-")}`);
-      await assertAccessible(page, `${path} (${theme}, phone)`);
-      await assertFitsWidth(page, `${path} (phone)`);
-    }
-    assertNoComplaints(page, "the pages on a phone");
-  });
-}
+test("the pages with approvals and guards fit on every screen", async () => {
+  const page = await loggedIn(browser, node);
+  for (const [name, route] of Object.entries({ "approvals-decided": "/approvals", "guards-listed": "/access/guards" })) {
+    await visit(page, route);
+    await assertAccessibleOnAllScreens(page, name);
+  }
+  assertNoComplaints(page, "approvals and guards");
+});

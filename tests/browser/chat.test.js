@@ -18,11 +18,7 @@ after(async () => {
   await node?.stop();
 });
 
-/** Hours of the day in Tokyo around now: the answer may fall just before or after a full hour. */
-function tokyoHours() {
-  const hour = (at) => new Intl.DateTimeFormat("en-GB", { timeZone: "Asia/Tokyo", hour: "2-digit", hourCycle: "h23" }).format(at);
-  return [Date.now() - 60_000, Date.now()].map((at) => `${hour(at)}:`);
-}
+const tokyoHour = () => new Intl.DateTimeFormat("en-GB", { timeZone: "Asia/Tokyo", hour: "2-digit", hourCycle: "h23" }).format();
 
 async function ask(page, text) {
   await page.getByRole("textbox", { name: "Message" }).fill(text);
@@ -50,7 +46,7 @@ test("without a key, only the sign-in page opens, and a wrong key is refused", a
 });
 
 test("a login link works once", async () => {
-  const link = await node.loginLink();
+  const { url: link } = await node.cli("key", "login-link");
   const first = await open(browser);
   await first.goto(link);
   await first.getByRole("navigation", { name: "Main" }).waitFor();
@@ -61,9 +57,9 @@ test("a login link works once", async () => {
 
 test("the question about Tokyo is answered by the time server, with route and trace", async () => {
   const page = await loggedIn(browser, node);
+  const hourBefore = tokyoHour();
   const article = await ask(page, "what time is it in Tokyo?");
-  const text = await article.innerText();
-  assert.ok(tokyoHours().some((hour) => text.includes(hour)), `${text}\nhas none of ${tokyoHours()}`);
+  await article.getByText(new RegExp(`It is (${hourBefore}|${tokyoHour()}):\\d\\d in Tokyo`)).waitFor();
 
   const calls = article.locator("details").first();
   const line = calls.locator("summary").first();

@@ -1,7 +1,7 @@
 // Console: two nodes seen from one of them; a node is invited, drained, undrained and removed.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { PHONE, THEMES, assertAccessible, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { assertAccessible, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn } from "./support/browser.js";
 import { TroupeNode, eventually } from "./support/node.js";
 
 let alpha;
@@ -9,6 +9,7 @@ let beta;
 let browser;
 
 before(async () => {
+  process.env.TROUPE_CLUSTER_STALL_TOLERANCE_MS = "3000";
   alpha = await TroupeNode.start("--name", "alpha");
   const { join } = await alpha.cli("node", "invite");
   beta = await TroupeNode.start("--name", "beta", "--join", join);
@@ -25,11 +26,15 @@ async function members() {
   return (await alpha.get("/api/v1/cluster")).members;
 }
 
-async function openCluster(options) {
-  const page = await loggedIn(browser, alpha, options);
+async function openCluster() {
+  const page = await loggedIn(browser, alpha);
   await page.goto(`${alpha.base}/#/console/cluster`);
   await page.getByRole("region", { name: "Nodes" }).waitFor();
   return page;
+}
+
+async function assertBothSeen(page) {
+  for (const name of ["alpha", "beta"]) await page.getByRole("row").filter({ hasText: name }).first().waitFor();
 }
 
 /** Chooses an action for beta, and confirms it by typing the name of the node. */
@@ -44,17 +49,13 @@ async function confirmed(page, action) {
   await dialog.waitFor({ state: "detached" });
 }
 
-for (const theme of THEMES) {
-  for (const [device, viewport] of Object.entries({ desktop: undefined, phone: PHONE })) {
-    test(`both nodes are seen, ${theme}, ${device}`, async () => {
-      const page = await openCluster({ theme, ...(viewport && { viewport }) });
-      for (const name of ["alpha", "beta"]) await page.getByRole("row").filter({ hasText: name }).first().waitFor();
-      await screenshot(page, `console-cluster-${theme}-${device}`);
-      await assertAccessible(page, `the cluster (${theme}, ${device})`);
-      assertNoComplaints(page, "the cluster");
-    });
-  }
-}
+test("both nodes are seen", async () => {
+  const page = await openCluster();
+  await assertBothSeen(page);
+  await assertAccessibleOnAllScreens(page, "console-two-nodes");
+  await assertBothSeen(page); // on a phone
+  assertNoComplaints(page, "the cluster");
+});
 
 test("an invitation is shown once, to be copied", async () => {
   const page = await openCluster();

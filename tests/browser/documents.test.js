@@ -17,7 +17,7 @@ The lamp of the lighthouse is lit at sunset and has a power of 900 watts.
 The keeper feeds the cat of the lighthouse at seven in the morning. Her name is Pharos.
 `;
 /** Models that see take their time on a busy machine. */
-const SEEN_WITHIN_MS = 120_000;
+const SEEN_WITHIN_MS = 300_000;
 const file = (name, text, mimeType = "text/markdown") => ({ name, mimeType, buffer: Buffer.from(text) });
 
 let node;

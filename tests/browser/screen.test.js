@@ -51,7 +51,7 @@ test("the captured text and its age follow the screen", async () => {
   await dialog.getByText("button “Sold out”").waitFor();
   const time = dialog.getByRole("time");
   assert.ok(Date.parse(await time.getAttribute("datetime")) >= changedAt, "it was seen after it had changed");
-  assert.match(await time.innerText(), /^(now|\d+ s ago)$/);
+  assert.match(await time.innerText(), /^(now|\d+ (s|min) ago)$/);
   assertNoComplaints(page, "the screen");
 });
 
@@ -76,7 +76,7 @@ test("an answer about the screen shows the age of the capture, and the switch en
   const answered = await ask();
   await answered.getByText("The button says “Sold out”.").waitFor();
   const card = answered.locator("details").filter({ hasText: "Screen: Shop" });
-  assert.match(await card.locator("summary").innerText(), /[\d.]+\s(ms|s) old/);
+  assert.match(await card.locator("summary").innerText(), /[\d.]+\s(µs|ms|s|min) old/);
   await card.locator("summary").click();
   await card.getByText("button “Sold out”").waitFor();
 

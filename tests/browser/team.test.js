@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
-import { DESKTOP, PHONE, THEMES, assertAccessible, assertAccessibleInBothThemes, assertFitsWidth, assertNoComplaints, launch, loaded, loggedIn, open, screenshot } from "./support/browser.js";
+import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
 import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
 const PAGES = { users: "", groups: "/groups", keys: "/keys", rules: "/rules", limits: "/limits", calls: "/calls", audit: "/audit" };
@@ -23,12 +23,6 @@ after(async () => {
 });
 
 const row = (page, text) => page.getByRole("row").filter({ hasText: text });
-
-async function visit(page, path) {
-  await page.goto(`${node.base}/#/access${path}`);
-  await page.getByRole("heading", { name: "Access", exact: true }).waitFor();
-  await loaded(page);
-}
 
 /** Enters several names into one field. */
 async function enter(dialog, label, ...names) {
@@ -103,7 +97,7 @@ test("a person is added and invited, and signs in without the pages of administr
 
 test("a group gets members, and a user another role", async () => {
   const page = await loggedIn(browser, node);
-  await visit(page, "/groups");
+  await visit(page, "/access/groups");
   await page.getByText("No groups yet").waitFor();
   await page.getByRole("button", { name: "Add group" }).click();
   const dialog = page.getByRole("dialog", { name: "Add group" });
@@ -119,7 +113,7 @@ test("a group gets members, and a user another role", async () => {
   await dialog.waitFor({ state: "detached" });
   await row(page, "sales").getByText("ada").waitFor();
 
-  await visit(page, "");
+  await visit(page, "/access");
   await row(page, "ada").getByText("sales").filter({ visible: true }).waitFor();
   await act(page, "ada", "Edit");
   await page.getByRole("dialog", { name: "Edit ada" }).getByLabel("Role").selectOption("operator");
@@ -132,7 +126,7 @@ test("a group gets members, and a user another role", async () => {
 
 test("a program gets a key that is restricted and expires", async () => {
   const page = await loggedIn(browser, node);
-  await visit(page, "");
+  await visit(page, "/access");
   await page.getByRole("button", { name: "Add user" }).click();
   const adding = page.getByRole("dialog", { name: "Add user" });
   await adding.getByLabel("Name", { exact: true }).fill("report-bot");
@@ -142,7 +136,7 @@ test("a program gets a key that is restricted and expires", async () => {
   const dialog = page.getByRole("dialog", { name: "Create key" });
   await assertEventually(async () => assert.equal(await dialog.getByLabel("Owner").inputValue(), "report-bot"));
   await dialog.getByLabel("Name", { exact: true }).fill("report");
-  await dialog.getByLabel("Expiry date").fill("2099-12-31");
+  await dialog.getByLabel("Expiry date").fill(`${new Date().getFullYear() + 10}-12-31`);
   await enter(dialog, "Allowed servers", "everything");
   await enter(dialog, "Allowed tools", "echo", "get-*");
   await assertAccessibleInBothThemes(page, "the dialog to create a key");
@@ -187,7 +181,7 @@ test("a user creates and revokes a key without an administrator", async () => {
 
 test("an access rule denies a call, and its explanation names the rule", async () => {
   const page = await loggedIn(browser, node);
-  await visit(page, "/rules");
+  await visit(page, "/access/rules");
   await page.getByText("No access rules yet").waitFor();
   const explain = page.getByRole("region", { name: "Check access" });
   await explain.getByLabel("User or key").fill("report-bot");
@@ -226,7 +220,7 @@ test("an access rule denies a call, and its explanation names the rule", async (
 
 test("a limit and a budget are added, and the list shows their usage", async () => {
   const page = await loggedIn(browser, node);
-  await visit(page, "/limits");
+  await visit(page, "/access/limits");
   await page.getByText("No limits yet").waitFor();
   await page.getByRole("button", { name: "Add limit" }).click();
   const dialog = page.getByRole("dialog", { name: "Add limit" });
@@ -272,7 +266,7 @@ test("call records are searched, opened and exported", async () => {
     return items.length === 3;
   });
   const page = await loggedIn(browser, node);
-  await visit(page, "");
+  await visit(page, "/access");
   await act(page, "report-bot", "Call records");
   const panel = page.getByRole("region", { name: "Call records" });
   await row(panel, "echo").first().waitFor();
@@ -303,49 +297,44 @@ test("call records are searched, opened and exported", async () => {
   assertNoComplaints(page, "searching call records");
 });
 
-for (const theme of THEMES) {
-  for (const [device, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
-    test(`no page is wider than the screen, ${theme}, ${device}`, async () => {
-      const page = await loggedIn(browser, node, { theme, viewport });
-      for (const [name, path] of Object.entries(PAGES)) {
-        await visit(page, path);
-        await screenshot(page, `${theme}-${device}-team-${name}`);
-        await assertAccessible(page, `${name} (${theme}, ${device})`);
-        await assertFitsWidth(page, `${name} (${device})`);
-      }
-      assertNoComplaints(page, `the pages on a ${device}`);
-    });
+test("the filled pages fit on every screen", async () => {
+  const page = await loggedIn(browser, node);
+  for (const [name, path] of Object.entries(PAGES)) {
+    await visit(page, `/access${path}`);
+    await page.getByRole("heading", { name: "Access", exact: true }).waitFor();
+    await assertAccessibleOnAllScreens(page, `team-${name}`);
   }
-}
+  assertNoComplaints(page, "the filled pages");
+});
 
 test("groups, users, keys, rules and limits are removed", async () => {
   const page = await loggedIn(browser, node);
   const confirm = (name, action = "Remove") => page.getByRole("dialog", { name }).getByRole("button", { name: action, exact: true }).click();
-  await visit(page, "/rules");
+  await visit(page, "/access/rules");
   await row(page, "get-sum").getByRole("button", { name: "Remove" }).click();
   await confirm("Remove access rule");
   await page.getByText("No access rules yet").waitFor();
 
-  await visit(page, "/limits");
+  await visit(page, "/access/limits");
   for (const name of ["few", "spending"]) {
     await page.getByRole("button", { name: `Remove ${name}` }).click();
     await confirm(`Remove ${name}`);
   }
   await page.getByText("No limits yet").waitFor();
 
-  await visit(page, "/groups");
+  await visit(page, "/access/groups");
   await page.getByRole("button", { name: "Remove sales" }).click();
   await confirm("Remove sales");
   await page.getByText("No groups yet").waitFor();
 
-  await visit(page, "/keys");
+  await visit(page, "/access/keys");
   await page.getByRole("button", { name: "Revoke report" }).click();
   await page.getByRole("dialog").getByRole("textbox").fill("report");
   await confirm("Revoke report", "Revoke");
   await row(page, "report-bot").waitFor({ state: "detached" });
   assert.equal(await callTool("echo", { message: "four" }, botKey), 401);
 
-  await visit(page, "");
+  await visit(page, "/access");
   await act(page, "ada", "Remove");
   await page.getByRole("dialog").getByRole("textbox").fill("ada");
   await confirm("Remove ada");

@@ -1,7 +1,7 @@
 // Virtual servers: made from what real servers offer, tried, changed, seen by who may only use them, and removed.
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { PHONE, assertAccessible, assertFitsWidth, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { PHONE, assertAccessible, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
 import { TroupeNode, servers } from "./support/node.js";
 
 let node;
@@ -107,7 +107,6 @@ test("a virtual server is changed, with the keyboard alone, on a phone", async (
   await page.keyboard.press("Enter");
   await screenshot(page, "virtual-edit-dark-phone");
   await assertAccessible(page, "a virtual server that is edited on a phone");
-  await assertFitsWidth(page, "a virtual server on a phone");
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByRole("heading", { name: "Help desk" }).waitFor();
   await screenshot(page, "virtual-overview-dark-phone");

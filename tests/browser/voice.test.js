@@ -5,10 +5,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
-import { TroupeNode, servers, whyAbsent } from "./support/node.js";
+import { TroupeNode, eventually, servers, whyAbsent } from "./support/node.js";
 
 const QUESTION = "What time is it in Tokyo?";
 const SAMPLE_RATE_HZ = 24_000;
+const FAKE_DEVICE = "--use-fake-device-for-media-stream";
+/** Allows the microphone, or refuses it with `=deny`. The headless shell has no permission for it. */
+const ANSWER_TO_PROMPTS = "--use-fake-ui-for-media-stream";
 
 /** What the microphone hears: the question, once, in silence. */
 async function recording(node) {
@@ -40,19 +43,25 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     node = await TroupeNode.startWithModels();
     await node.addServer("time", servers.time);
     const file = await recording(node);
-    browser = await launch("--use-fake-device-for-media-stream", `--use-file-for-fake-audio-capture=${file}%noloop`, "--autoplay-policy=no-user-gesture-required");
+    browser = await launch(FAKE_DEVICE, ANSWER_TO_PROMPTS, `--use-file-for-fake-audio-capture=${file}%noloop`, "--autoplay-policy=no-user-gesture-required");
   });
   after(async () => {
     await browser?.close();
     await node?.stop();
   });
 
-  /** Its answers are read out so slowly that there is time to look at it. */
+  /** Its audio repeats until the test ends the loop of `globalThis.audio`, so that no answer ends before the test has seen it. */
   async function pageWithMicrophone() {
     const page = await loggedIn(browser, node);
-    await page.context().grantPermissions(["microphone"]);
-    await page.evaluate(() => localStorage.setItem("troupe.voice", JSON.stringify({ speed: 0.1 })));
-    await page.reload();
+    await page.evaluate(() => {
+      globalThis.Audio = class extends Audio {
+        constructor(source) {
+          super(source);
+          this.loop = true;
+          globalThis.audio = this;
+        }
+      };
+    });
     return page;
   }
 
@@ -79,8 +88,12 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     await screenshot(page, "voice-reading");
     await assertAccessibleInBothThemes(page, "reading aloud");
     await reading.getByLabel("Speed").selectOption("2");
+    assert.equal(await page.evaluate(() => globalThis.audio.playbackRate), 2);
     await reading.getByRole("button", { name: "Play" }).click();
-    await reading.waitFor({ state: "detached" });
+    await eventually("the end of the answer", 60_000, async () => {
+      await page.evaluate(() => (globalThis.audio.loop = false)); // each part of the answer has its own audio
+      return (await reading.count()) === 0;
+    });
     await article.getByRole("button", { name: "Read aloud" }).click();
     await reading.getByRole("button", { name: "Pause" }).waitFor();
     await button.press("Enter");
@@ -107,9 +120,10 @@ describe("voice", { skip: whyAbsent("speech") }, () => {
     assertNoComplaints(page, "hands-free");
   });
 
-  test("without permission for the microphone, the page explains how to allow it", async () => {
-    const page = await loggedIn(browser, node);
-    await page.context().grantPermissions([]);
+  test("without permission for the microphone, the page explains how to allow it", async (t) => {
+    const refusing = await launch(FAKE_DEVICE, `${ANSWER_TO_PROMPTS}=deny`);
+    t.after(() => refusing.close());
+    const page = await loggedIn(refusing, node);
     await page.getByRole("button", { name: "Speak" }).click();
     await page.getByText(/Allow the microphone in the site settings/).waitFor();
     await screenshot(page, "voice-denied");

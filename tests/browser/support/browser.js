@@ -1,51 +1,26 @@
-// Drives the system's Chromium. Errors and warnings in the console of a page fail its test.
+// Pages for tests, and their checks. Errors and warnings in the console of a page fail its test.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { afterEach, beforeEach } from "node:test";
-import { chromium } from "playwright-core";
-import { assertEventually } from "./node.js";
 
-const axeSource = createRequire(import.meta.url)("axe-core").source;
+export { launch } from "./chromium.js";
+
 const SCREENSHOTS = resolve(import.meta.dirname, "../../screenshots");
-const AXE_TRIES_MAX = 3;
-const LAYOUT_WITHIN_MS = 5_000;
-const FLAGS = [
-  "--no-sandbox",
-  "--disable-gpu",
-  "--disable-quic",
-  "--no-first-run",
-  "--disable-background-networking",
-  "--disable-component-update",
-  "--disable-sync",
-];
+/** axe pauses after each rule with a timer of 0 ms, and a live page changes in these pauses. With microtasks, axe reads one state. */
+const AXE = `((setTimeout) => {
+  ${readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8")}
+})((run, delayMs) => (delayMs ? setTimeout(run, delayMs) : queueMicrotask(run)))`;
+const COLOUR_RULES = ["color-contrast", "link-in-text-block"];
 
-export const THEMES = ["light", "dark"];
-export const DESKTOP = { width: 1360, height: 860 };
+const DESKTOP = { width: 1360, height: 860 };
 export const PHONE = { width: 390, height: 844 };
 
 /** The browser contexts of each running test; a subtest follows its parent. An open page would slow down all later tests. */
 const contextsOfTests = [];
 beforeEach(() => void contextsOfTests.push([]));
 afterEach(() => Promise.all(contextsOfTests.pop().map((context) => context.close())));
-
-function chromiumPath() {
-  const names = [process.env.TROUPE_CHROMIUM, "chromium", "chromium-browser", "google-chrome"].filter(Boolean);
-  for (const name of names) {
-    try {
-      return execFileSync("sh", ["-c", 'command -v "$0"', name], { encoding: "utf8" }).trim();
-    } catch {
-      // the next one
-    }
-  }
-  throw new Error("no Chromium; run tests/setup chromium");
-}
-
-export function launch(...flags) {
-  return chromium.launch({ executablePath: chromiumPath(), args: [...FLAGS, ...flags] });
-}
 
 /** Opens a page without cookies, until the test ends. `page.complaints` collects its errors and warnings. */
 export async function open(browser, { theme = "light", viewport = DESKTOP } = {}) {
@@ -75,48 +50,55 @@ export async function loggedIn(browser, node, options, key) {
   return page;
 }
 
-/** Asserts that axe finds no violation. The check is repeated if the page changes while axe reads it. */
-export async function assertAccessible(page, where) {
-  if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(axeSource);
-  for (let tries = 1; ; tries++) {
-    const { violations, hasChanged } = await page.evaluate(runAxe);
-    if (violations.length === 0) return;
-    if (hasChanged && tries < AXE_TRIES_MAX) continue;
-    const described = violations.map(
-      ({ id, help, nodes }) => `${id}: ${help}\n${nodes.map((node) => `    ${node.target.join(" ")}: ${node.failureSummary}`).join("\n")}`,
-    );
-    assert.fail(`${where}: axe finds\n${described.join("\n")}`);
+/** Opens a route of the UI, and waits until the page has its heading and no part of it is loading. */
+export async function visit(page, route) {
+  await page.evaluate(async (hash) => {
+    if (location.hash === hash) return;
+    location.hash = hash;
+    await new Promise((changed) => addEventListener("hashchange", changed, { once: true }));
+  }, `#${route}`);
+  await page.waitForFunction(() => document.querySelector("h1") && !document.querySelector("[aria-busy=true], p[role=status] > .animate-spin"));
+}
+
+/** Runs in the page: examines the next frame as it will be painted. */
+async function examine(runOnly) {
+  await document.fonts.ready;
+  await new Promise(requestAnimationFrame);
+  // The newest observer is called last, when the page has adapted to its new sizes.
+  await new Promise((resolved) => new ResizeObserver((_, observer) => resolved(observer.disconnect())).observe(document.body));
+  for (const animation of document.getAnimations()) animation.finish();
+  let hasPaused = false;
+  scheduler.postTask(() => (hasPaused = true), { priority: "user-blocking" });
+  const { violations } = await globalThis.axe.run(document, { runOnly, resultTypes: ["violations"] });
+  const described = violations.map(
+    ({ id, help, nodes }) => `${id}: ${help}\n${nodes.map((node) => `    ${node.target.join(" ")}: ${node.failureSummary}`).join("\n")}`,
+  );
+  return { described, hasPaused, excessPx: document.documentElement.scrollWidth - document.documentElement.clientWidth };
+}
+
+/** Asserts that axe finds no violation, and that the page needs no horizontal scrolling. `rules` selects rules of axe. */
+export async function assertAccessible(page, where, rules) {
+  if (!(await page.evaluate(() => "axe" in globalThis))) await page.evaluate(AXE);
+  const { described, hasPaused, excessPx } = await page.evaluate(examine, rules);
+  assert.ok(!hasPaused, `${where}: axe paused, so the page may have changed during the check`);
+  assert.ok(described.length === 0, `${where}: axe finds\n${described.join("\n")}`);
+  assert.ok(excessPx <= 0, `${where}: the page is ${excessPx} px too wide`);
+}
+
+/** The same in the light theme. The dark theme changes only colours, so only the rules for colours are checked again. */
+export async function assertAccessibleInBothThemes(page, where, screenshotName) {
+  for (const [theme, rules] of [["light"], ["dark", COLOUR_RULES]]) {
+    await page.emulateMedia({ colorScheme: theme });
+    await assertAccessible(page, `${where} (${theme})`, rules);
+    if (screenshotName) await screenshot(page, `${theme}-${screenshotName}`);
   }
 }
 
-/** Runs in the page. */
-async function runAxe() {
-  let hasChanged = false;
-  const observer = new MutationObserver(() => (hasChanged = true));
-  observer.observe(document.body, { childList: true, subtree: true, attributes: true });
-  const { violations } = await globalThis.axe.run(document, { resultTypes: ["violations"] });
-  observer.disconnect();
-  return { violations, hasChanged };
-}
-
-/** Waits until no list and no part of the page is loading. */
-export function loaded(page) {
-  return page.waitForFunction(() => document.querySelector("[aria-busy=true], p[role=status] > .animate-spin") === null);
-}
-
-/** Asserts that the page needs no horizontal scrolling. */
-export function assertFitsWidth(page, where) {
-  return assertEventually(async () => {
-    const excessPx = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-    assert.ok(excessPx <= 0, `${where}: the page is ${excessPx} px too wide`);
-  }, LAYOUT_WITHIN_MS);
-}
-
-/** The same in each theme, without reloading the page. */
-export async function assertAccessibleInBothThemes(page, where) {
-  for (const theme of THEMES) {
-    await page.emulateMedia({ colorScheme: theme });
-    await assertAccessible(page, `${where} (${theme})`);
+/** The same on a desktop and on a phone, without loading the page again. */
+export async function assertAccessibleOnAllScreens(page, name) {
+  for (const [device, viewport] of Object.entries({ desktop: DESKTOP, phone: PHONE })) {
+    await page.setViewportSize(viewport);
+    await assertAccessibleInBothThemes(page, `${name} on a ${device}`, `${device}-${name}`);
   }
 }
 
@@ -124,22 +106,7 @@ export function assertNoComplaints(page, where) {
   assert.deepEqual(page.complaints, [], `${where}: the page complained`);
 }
 
-/** Saves a screenshot for review; nothing is compared. */
+/** With TROUPE_SCREENSHOTS=1, saves a screenshot in tests/screenshots for review. Nothing is compared. */
 export async function screenshot(page, name) {
-  mkdirSync(SCREENSHOTS, { recursive: true });
-  await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });
-}
-
-/** The longest that the page's main thread was busy without a pause during `work`, in milliseconds of processor time: other programs of
- * the machine do not count. */
-export async function longestTaskMs(browser, page, work) {
-  await browser.startTracing(page, { categories: ["toplevel"] });
-  await work();
-  const { traceEvents } = JSON.parse((await browser.stopTracing()).toString());
-  const threadOf = ({ pid, tid }) => `${pid} ${tid}`;
-  const named = traceEvents.filter(({ name, args }) => name === "thread_name" && args.name === "CrRendererMain");
-  const main = new Set(named.map(threadOf));
-  const tasks = traceEvents.filter((event) => event.name.endsWith("RunTask") && event.tdur && main.has(threadOf(event)));
-  assert.ok(tasks.length > 0, "the trace has no tasks");
-  return Math.max(...tasks.map(({ tdur }) => tdur)) / 1_000;
+  if (process.env.TROUPE_SCREENSHOTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`) });
 }

@@ -1,7 +1,6 @@
 // A real `troupe` process with real MCP servers, started for one test file.
 import { AssertionError } from "node:assert";
 import { execFile, spawn } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { existsSync, mkdtempSync, mkdirSync, openSync, readFileSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -17,7 +16,9 @@ const READY_WITHIN_MS = 60_000;
 const ONLINE_WITHIN_MS = 120_000;
 const SETTLED_WITHIN_MS = 60_000;
 /** Below the ports that the system assigns, and above those of the Rust tests. */
-const PORTS = { first: 31_000, count: 1_000 };
+const PORTS = { first: 31_000, count: 1_000, perFile: 20 };
+/** On a busy machine, a node must keep its lease, and a slow server must not count as degraded. */
+const PATIENT = { TROUPE_CLUSTER_STALL_TOLERANCE_MS: "20000", TROUPE_HEALTH_SLOW_FROM_MS: "60000", TROUPE_HEALTH_PROBE_TIMEOUT_MS: "60000" };
 
 /** The command lines of the real servers that tests/setup fetched. */
 export const servers = {
@@ -50,17 +51,28 @@ export async function assertEventually(check, withinMs = SETTLED_WITHIN_MS) {
   }
 }
 
-let portsTried = randomInt(PORTS.count);
+/** A server on this port, or null if the port is in use. */
+function listen(port) {
+  const server = createServer().unref();
+  return new Promise((resolved) => server.once("error", () => resolved(null)).listen(port, "127.0.0.1", () => resolved(server)));
+}
+
+/** Test files run side by side. A file owns a block of ports as long as it listens on the first port of that block. */
+async function* ownPorts() {
+  for (let first = PORTS.first; first < PORTS.first + PORTS.count; first += PORTS.perFile) {
+    if (await listen(first)) yield* Array.from({ length: PORTS.perFile - 1 }, (_, index) => first + 1 + index);
+  }
+}
+const ports = ownPorts();
 
 /** A port that stays free until the test uses it, and while a node is down. */
 export async function freePort() {
-  for (let tries = 0; tries < PORTS.count; tries++) {
-    const port = PORTS.first + (portsTried++ % PORTS.count);
-    const server = createServer();
-    const isFree = await new Promise((resolved) => server.once("error", () => resolved(false)).listen(port, "127.0.0.1", () => resolved(true)));
-    if (isFree) return new Promise((closed) => server.close(() => closed(port)));
+  for (;;) {
+    const { value: port, done } = await ports.next();
+    if (done) throw new Error(`all ${PORTS.count} ports from ${PORTS.first} are in use`);
+    const server = await listen(port);
+    if (server) return new Promise((closed) => server.close(() => closed(port)));
   }
-  throw new Error(`all ${PORTS.count} ports from ${PORTS.first} are in use`);
 }
 
 /** Where photographs are. */
@@ -89,7 +101,7 @@ export class TroupeNode {
 
   static async #start(models, argv, settings = () => ({})) {
     const node = new TroupeNode();
-    node.argv = argv;
+    node.argv = ["--cluster-listen", `127.0.0.1:${await freePort()}`, ...argv];
     node.folder = mkdtempSync(join(tmpdir(), "troupe-browser-"));
     node.data = join(node.folder, "data");
     node.models = models ?? join(node.folder, "no-models");
@@ -105,7 +117,7 @@ export class TroupeNode {
     const log = openSync(join(this.folder, "node.log"), "a");
     mkdirSync(this.models, { recursive: true });
     const argv = ["up", "--listen", `127.0.0.1:${this.port}`, "--data", this.data, ...this.argv];
-    const env = { ...process.env, TROUPE_MODELS: this.models, ...this.settings };
+    const env = { ...PATIENT, ...process.env, TROUPE_MODELS: this.models, ...this.settings };
     this.process = spawn(BINARY, argv, { stdio: ["ignore", log, log], env });
     let ended = null;
     this.ended = new Promise((resolved) => this.process.once("exit", (code) => resolved((ended = code ?? "a signal"))));
@@ -128,8 +140,14 @@ export class TroupeNode {
     return JSON.parse(stdout);
   }
 
-  async get(path) {
-    const answer = await fetch(`${this.base}${path}`, { headers: { authorization: `Bearer ${this.key}` } });
+  get(path) {
+    return this.send("GET", path);
+  }
+
+  /** A request of the administrator; returns the JSON of the response. */
+  async send(method, path, body) {
+    const headers = { authorization: `Bearer ${this.key}`, "content-type": "application/json" };
+    const answer = await fetch(`${this.base}${path}`, { method, headers, body: JSON.stringify(body) });
     if (!answer.ok) throw new Error(`${path}: ${answer.status} ${await answer.text()}`);
     return answer.json();
   }
@@ -145,8 +163,7 @@ export class TroupeNode {
 
   /** A login link, as the administrator makes one. */
   async loginLink() {
-    const printed = JSON.stringify(await this.cli("key", "login-link"));
-    return printed.match(/https?:\/\/[^"\\]*\/#\/login\?code=[\w-]+/)[0];
+    return (await this.send("POST", "/api/v1/login-link", {})).url;
   }
 
   async kill() {
