@@ -28,11 +28,7 @@ pub const RESTART_AFTER: Duration = Duration::from_secs(30);
 /// With the default timings, a busy laptop would look like a failed node.
 const SETTINGS: &str = r#"
 [cluster]
-lease_ms = 4000
-heartbeat_ms = 250
-election_timeout_ms = 1200
-detection_ms = 3000
-link_silence_ms = 2500
+stall_tolerance_ms = 2000
 
 [call_records]
 arguments = "full"
