@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use serde::Deserialize;
 use troupe_assistant::words::places;
 
-use crate::matcher::parsed;
+use super::parsed;
 
 /// Longer texts are no quickly typed questions, in bytes.
 const QUESTION_BYTES_MAX: usize = 300;

@@ -13,6 +13,8 @@ use std::sync::LazyLock;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use crate::english::parsed;
+
 use super::pattern::Pattern;
 use super::search::{Grammar, Search, Slot};
 use super::sentence::Sentence;
@@ -50,14 +52,6 @@ pub struct Found<'a, Recipe> {
     pub recipe: &'a Recipe,
     sentence: &'a Sentence,
     slots: Vec<Slot<'a>>,
-}
-
-#[allow(
-    clippy::expect_used,
-    reason = "the file is part of the program, and tests read it"
-)]
-pub fn parsed<T: DeserializeOwned>(file: &'static str) -> T {
-    toml::from_str(file).expect("a file of sentences is well formed")
 }
 
 impl<Recipe: DeserializeOwned> Forms<Recipe> {

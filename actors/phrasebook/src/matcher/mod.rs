@@ -23,5 +23,5 @@ pub mod values;
 #[cfg(test)]
 mod tests;
 
-pub use forms::{Forms, Found, parsed};
+pub use forms::{Forms, Found};
 pub use sentence::{Sentence, Word};

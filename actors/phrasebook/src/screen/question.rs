@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use crate::matcher::parsed;
+use crate::english::parsed;
 
 static PHRASES: LazyLock<Phrases> = LazyLock::new(|| parsed(include_str!("../../sentences/screen.toml")));
 

@@ -7,13 +7,14 @@ use serde::Deserialize;
 use troupe_assistant::words::thesaurus;
 
 use crate::asking::Ask;
-use crate::matcher::{self, Forms};
+use crate::english::parsed;
+use crate::matcher::Forms;
 
 const FILE: &str = include_str!("../../sentences/talk.toml");
 const ONLY_ENGLISH: &str = "I understand only English, because no language model is connected.";
 
 pub static FORMS: LazyLock<Forms<Recipe>> = LazyLock::new(|| Forms::of(FILE));
-pub static KNOWN: LazyLock<Known> = LazyLock::new(|| matcher::parsed(FILE));
+pub static KNOWN: LazyLock<Known> = LazyLock::new(|| parsed(FILE));
 
 #[derive(Deserialize)]
 pub struct Recipe {

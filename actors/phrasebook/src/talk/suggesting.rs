@@ -11,7 +11,8 @@ use troupe_assistant::words::{analysis, places};
 use troupe_protocol::text::{counted, escape_markdown};
 
 use crate::asking::{Ability, Ask};
-use crate::matcher::{self, values};
+use crate::english::parsed;
+use crate::matcher::values;
 
 /// Servers that are described, and tools of each.
 const SERVERS_MAX: usize = 12;
@@ -23,7 +24,7 @@ const QUESTION_BYTES_MAX: usize = 300;
 const WITHOUT_SERVERS: &str = "calculate (“what is 15 % of 80?”), tell you the date, and answer questions about documents that you add.";
 
 static KNOWN: LazyLock<Known> =
-    LazyLock::new(|| matcher::parsed(include_str!("../../sentences/suggestions.toml")));
+    LazyLock::new(|| parsed(include_str!("../../sentences/suggestions.toml")));
 
 #[derive(Deserialize)]
 struct Known {

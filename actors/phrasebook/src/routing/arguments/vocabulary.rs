@@ -7,7 +7,8 @@ use serde::Deserialize;
 use troupe_assistant::tools::effect;
 use troupe_assistant::words::analysis;
 
-use crate::matcher::{Forms, parsed};
+use crate::english::parsed;
+use crate::matcher::Forms;
 
 const FILE: &str = include_str!("../../../sentences/routing.toml");
 
