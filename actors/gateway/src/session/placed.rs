@@ -23,6 +23,8 @@ use troupe_runtime::{Deadline, Mailbox};
 const MOVE_WAIT_MAX: Duration = Duration::from_secs(5);
 /// How long a request waits for its node to follow a majority again: a little longer than another leader takes.
 const LEASE_WAIT_MAX: Duration = Duration::from_secs(3);
+/// Pause after this node could not catch up with the leader.
+const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// How long writing a session's record may hold a request up.
 const KEEP_TIME_MAX: Duration = Duration::from_secs(2);
 /// How soon it is tried again when it could not be written, in milliseconds.
@@ -54,12 +56,25 @@ impl SessionsHandle {
         loop {
             epochs.mark_unchanged();
             match self.shared.cluster.locate(&address) {
-                ActorLocation::Here(_) => return SessionPlace::Here,
+                ActorLocation::Here(_) if self.shared.table.read().contains(id) => return SessionPlace::Here,
+                ActorLocation::Here(_) => {
+                    // The former node may have been faster in writing the record than this one is in reading it. Until this node
+                    // has caught up, it must not call the session unknown.
+                    let until = began + self.shared.cluster.with_failover(MOVE_WAIT_MAX);
+                    let deadline = Deadline::within(until.saturating_duration_since(Instant::now()));
+                    if self.shared.records.linearize(deadline).await.is_ok() && self.is_here(id) {
+                        return SessionPlace::Here;
+                    }
+                    if Instant::now() >= until {
+                        return SessionPlace::Nowhere(Nowhere::Moving);
+                    }
+                    let _ = timeout(LOOK_AGAIN_AFTER, epochs.changed()).await;
+                }
                 ActorLocation::At(node, _) => return SessionPlace::At(node),
                 ActorLocation::Nowhere(reason) => {
                     let wait_max = match reason {
                         Nowhere::Moving => self.shared.cluster.with_failover(MOVE_WAIT_MAX),
-                        Nowhere::NoLease => LEASE_WAIT_MAX,
+                        Nowhere::NoLease => self.shared.cluster.with_stall(LEASE_WAIT_MAX),
                         Nowhere::NobodyUp => Duration::ZERO,
                     };
                     let changed = tokio::time::timeout_at(began + wait_max, epochs.changed());
@@ -110,14 +125,11 @@ impl SessionsHandle {
         )
     }
 
-    /// Resumes a session from its record, if there is one and this node owns the session.
+    /// Resumes a session from its record, if there is one and this node owns the session. [`Self::place`] has waited for the record.
     pub(super) async fn resume(&self, id: &str, owner: &str) -> Option<Arc<Session>> {
         if !self.is_here(id) {
             return None;
         }
-        // Its former node may have been faster in writing it, or what it changed last, than this one in reading.
-        let linearized = self.shared.records.linearize(Deadline::within(KEEP_TIME_MAX));
-        linearized.await.ok()?;
         let record = self.record_of(id).filter(|record| record.is_of(owner))?;
         let id = SessionId::known(id);
         let resumed = self.mailbox.ask(

@@ -73,7 +73,10 @@ pub(super) async fn session_of(context: &Context<'_>) -> Result<Arc<Session>, Fa
         .session(id, &owner_of(&context.principal))
         .await;
     let session = session.filter(|session| session.settled.endpoint == context.endpoint);
-    let session = session.ok_or_else(Fault::unknown_session)?;
+    let session = session.ok_or_else(|| match context.state.sessions.is_elsewhere(id) {
+        true => Fault::no_node("the session is moving between nodes"),
+        false => Fault::unknown_session(),
+    })?;
     era::check_legacy_version(&context.headers)?;
     Ok(session)
 }
