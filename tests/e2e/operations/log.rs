@@ -10,19 +10,20 @@ use troupe_tests::{Cluster, Node, NodeOptions, binary, eventually};
 
 const LOGGED_WITHIN: Duration = Duration::from_secs(120);
 
-/// Makes the node log one warning with the code T5011: it has no screen.
-async fn fail_to_see(node: &Node) {
-    assert_eq!(node.api.get("/api/v1/screen").await.json()["code"], "T5011");
+/// Makes the node log one warning with the code T5006: it has no model that speaks.
+async fn fail_to_speak(node: &Node) {
+    let speech = json!({ "model": "tts-1", "voice": "alloy", "input": "Hello" });
+    assert_eq!(node.api.post("/v1/audio/speech", &speech).await.status, 503);
 }
 
 #[tokio::test]
 async fn administrators_read_the_latest_lines_by_level() {
     let node = Node::start().await;
-    fail_to_see(&node).await;
-    fail_to_see(&node).await;
+    fail_to_speak(&node).await;
+    fail_to_speak(&node).await;
     let text = node.cli(&["logs", "--level", "warn"]).await.ok();
     assert_eq!(
-        text.matches(" WARN troupe_edge::problem: request failed code=T5011\n")
+        text.matches(" WARN troupe_edge::problem: request failed code=T5006\n")
             .count(),
         2,
         "{text}"
@@ -42,7 +43,7 @@ async fn administrators_read_the_latest_lines_by_level() {
             .cli(&["log", "--level", "error"])
             .await
             .ok()
-            .contains("T5011")
+            .contains("T5006")
     );
     assert_eq!(node.cli(&["log", "--level", "loud"]).await.code, Some(2));
 
@@ -63,7 +64,7 @@ async fn secrets_debug_lines_and_error_messages_are_left_out() {
         .arguments(&["--log", "debug"])
         .start()
         .await;
-    fail_to_see(&node).await;
+    fail_to_speak(&node).await;
     let server = json!({ "name": "broken", "command": format!("/missing/{TOKEN}"), "enabled": true });
     node.api.post("/api/v1/servers", &server).await.ok();
     let text = eventually("the failure of the server", LOGGED_WITHIN, async || {
@@ -91,7 +92,7 @@ async fn follow_prints_each_line_of_another_node_once() {
     let cluster = Cluster::start(2).await;
     let (asked, other) = (&cluster.nodes[0], &cluster.nodes[1]);
     let name = other.api.get("/api/v1/me").await.ok()["node_name"].clone();
-    fail_to_see(other).await;
+    fail_to_speak(other).await;
     let mut follow = clean_command(binary::path());
     follow.args([
         "log",
@@ -107,11 +108,11 @@ async fn follow_prints_each_line_of_another_node_once() {
         let line = tokio::time::timeout(LOGGED_WITHIN, lines.next_line()).await;
         let line: Value = serde_json::from_str(&line.unwrap().unwrap().unwrap()).unwrap();
         if line["message"] == "request failed" {
-            break line["fields"]["code"].clone();
+            break line;
         }
     };
-    assert_eq!(next_failure().await, "T5011");
-    let speech = json!({ "model": "tts-1", "voice": "alloy", "input": "Hello" });
-    assert_eq!(other.api.post("/v1/audio/speech", &speech).await.status, 503);
-    assert_eq!(next_failure().await, "T5006");
+    let first = next_failure().await;
+    assert_eq!(first["fields"]["code"], "T5006");
+    fail_to_speak(other).await;
+    assert!(next_failure().await["at"].as_str() > first["at"].as_str());
 }

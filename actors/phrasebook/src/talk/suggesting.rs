@@ -23,8 +23,7 @@ const FOLLOW_UPS_MAX: usize = 3;
 const QUESTION_BYTES_MAX: usize = 300;
 const WITHOUT_SERVERS: &str = "calculate (“what is 15 % of 80?”), tell you the date, and answer questions about documents that you add.";
 
-static KNOWN: LazyLock<Known> =
-    LazyLock::new(|| parsed(include_str!("../../sentences/suggestions.toml")));
+static KNOWN: LazyLock<Known> = LazyLock::new(|| parsed(include_str!("../../sentences/suggestions.toml")));
 
 #[derive(Deserialize)]
 struct Known {
