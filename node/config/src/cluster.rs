@@ -79,15 +79,20 @@ impl Default for ClusterConfig {
 }
 
 impl ClusterConfig {
-    /// The timings that are set, and for the others those that follow from the stall tolerance.
+    /// The timings that are set, and for the others those that follow from the stall tolerance. A tolerance raises a timeout that is
+    /// too short for it: older settings files name all of them.
     pub fn timing(&self) -> Timing {
         let derived = Timing::tolerating(self.stall_tolerance_ms.or(0));
+        let timeout_ms = |set_ms: u64, derived_ms: u64| match derived.stall_tolerance_ms {
+            0 if set_ms > 0 => set_ms,
+            _ => set_ms.max(derived_ms),
+        };
         Timing {
-            lease_ms: self.lease_ms.or(derived.lease_ms),
+            lease_ms: timeout_ms(self.lease_ms.or(0), derived.lease_ms),
             heartbeat_ms: self.heartbeat_ms.or(derived.heartbeat_ms),
-            election_timeout_ms: self.election_timeout_ms.or(derived.election_timeout_ms),
-            detection_ms: self.detection_ms.or(derived.detection_ms),
-            link_silence_ms: self.link_silence_ms.or(derived.link_silence_ms),
+            election_timeout_ms: timeout_ms(self.election_timeout_ms.or(0), derived.election_timeout_ms),
+            detection_ms: timeout_ms(self.detection_ms.or(0), derived.detection_ms),
+            link_silence_ms: timeout_ms(self.link_silence_ms.or(0), derived.link_silence_ms),
             ..derived
         }
     }

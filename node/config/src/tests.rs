@@ -295,7 +295,9 @@ fn timings_that_are_not_set_follow_from_the_stall_tolerance() {
         [50_000, 500, 8_000, 30_000, 40_000]
     );
     let lease = ("TROUPE_CLUSTER_LEASE_MS", "1100");
-    assert_eq!(timings(&[lease, tolerance]), [1_100, 200, 800, 3_000, 4_000]);
+    assert_eq!(timings(&[lease, tolerance]), [5_000, 200, 800, 3_000, 4_000]);
+    assert_eq!(timings(&[(lease.0, "6000"), tolerance])[0], 6_000);
+    assert_eq!(timings(&[(lease.0, "800")])[0], 800);
     assert_eq!(
         wrong("[cluster]\nstall_tolerance_ms = 3\n"),
         "cluster.toml:2:22: cluster.stall_tolerance_ms is 3, but must be a whole number from 1000 to 20000, or 0"
