@@ -20,11 +20,12 @@ use troupe_protocol::{
 };
 
 use super::{
+    Target,
     client::Client,
     document,
     error::CliError,
     model::offer::{self, Work},
-    output::Output,
+    output::{Output, quoted},
 };
 use troupe_config::data_dir_default;
 
@@ -58,11 +59,11 @@ const LAST_CONVERSATION_FILE: &str = "last_conversation";
 
 pub async fn run(
     client: &Client,
-    data: Option<&Path>,
+    target: &Target,
     args: AskArgs,
     output: Output,
 ) -> Result<ExitCode, CliError> {
-    let last = LastConversation::new(data);
+    let last = LastConversation::new(target.data.as_deref());
     let mut body = json!({ "text": args.text.join(" ") });
     if args.continues {
         body["conversation_id"] = json!(last.read()?);
@@ -95,10 +96,17 @@ pub async fn run(
         answer = client.post(&["ask"], &body).await?;
     }
     let (failed, is_waiting) = (answer["status"] == "failed", asks_back(&answer));
-    let conversation = match (is_kept, answer["conversation_id"].as_str()) {
+    let mut conversation = match (is_kept, answer["conversation_id"].as_str()) {
         (false, Some(id)) => format!("--conversation {id}"),
         _ => "--continue".to_owned(),
     };
+    // Without these, the printed command would send an approval to another node.
+    if let Some(data) = &target.data {
+        conversation += &format!(" --data {}", quoted(&data.to_string_lossy()));
+    }
+    if let Some(node) = &target.node {
+        conversation += &format!(" --node {}", quoted(node));
+    }
     let offers = offers(&answer);
     let work = has_unread_images
         .then_some(Work::Images)

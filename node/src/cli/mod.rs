@@ -337,7 +337,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         Command::Server(command) => server::run(&client, *command, output).await,
         Command::Virtual(command) => virtual_server::run(&client, command, output).await,
         Command::Tool(command) => tool::run(&client, command, output).await,
-        Command::Ask(args) => ask::run(&client, target.data.as_deref(), args, output).await,
+        Command::Ask(args) => ask::run(&client, target, args, output).await,
         Command::Document(command) => document::run(&client, command, output).await,
         Command::Actor(command) => actor::run(&client, command, output).await,
         Command::Node(command) => node::run(&client, command, output).await,

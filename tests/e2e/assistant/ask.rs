@@ -144,7 +144,8 @@ async fn a_reply_continues_the_last_question_of_the_command_line() {
     node.add_server("time", &time).await;
     let asked = node.cli(&["ask", "what time is it in Atlantis?"]).await;
     assert!(asked.stdout.contains("time zone of Atlantis"), "{asked:?}");
-    assert!(asked.stderr.contains("troupe ask --continue"), "{asked:?}");
+    let hint = format!("troupe ask --continue --data {}", node.data().display());
+    assert!(asked.stderr.contains(&hint), "{asked:?}");
     let answered = node.cli(&["ask", "--continue", "Lisbon"]).await.ok();
     assert!(answered.contains("in Lisbon ("), "{answered}");
 }
