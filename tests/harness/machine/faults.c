@@ -6,9 +6,11 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -81,5 +83,9 @@ ssize_t pwrite64(int file, const void *data, size_t length, off64_t offset) {
         errno = ENOSPC;
         return -1;
     }
+    /* A write to a synchronous file (chattr +S) is its own sync. */
+    int flags = 0;
+    if (faults->sync_takes_ms > 0 && !ioctl(file, FS_IOC_GETFLAGS, &flags) && (flags & FS_SYNC_FL))
+        wait_for_the_disk();
     return syscall(SYS_pwrite64, file, data, length, offset);
 }
