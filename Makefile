@@ -23,7 +23,7 @@ RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RE
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: web web-check bench bench-requests bench-index bench-cluster bench-documents bench-browser lint deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-cluster bench-company bench-documents bench-browser lint deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -111,6 +111,9 @@ bench-index: ## what 17,578 tools cost: memory, search, restart; needs setup and
 
 bench-cluster: ## what a cluster costs and how fast it recovers: ten minutes on a quiet machine
 	$(CARGO) run --profile dist -- bench cluster
+
+bench-company: ## 5,000 people, 500 servers and a million chats on 1, 3 and 5 nodes; needs 20 GB of disk
+	$(CARGO) run --profile dist -- bench company
 
 bench-documents: ## how fast and how well passages are found, how fast a PDF is read; needs setup and build once
 	tests/setup questions

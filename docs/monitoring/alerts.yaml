@@ -42,6 +42,13 @@ groups:
           severity: warning
         annotations:
           summary: "Node {{ $labels.instance }} lost its lease, and its MCP servers were interrupted; troupe log says why"
+      - alert: TroupeCapacityAlmostUsed
+        expr: troupe_capacity_used >= 0.8 * troupe_capacity_limit
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster has used 80 % of its limit on {{ $labels.resource }}; raise the limit under [capacity] on all nodes"
       - alert: TroupeDiskAlmostFull
         expr: troupe_disk_free_bytes < clamp_max(troupe_disk_size_bytes / 10, 2e9)
         for: 5m

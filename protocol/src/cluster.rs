@@ -16,7 +16,9 @@ pub mod varint;
 
 pub use address::{Address, EntityKind};
 pub use format::ClusterFormat;
-pub use member::{Epoch, Generation, Member, MemberState, Membership, NodeName, Role, is_local_only};
+pub use member::{
+    Epoch, Generation, KeptProcesses, Member, MemberState, Membership, NodeName, Role, is_local_only,
+};
 pub use status::{
     ClusterStatus, ClusterWarning, LinkState, LinkStatus, LogStatus, MemberStatus, OutdatedMember,
 };

@@ -380,7 +380,7 @@ codes! {
         "Troupe cannot read this type of file, or the content does not match the stated type.",
         "Send PDF, Word, Excel, PowerPoint, OpenDocument, RTF, HTML, Markdown, text, CSV, an email (EML, MHT) or an image. Set the correct Content-Type, or omit the header.";
     TooManyDocuments = 6104, 409, "too many documents",
-        "The maximum number of documents is reached.",
+        "The cluster has the maximum number of documents, or the user has used up the quota of documents or bytes.",
         "Remove documents with `troupe document remove DOCUMENT`.";
 
     ActorNotFound = 7001, 404, "actor not found",
@@ -441,7 +441,7 @@ codes! {
         "The releases of Troupe on the two nodes are too different to work together.",
         "Upgrade the older node. During an upgrade, do not skip a release.";
     ClusterSettingsDiffer = 8013, 409, "cluster settings differ",
-        "All nodes need the same cluster.lease_ms and cluster.election_timeout_ms, but these values differ.",
+        "All nodes need the same cluster.stall_tolerance_ms, lease_ms and election_timeout_ms, but these values differ.",
         "Set the same values on this node as on the running nodes. To change the values of the whole cluster, stop all nodes first.";
     NodeOutOfDate = 8014, 503, "node out of date",
         "This node has been cut off from the majority of its cluster for longer than cluster.isolation_ms_max. Access may \

@@ -36,6 +36,7 @@ pub mod approval;
 pub mod call_approval;
 pub mod call_record;
 pub mod call_statistics;
+pub mod capacity;
 pub mod cluster;
 pub mod conversation;
 pub mod document;

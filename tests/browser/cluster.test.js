@@ -9,7 +9,6 @@ let beta;
 let browser;
 
 before(async () => {
-  process.env.TROUPE_CLUSTER_STALL_TOLERANCE_MS = "3000";
   alpha = await TroupeNode.start("--name", "alpha");
   const { join } = await alpha.cli("node", "invite");
   beta = await TroupeNode.start("--name", "beta", "--join", join);

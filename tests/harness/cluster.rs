@@ -19,11 +19,11 @@ use crate::wait::eventually;
 /// Only ends a hang: tests run debug builds of several nodes on two cores, beside other work.
 pub const SETTLED_WITHIN: Duration = Duration::from_secs(120);
 const STATUS_WITHIN: Duration = Duration::from_secs(15);
-/// Longer than other work keeps a node from running. A failover takes 2.75 times as long.
-pub const STALL_TOLERANCE: Duration = Duration::from_secs(2);
+/// The default of `cluster.stall_tolerance_ms`.
+pub const STALL_TOLERANCE: Duration = Duration::from_secs(4);
 
 /// How a cluster is started.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct ClusterOptions {
     node: NodeOptions,
     network: Option<Network>,
@@ -32,23 +32,11 @@ pub struct ClusterOptions {
     round_trip: Option<Duration>,
 }
 
-impl Default for ClusterOptions {
-    fn default() -> Self {
-        Self {
-            node: NodeOptions::default().stall_tolerance(STALL_TOLERANCE),
-            network: None,
-            machines: None,
-            founder_data: None,
-            round_trip: None,
-        }
-    }
-}
-
 impl ClusterOptions {
-    /// Sets another stall tolerance than [`STALL_TOLERANCE`]; zero leaves the default timings.
-    pub fn stall_tolerance(mut self, tolerance: Duration) -> Self {
-        self.node = self.node.stall_tolerance(tolerance);
-        self
+    /// Sets `cluster.stall_tolerance_ms`.
+    pub fn stall_tolerance(self, tolerance: Duration) -> Self {
+        let tolerance_ms = tolerance.as_millis().to_string();
+        self.environment("TROUPE_CLUSTER_STALL_TOLERANCE_MS", &tolerance_ms)
     }
 
     /// Sets an environment variable of every node.

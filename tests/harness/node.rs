@@ -22,8 +22,6 @@ const READY_WITHIN: Duration = Duration::from_secs(120);
 /// Only ends a hang: a real server starts an interpreter and imports its packages.
 const ONLINE_WITHIN: Duration = Duration::from_secs(120);
 const LOG_LINES_SHOWN: usize = 120;
-/// The maximum: a single node has no failover that it could delay.
-const STALL_TOLERANCE: Duration = Duration::from_secs(20);
 
 /// How a node is started. The default has no model: routing is lexical.
 #[derive(Default, Clone)]
@@ -37,7 +35,6 @@ pub struct NodeOptions {
     runner: Vec<String>,
     /// Another program than the one that is tested.
     program: Option<PathBuf>,
-    stall_tolerance: Option<Duration>,
 }
 
 impl NodeOptions {
@@ -78,15 +75,9 @@ impl NodeOptions {
         self
     }
 
-    /// Runs this program, such as an earlier release, in place of the one that is tested. Earlier releases have no stall tolerance.
+    /// Runs this program, such as an earlier release, in place of the one that is tested.
     pub fn program(mut self, program: PathBuf) -> Self {
         self.program = Some(program);
-        self.stall_tolerance(Duration::ZERO)
-    }
-
-    /// Sets `cluster.stall_tolerance_ms`; zero leaves the default timings.
-    pub fn stall_tolerance(mut self, tolerance: Duration) -> Self {
-        self.stall_tolerance = Some(tolerance);
         self
     }
 
@@ -395,17 +386,6 @@ impl Node {
             .unwrap_or_else(|| self.folder.path().join("no-models"));
         std::fs::create_dir_all(&models).expect("a models folder");
         let mut environment = vec![("TROUPE_MODELS".to_owned(), models.display().to_string())];
-        let tolerance_ms = self
-            .options
-            .stall_tolerance
-            .unwrap_or(STALL_TOLERANCE)
-            .as_millis();
-        if tolerance_ms > 0 {
-            environment.push((
-                "TROUPE_CLUSTER_STALL_TOLERANCE_MS".to_owned(),
-                tolerance_ms.to_string(),
-            ));
-        }
         environment.extend(self.options.environment.iter().cloned());
         let program = self.options.program.clone();
         let node = NodeCommand {

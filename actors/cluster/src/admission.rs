@@ -244,10 +244,10 @@ impl Admission {
     /// Refuses a node with other times: no member would accept a link to it.
     fn compare_timing(&self, applicant: &Applicant) -> Result<(), Refusal> {
         match applicant.timing {
-            Some(theirs) if theirs != self.timing => {
+            Some(theirs) if !theirs.agrees_with(self.timing) => {
                 let detail = format!(
                     "the new node has {theirs}, but the cluster has {}. Set the same values under \
-                     [cluster] in cluster.toml, including stall_tolerance_ms",
+                     [cluster] in cluster.toml",
                     self.timing
                 );
                 Err(refusal(Code::ClusterSettingsDiffer, detail))

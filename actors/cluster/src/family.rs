@@ -64,8 +64,10 @@ pub struct ClusterParts {
 /// How the parts of the cluster behave.
 #[derive(Debug, Clone, Default)]
 pub struct ClusterSettings {
-    /// The stall that the other settings tolerate; zero if none is set.
+    /// The stall that the other settings tolerate.
     pub stall_tolerance: Duration,
+    /// The settings that must be the same on all nodes.
+    pub shared_timing: ClusterTiming,
     pub link: LinkSettings,
     pub log: LogSettings,
     pub lease: LeaseTiming,
@@ -148,7 +150,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
         parts.record.generation,
         parts.port.clone(),
         LinkSettings {
-            timing: Some(timing_of(&parts.settings)),
+            timing: Some(parts.settings.shared_timing),
             ..parts.settings.link.clone()
         },
     );
@@ -172,7 +174,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
         Arc::clone(&identity),
         log.clone(),
         parts.store.clone(),
-        timing_of(&parts.settings),
+        parts.settings.shared_timing,
     );
     links.enrol_with(Arc::new(Reception {
         admission: admission.clone(),
@@ -272,7 +274,7 @@ async fn enter(parts: &ClusterParts) -> Result<(Arc<ClusterIdentity>, Entry), Cl
         wire_versions: (WIRE_VERSION_MIN, WIRE_VERSION_MAX),
         cluster_address: parts.cluster_address.clone(),
         edge_address: parts.edge_address.clone(),
-        timing: Some(timing_of(&parts.settings)),
+        timing: Some(parts.settings.shared_timing),
     };
     let (identity, grant) = ClusterIdentity::enrol(&parts.data, &applicant, join).await?;
     let others = grant.members.into_iter().filter(|member| member.id != node);
@@ -281,14 +283,6 @@ async fn enter(parts: &ClusterParts) -> Result<(Arc<ClusterIdentity>, Entry), Cl
     };
     kept.put(ENTRY_KEY, &entry).await?;
     Ok((identity, entry))
-}
-
-/// The settings that must be the same on all nodes of a cluster.
-fn timing_of(settings: &ClusterSettings) -> ClusterTiming {
-    ClusterTiming {
-        lease_ms: u64::try_from(settings.lease.lasts.as_millis()).unwrap_or(u64::MAX),
-        election_timeout_ms: settings.log.election_min_ms,
-    }
 }
 
 fn own_member(parts: &ClusterParts) -> Member {

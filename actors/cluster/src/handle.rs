@@ -70,7 +70,7 @@ pub(super) struct Reach {
     pub voters_max: usize,
     /// How long a member may be silent before it counts as down.
     pub silent_after: Duration,
-    /// How long a member may stand still; zero if that is not set.
+    /// How long a member may stand still.
     pub stall_tolerance: Duration,
 }
 
@@ -350,9 +350,9 @@ impl ClusterContext {
         reach.map_or(Duration::ZERO, |reach| reach.stall_tolerance)
     }
 
-    /// See [`ClusterHandle::with_failover`]. A lease and its grace period last 2.75 times the tolerance.
+    /// See [`ClusterHandle::with_failover`]. The lease of the failed node runs out, and its successor may stall.
     pub fn with_failover(&self, timeout: Duration) -> Duration {
-        timeout + self.stall_tolerance() * 3
+        timeout + self.stall_tolerance() * 2
     }
 
     /// What a question asked on this node comes with.
@@ -361,7 +361,7 @@ impl ClusterContext {
             from: self.node_id,
             deadline,
             trace: trace::current(),
-            format: self.view.load().membership.format(),
+            format: self.view.load().format(),
             parts,
         }
     }

@@ -37,7 +37,19 @@ impl EnrolDesk for Reception {
         key: KeyFingerprint,
         applicant: Applicant,
     ) -> BoxFuture<'static, Result<EnrolGrant, Refusal>> {
-        self.admission.admit(token, key, applicant)
+        let (admitted, node) = (applicant.node, self.cluster.upgrade());
+        let granted = self.admission.admit(token, key, applicant);
+        Box::pin(async move {
+            let grant = granted.await?;
+            let node = node.ok_or_else(stopping)?;
+            // A node that was alone holds its lease without an end until it knows of the new member.
+            let mut epochs = node.epochs.subscribe();
+            let is_known = epochs.wait_for(|_| node.view.load().membership.members.contains_key(&admitted));
+            match tokio::time::timeout(INVITE_WITHIN, is_known).await {
+                Ok(Ok(_)) => Ok(grant),
+                Ok(Err(_)) | Err(_) => Err(stopping()),
+            }
+        })
     }
 
     fn knows(&self, token: TokenHash) -> bool {
@@ -50,13 +62,14 @@ impl EnrolDesk for Reception {
 
     fn invite(&self, newcomer: NewNode) -> BoxFuture<'static, Result<JoinString, Refusal>> {
         let cluster = self.cluster.upgrade().map(ClusterHandle::from);
-        Box::pin(async move {
-            let stopping = || Refusal {
-                code: Code::ShuttingDown,
-                detail: "the node is stopping; retry later".to_owned(),
-            };
-            invite(&cluster.ok_or_else(stopping)?, &newcomer).await
-        })
+        Box::pin(async move { invite(&cluster.ok_or_else(stopping)?, &newcomer).await })
+    }
+}
+
+fn stopping() -> Refusal {
+    Refusal {
+        code: Code::ShuttingDown,
+        detail: "the node is stopping; retry later".to_owned(),
     }
 }
 

@@ -32,7 +32,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     approvals::open_trees(store);
     audit::open_trees(store)?;
     cluster::open_trees(store)?;
-    conversation::storage::ConversationTrees::open(store);
+    conversation::storage::ConversationTrees::open(store)?;
     documents::open_trees(store)?;
     guards::open_trees(store);
     screen::open_trees(store)?;

@@ -1,4 +1,4 @@
-//! Benchmarks for developers: `troupe bench gateway` and `troupe bench cluster`. They start the running program again, as
+//! Benchmarks for developers: `troupe bench gateway`, `cluster` and `company`. They start the running program again, as
 //! nodes and as servers, and measure it from outside.
 //!
 //! `node` links this crate and prints its reports; this crate does not depend on `node`.
@@ -6,6 +6,7 @@
 //! # Layout
 //! - [`gateway`]: a proxied call compared with a direct call and a call through nginx; memory, start, server restarts
 //! - [`cluster`]: links, writes, failover, proxied calls and idle load of clusters
+//! - [`company`]: thousands of people with their servers and chats, in a cluster that grows
 //! - [`fixture`]: the MCP server that is called; `target`: how a caller reaches it; `load`: concurrent callers
 //! - `node`: nodes of the benchmarks; `nginx`: the reverse proxy for comparison
 //! - [`report`]: figures, their limits, and text
@@ -13,6 +14,7 @@
 #![forbid(unsafe_code)]
 
 pub mod cluster;
+pub mod company;
 pub mod fixture;
 pub mod gateway;
 mod load;

@@ -13,7 +13,7 @@ use troupe_testbed::{
 
 use crate::{BenchError, failed, program};
 
-const READY_TIMEOUT: Duration = Duration::from_secs(30);
+pub const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 /// Nodes are killed on purpose: neither they nor their libraries log that.
 const LOG_FILTER: &str = "off,openraft=off,ractor=off,ractor_cluster=off";
@@ -26,6 +26,7 @@ pub struct NodeSetup {
     pub name: String,
     /// The administrator's key of the cluster that the node joins; a node that joins none creates its own.
     pub key: Option<String>,
+    pub ready_within: Duration,
 }
 
 impl NodeSetup {
@@ -53,6 +54,7 @@ impl NodeSetup {
             },
             name: name.to_owned(),
             key: None,
+            ready_within: READY_TIMEOUT,
         })
     }
 }
@@ -83,9 +85,15 @@ impl BenchNode {
             .spawn()
             .map_err(failed("node"))?;
         let pid = process.id().unwrap_or_default();
-        wait_ready(&mut process, command.listen, &command.data, &http, READY_TIMEOUT)
-            .await
-            .map_err(failed(&setup.name))?;
+        wait_ready(
+            &mut process,
+            command.listen,
+            &command.data,
+            &http,
+            setup.ready_within,
+        )
+        .await
+        .map_err(failed(&setup.name))?;
         let key = match &setup.key {
             Some(key) => key.clone(),
             None => admin_key(&command.data)?,
@@ -104,11 +112,22 @@ impl BenchNode {
 
     /// Sends a request to the API and returns the body of a successful answer.
     pub async fn send(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, BenchError> {
+        self.send_as(&self.key, method, path, body).await
+    }
+
+    /// As [`send`](Self::send), with another key than the administrator's.
+    pub async fn send_as(
+        &self,
+        key: &str,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<Value, BenchError> {
         let step = format!("{method} {path}");
         let mut request = self
             .http
             .request(method, format!("{}{path}", self.url))
-            .bearer_auth(&self.key);
+            .bearer_auth(key);
         if let Some(body) = body {
             request = request.json(body);
         }

@@ -38,9 +38,15 @@ impl<const MIN: u64, const MAX: u64> Bounded<MIN, MAX> {
 pub struct BoundedOrZero<const MIN: u64, const MAX: u64>(u64);
 
 impl<const MIN: u64, const MAX: u64> BoundedOrZero<MIN, MAX> {
-    /// The value if it is set, else the given one.
-    pub const fn or(self, unset: u64) -> u64 {
-        if self.0 == 0 { unset } else { self.0 }
+    /// A default.
+    pub const fn new(value: u64) -> Self {
+        assert!(MIN <= value && value <= MAX);
+        Self(value)
+    }
+
+    /// The value, unless it is 0.
+    pub const fn get(self) -> Option<u64> {
+        if self.0 == 0 { None } else { Some(self.0) }
     }
 }
 

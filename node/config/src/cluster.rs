@@ -27,20 +27,20 @@ pub struct ClusterConfig {
     pub initial_nodes: Bounded<1, 64>,
     /// Maximum number of voters; odd.
     pub voters_max: Bounded<1, 5>,
-    /// How long any node may stand still without an election, a restarted server or a failed call. Timings that are 0 follow from it.
+    /// How long any node may stand still without an election, a restarted server or a failed call. It extends the timings below.
     pub stall_tolerance_ms: BoundedOrZero<SECOND_MS, { 20 * SECOND_MS }>,
     /// Duration of a lease: how long a node may run placed actors after a majority last confirmed the node.
-    pub lease_ms: BoundedOrZero<200, MINUTE_MS>,
+    pub lease_ms: Bounded<200, MINUTE_MS>,
     /// Minimum interval of the leader's heartbeats; the maximum is 1.5 times as long.
-    pub heartbeat_ms: BoundedOrZero<20, { 10 * SECOND_MS }>,
+    pub heartbeat_ms: Bounded<20, { 10 * SECOND_MS }>,
     /// Minimum election timeout; the maximum is twice as long.
-    pub election_timeout_ms: BoundedOrZero<100, MINUTE_MS>,
+    pub election_timeout_ms: Bounded<100, MINUTE_MS>,
     /// A node that has sent nothing for this time counts as down.
-    pub detection_ms: BoundedOrZero<200, MINUTE_MS>,
+    pub detection_ms: Bounded<200, MINUTE_MS>,
     /// A voter that is down for this long is replaced by a learner that is up.
     pub voter_replace_ms: Bounded<SECOND_MS, { 24 * HOUR_MS }>,
     /// A link is reconnected if its node has not replied to a message and has sent nothing for this time.
-    pub link_silence_ms: BoundedOrZero<100, MINUTE_MS>,
+    pub link_silence_ms: Bounded<100, MINUTE_MS>,
     /// Maximum pause between attempts to connect to a node.
     pub backoff_ms_max: Bounded<100, MINUTE_MS>,
     /// Send window: bytes in flight to one node before senders wait.
@@ -62,13 +62,13 @@ impl Default for ClusterConfig {
             join_secret_file: String::new(),
             initial_nodes: const { Bounded::new(3) },
             voters_max: const { Bounded::new(5) },
-            stall_tolerance_ms: BoundedOrZero::default(),
-            lease_ms: BoundedOrZero::default(),
-            heartbeat_ms: BoundedOrZero::default(),
-            election_timeout_ms: BoundedOrZero::default(),
-            detection_ms: BoundedOrZero::default(),
+            stall_tolerance_ms: const { BoundedOrZero::new(Timing::DEFAULT.stall_tolerance_ms) },
+            lease_ms: const { Bounded::new(Timing::DEFAULT.lease_ms) },
+            heartbeat_ms: const { Bounded::new(Timing::DEFAULT.heartbeat_ms) },
+            election_timeout_ms: const { Bounded::new(Timing::DEFAULT.election_timeout_ms) },
+            detection_ms: const { Bounded::new(Timing::DEFAULT.detection_ms) },
             voter_replace_ms: const { Bounded::new(30 * SECOND_MS) },
-            link_silence_ms: BoundedOrZero::default(),
+            link_silence_ms: const { Bounded::new(Timing::DEFAULT.link_silence_ms) },
             backoff_ms_max: const { Bounded::new(2 * SECOND_MS) },
             link_window_bytes: const { Bounded::new(MIB) },
             snapshot_entries: const { Bounded::new(5_000) },
@@ -79,21 +79,15 @@ impl Default for ClusterConfig {
 }
 
 impl ClusterConfig {
-    /// The timings that are set, and for the others those that follow from the stall tolerance. A tolerance raises a timeout that is
-    /// too short for it: older settings files name all of them.
+    /// The timings of links, elections, leases and failure detection.
     pub fn timing(&self) -> Timing {
-        let derived = Timing::tolerating(self.stall_tolerance_ms.or(0));
-        let timeout_ms = |set_ms: u64, derived_ms: u64| match derived.stall_tolerance_ms {
-            0 if set_ms > 0 => set_ms,
-            _ => set_ms.max(derived_ms),
-        };
         Timing {
-            lease_ms: timeout_ms(self.lease_ms.or(0), derived.lease_ms),
-            heartbeat_ms: self.heartbeat_ms.or(derived.heartbeat_ms),
-            election_timeout_ms: timeout_ms(self.election_timeout_ms.or(0), derived.election_timeout_ms),
-            detection_ms: timeout_ms(self.detection_ms.or(0), derived.detection_ms),
-            link_silence_ms: timeout_ms(self.link_silence_ms.or(0), derived.link_silence_ms),
-            ..derived
+            stall_tolerance_ms: self.stall_tolerance_ms.get().unwrap_or(0),
+            lease_ms: self.lease_ms.get(),
+            heartbeat_ms: self.heartbeat_ms.get(),
+            election_timeout_ms: self.election_timeout_ms.get(),
+            detection_ms: self.detection_ms.get(),
+            link_silence_ms: self.link_silence_ms.get(),
         }
     }
 

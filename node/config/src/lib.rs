@@ -18,6 +18,7 @@ mod address;
 mod backup;
 mod bounded;
 mod call_records;
+mod capacity;
 mod cluster;
 mod documents;
 mod error;
@@ -44,6 +45,7 @@ pub use address::is_plain_path;
 pub use backup::BackupConfig;
 pub use bounded::{Bounded, BoundedOrZero, Price};
 pub use call_records::CallRecordsConfig;
+pub use capacity::CapacityConfig;
 pub use cluster::{CLUSTER_LISTEN_DEFAULT, ClusterConfig, ListenChoice};
 pub use documents::DocumentsConfig;
 pub use error::{ConfigError, line_and_column, nearest};
@@ -71,6 +73,8 @@ pub struct Config {
     pub node: NodeConfig,
     /// Connections to other nodes.
     pub cluster: ClusterConfig,
+    /// Limits on what the cluster stores.
+    pub capacity: CapacityConfig,
     /// Level and format of the log.
     pub log: LogConfig,
     /// The port for people and clients.
@@ -318,8 +322,10 @@ pub struct UpstreamConfig {
     pub backoff_ms_max: Bounded<100, HOUR_MS>,
     /// Cache time for lists of servers that do not announce changes.
     pub list_age_ms_max: Bounded<0, { 24 * HOUR_MS }>,
-    /// Maximum number of connections or processes per server that belong to single principals or sessions.
-    pub connections_per_server_max: Bounded<1, 4_096>,
+    /// Maximum number of connections or processes per server and node that belong to single principals or sessions; 0: by the transport.
+    pub connections_per_server_max: BoundedOrZero<1, 65_536>,
+    /// Minimum time for which a process stays on the node that took it over, after its former node has returned.
+    pub move_back_after_ms: Bounded<0, { 24 * HOUR_MS }>,
     /// Idle timeout of these connections, and of those for clients with special capabilities.
     pub connection_idle_ms_max: Bounded<100, { 24 * HOUR_MS }>,
     /// Limit for the address space of a server process; 0: the limit of the node.
@@ -341,7 +347,8 @@ impl Default for UpstreamConfig {
             restart_wait_ms_max: const { Bounded::new(15 * SECOND_MS) },
             backoff_ms_max: const { Bounded::new(30 * SECOND_MS) },
             list_age_ms_max: const { Bounded::new(5 * MINUTE_MS) },
-            connections_per_server_max: const { Bounded::new(64) },
+            connections_per_server_max: BoundedOrZero::default(),
+            move_back_after_ms: const { Bounded::new(5 * MINUTE_MS) },
             connection_idle_ms_max: const { Bounded::new(10 * MINUTE_MS) },
             process_address_space_bytes_max: const { Bounded::new(0) },
             process_open_files_max: const { Bounded::new(0) },
@@ -437,6 +444,8 @@ pub struct ConversationConfig {
     pub context_tokens_max: Bounded<1_000, 10_000_000>,
     /// Maximum number of saved conversations per user.
     pub saved_max: Bounded<1, 100_000>,
+    /// Retention of conversations after their last turn; 0: for ever.
+    pub age_ms_max: BoundedOrZero<HOUR_MS, { 100 * 365 * 24 * HOUR_MS }>,
     /// Approval of calls to tools that may change something.
     pub approval: Approval,
     /// Approval for single servers and tools.
@@ -454,6 +463,7 @@ impl Default for ConversationConfig {
             tokens_max: const { Bounded::new(2_000_000) },
             context_tokens_max: const { Bounded::new(200_000) },
             saved_max: const { Bounded::new(10_000) },
+            age_ms_max: BoundedOrZero::default(),
             approval: Approval::Ask,
             approval_rules: Vec::new(),
             approval_timeout_ms: const { Bounded::new(10 * MINUTE_MS) },

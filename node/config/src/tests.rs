@@ -151,7 +151,9 @@ fn the_environment_overrides_the_file_and_is_checked_alike() {
         wrong("TROUPE_HEALTH_PROBE_INTERVAL_MS", "30s"),
         "environment variable TROUPE_HEALTH_PROBE_INTERVAL_MS is \"30s\", but must be a whole number, such as 30000"
     );
-    assert!(wrong("TROUPE_CLUSTER_STALL_TOLERANCE_MS", "2s").ends_with("must be a whole number"));
+    assert!(
+        wrong("TROUPE_CLUSTER_STALL_TOLERANCE_MS", "2s").ends_with("must be a whole number, such as 4000")
+    );
     assert!(
         wrong("TROUPE_EDGE_LISTEN", "here").contains("is \"here\", but must be an IP address and a port")
     );
@@ -301,29 +303,17 @@ fn unrelated_words_get_no_suggestion() {
 }
 
 #[test]
-fn timings_that_are_not_set_follow_from_the_stall_tolerance() {
-    let timings = |variables: &[(&str, &str)]| {
-        let timing = load_with(variables).unwrap().cluster.timing();
-        let (heartbeat, election) = (timing.heartbeat_ms, timing.election_timeout_ms);
-        [
-            timing.lease_ms,
-            heartbeat,
-            election,
-            timing.detection_ms,
-            timing.link_silence_ms,
-        ]
+fn the_stall_tolerance_extends_a_lease_that_is_too_short_for_it() {
+    let lease_ms = |variables: &[(&str, &str)]| {
+        let settings = load_with(variables).unwrap().cluster.timing().settings();
+        settings.lease.lasts.as_millis()
     };
-    let tolerance = ("TROUPE_CLUSTER_STALL_TOLERANCE_MS", "2000");
-    assert_eq!(timings(&[]), [1_100, 130, 300, 900, 500]);
-    assert_eq!(timings(&[tolerance]), [5_000, 200, 800, 3_000, 4_000]);
-    assert_eq!(
-        timings(&[(tolerance.0, "20000")]),
-        [50_000, 500, 8_000, 30_000, 40_000]
-    );
-    let lease = ("TROUPE_CLUSTER_LEASE_MS", "1100");
-    assert_eq!(timings(&[lease, tolerance]), [5_000, 200, 800, 3_000, 4_000]);
-    assert_eq!(timings(&[(lease.0, "6000"), tolerance])[0], 6_000);
-    assert_eq!(timings(&[(lease.0, "800")])[0], 800);
+    let (tolerance, lease) = ("TROUPE_CLUSTER_STALL_TOLERANCE_MS", "TROUPE_CLUSTER_LEASE_MS");
+    assert_eq!(lease_ms(&[]), 4_750);
+    assert_eq!(lease_ms(&[(tolerance, "20000"), (lease, "1100")]), 20_750);
+    let detection = ("TROUPE_CLUSTER_DETECTION_MS", "3000");
+    assert_eq!(lease_ms(&[(lease, "6000"), detection]), 6_000);
+    assert_eq!(lease_ms(&[(tolerance, "0")]), 1_100);
     assert_eq!(
         wrong("[cluster]\nstall_tolerance_ms = 3\n"),
         "cluster.toml:2:22: cluster.stall_tolerance_ms is 3, but must be a whole number from 1000 to 20000, or 0"

@@ -31,6 +31,7 @@ mod assets;
 mod audited;
 mod auth;
 mod body;
+mod capacity;
 mod client_address;
 mod cors;
 mod disk;

@@ -23,6 +23,7 @@ use troupe_actors::pipeline::files::folders_to_search;
 use troupe_bench::{
     BenchError,
     cluster::{self, ClusterArgs},
+    company::{self, CompanyArgs},
     fixture::{self, FixtureArgs},
     gateway::{self, GatewayArgs},
     report::{Report, Section},
@@ -43,6 +44,8 @@ pub enum BenchCommand {
     Gateway(GatewayArgs),
     /// Measure clusters: connections between nodes, writes, failover, forwarded calls, and the load of an idle cluster.
     Cluster(ClusterArgs),
+    /// Measure a growing cluster with the people, servers and chats of a large company.
+    Company(CompanyArgs),
     /// Measure accuracy and speed of tool search on queries with known answers.
     Routing(routing::RoutingArgs),
     /// Measure how often Troupe derives the right arguments of a tool call from a question.
@@ -60,6 +63,7 @@ pub async fn run(command: BenchCommand, output: Output) -> Result<ExitCode, CliE
     match command {
         BenchCommand::Gateway(args) => show(gateway::run(&args, &progress).await?, output)?,
         BenchCommand::Cluster(args) => show(cluster::run(&args, &progress).await?, output)?,
+        BenchCommand::Company(args) => show(company::run(&args, &progress).await?, output)?,
         BenchCommand::Routing(args) => return routing::run(args, output).await,
         BenchCommand::Arguments(args) => return arguments::run(args, output).await,
         BenchCommand::Documents(args) => return documents::run(args, output).await,

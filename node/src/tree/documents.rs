@@ -38,6 +38,7 @@ pub fn build(
         passages: passages(&config.documents)?,
         reranker: Reranker::new(model_folders(config, store.folder())),
         cluster: cluster.clone(),
+        capacity: config.capacity.limits(),
     };
     Ok(DocumentsHandle::build(system, path, services)?)
 }

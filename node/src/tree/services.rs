@@ -85,7 +85,8 @@ pub async fn build(
     } = ground;
     let named = (cluster.node_id(), &ground.node_name);
     let (exporter, telemetry_child) = telemetry::child(system, top, &config.telemetry, named)?.unzip();
-    let (access, access_child) = access::actor(system, top.child("access"), store)?;
+    let capacity = config.capacity.limits();
+    let (access, access_child) = access::actor(system, top.child("access"), store, capacity)?;
     let (issuers, issuer_children) = issuers(system, top, &config)?;
     let keys = access.clone();
     cluster.before_removal(Arc::new(move |node| {
@@ -101,7 +102,8 @@ pub async fn build(
     audit_log.follow(access.policy().clone());
     let key_source = settings::vault_key(&config, ground.cluster_key.as_bytes())?;
     let vault_key = VaultKey::open(store, key_source).await?;
-    let (vault, vault_child) = vault::actor(system, top.child("vault"), store, vault_key)?;
+    let (vault, vault_child) =
+        vault::actor(system, top.child("vault"), store, vault_key, capacity.secrets_max)?;
     let secret_sources = SecretSources::new(config.secret_sources()).map_err(ConfigError::Conflict)?;
     let vault = vault.with_sources(secret_sources.clone());
     let sealer = Arc::new(VaultSealer {

@@ -144,7 +144,8 @@ pub fn upstreams(config: &Config, data: &Path) -> UpstreamSettings {
         restart_wait_ms_max: settings.restart_wait_ms_max.get(),
         backoff_ms_max: settings.backoff_ms_max.get(),
         list_age_ms_max: settings.list_age_ms_max.get(),
-        connections_per_server_max: settings.connections_per_server_max.count(),
+        connections_per_server_max: settings.connections_per_server_max.get().map(|max| max as usize),
+        move_back_after_ms: settings.move_back_after_ms.get(),
         connection_idle_ms_max: settings.connection_idle_ms_max.get(),
         process_limits: ProcessLimits {
             address_space_bytes_max: unless_zero(settings.process_address_space_bytes_max.get()),
@@ -189,6 +190,7 @@ pub fn conversations(config: &Config, access: PolicyHandle) -> ConversationSetti
         },
         context_tokens_max: settings.context_tokens_max.count(),
         saved_max: settings.saved_max.count(),
+        retention: settings.age_ms_max.get().map(std::time::Duration::from_millis),
     }
 }
 

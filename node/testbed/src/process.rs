@@ -52,6 +52,29 @@ pub fn anonymous_bytes(pid: u32) -> io::Result<u64> {
     status_bytes(pid, "RssAnon:")
 }
 
+/// Lets this process, and those that it starts, open as many files as the system allows.
+///
+/// # Errors
+/// When the system refuses.
+pub fn allow_open_files() -> io::Result<()> {
+    use rustix::process::{Resource, getrlimit, setrlimit};
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    Ok(setrlimit(Resource::Nofile, limit)?)
+}
+
+/// Bytes that a process has caused to be written to disks; a file system in memory does not count.
+///
+/// # Errors
+/// As [`cpu_time`].
+pub fn written_bytes(pid: u32) -> io::Result<u64> {
+    let counters = std::fs::read_to_string(format!("/proc/{pid}/io"))?;
+    let bytes = counters
+        .lines()
+        .find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok());
+    bytes.ok_or_else(|| io::Error::other("the system does not count written bytes"))
+}
+
 /// Resident memory of a process and its descendants, in bytes.
 pub fn family_bytes(pid: u32) -> u64 {
     let family = descendants(pid).into_iter().chain([pid]);

@@ -1,17 +1,19 @@
 //! Where placed actors belong.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::member::Membership;
+use super::format::ClusterFormat;
+use super::member::{KeptProcesses, Membership};
 use crate::id::NodeId;
 
 /// The types of actors of which the cluster runs one per key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum EntityKind {
-    /// The process of a stdio server.
+    /// The process of a stdio server, or the connection of one person or session to a server.
     Upstream,
     /// The health checks of a server.
     Prober,
@@ -64,27 +66,46 @@ impl Address {
     /// Ravishankar 1998). A member that joins or leaves therefore moves only its own share. `None` if no member is up.
     pub fn owner(&self, membership: &Membership) -> Option<NodeId> {
         let up: Vec<NodeId> = membership.eligible().map(|member| member.id).collect();
-        self.owner_among(&up)
+        self.owner_in(&up, &membership.kept, membership.format())
     }
 
-    /// Like [`owner`](Self::owner), for these members, which must be up.
-    pub fn owner_among(&self, up: &[NodeId]) -> Option<NodeId> {
-        let address = self.hash();
+    /// Like [`owner`](Self::owner), from the parts of a membership. A member that keeps a process stays its owner.
+    pub fn owner_in(&self, up: &[NodeId], kept: &KeptProcesses, format: ClusterFormat) -> Option<NodeId> {
+        let keeps = |keys: &BTreeSet<String>| self.kind == EntityKind::Upstream && keys.contains(&self.key);
+        let keeper = kept.iter().find(|(_, keys)| keeps(keys)).map(|(node, _)| *node);
+        keeper.or_else(|| self.highest(self.key_in(format), up))
+    }
+
+    /// The member with the highest weight among these.
+    pub fn owner_among(&self, members: &[NodeId]) -> Option<NodeId> {
+        self.highest(&self.key, members)
+    }
+
+    /// The key as a cluster of this format knows it. Before format 3, a person's connection, `SERVER/PERSON`, is placed with its server.
+    pub fn key_in(&self, format: ClusterFormat) -> &str {
+        match self.key.split_once('/') {
+            Some((server, _)) if self.kind == EntityKind::Upstream && format < ClusterFormat::V3 => server,
+            _ => &self.key,
+        }
+    }
+
+    fn highest(&self, key: &str, up: &[NodeId]) -> Option<NodeId> {
+        let address = self.hash(key);
         up.iter().copied().max_by_key(|id| (weight(address, *id), *id))
     }
 
     /// The number of members that are up and precede this node in the order of responsibility for this address: 0 for
     /// the owner. The order is the same on all nodes.
     pub fn turn_of(&self, node: NodeId, membership: &Membership) -> usize {
-        let address = self.hash();
+        let address = self.hash(self.key_in(membership.format()));
         let own = (weight(address, node), node);
         let others = membership.eligible().map(|member| member.id);
         others.filter(|id| (weight(address, *id), *id) > own).count()
     }
 
     /// FNV-1a over the address as text.
-    fn hash(&self) -> u64 {
-        let bytes = self.kind.as_str().bytes().chain([b'/']).chain(self.key.bytes());
+    fn hash(&self, key: &str) -> u64 {
+        let bytes = self.kind.as_str().bytes().chain([b'/']).chain(key.bytes());
         fnv(0xcbf2_9ce4_8422_2325, bytes)
     }
 }
@@ -197,5 +218,18 @@ mod tests {
             member.state = MemberState::Draining;
         }
         assert_eq!(Address::new(EntityKind::Session, "a").owner(&membership), None);
+    }
+
+    #[test]
+    fn people_of_one_server_spread_over_the_members_from_format_3_on() {
+        let up: Vec<NodeId> = membership(3).members.into_keys().collect();
+        let owners = |format| {
+            let people = (0..50).map(|person| Address::new(EntityKind::Upstream, format!("mail/{person}")));
+            let owners = people.filter_map(|address| address.owner_in(&up, &KeptProcesses::new(), format));
+            owners.collect::<BTreeSet<NodeId>>()
+        };
+        let of_server = Address::new(EntityKind::Upstream, "mail").owner_among(&up);
+        assert_eq!(owners(ClusterFormat::V2), BTreeSet::from_iter(of_server));
+        assert_eq!(owners(ClusterFormat::V3).len(), 3);
     }
 }

@@ -47,24 +47,33 @@ pub struct Hello {
 
 /// The settings that must be the same on all nodes. A node uses its own values to determine when the lease of another
 /// node expires.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterTiming {
     /// Duration of a lease.
     pub lease_ms: u64,
     /// Minimum time without a heartbeat before the nodes elect another leader.
     pub election_timeout_ms: u64,
+    /// The tolerated stall. Releases before 0.3 have none: while one of them is a member, the tolerance extends no lease.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stall_tolerance_ms: Option<u64>,
+}
+
+impl ClusterTiming {
+    /// Whether two nodes with these settings may be in one cluster.
+    pub fn agrees_with(self, other: Self) -> bool {
+        let tolerances = self.stall_tolerance_ms.zip(other.stall_tolerance_ms);
+        (self.lease_ms, self.election_timeout_ms) == (other.lease_ms, other.election_timeout_ms)
+            && tolerances.is_none_or(|(ours, theirs)| ours == theirs)
+    }
 }
 
 impl std::fmt::Display for ClusterTiming {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self {
-            lease_ms,
-            election_timeout_ms,
-        } = self;
-        write!(
-            f,
-            "lease_ms = {lease_ms} and election_timeout_ms = {election_timeout_ms}"
-        )
+        if let Some(tolerance_ms) = self.stall_tolerance_ms {
+            write!(f, "stall_tolerance_ms = {tolerance_ms}, ")?;
+        }
+        let (lease_ms, election_ms) = (self.lease_ms, self.election_timeout_ms);
+        write!(f, "lease_ms = {lease_ms} and election_timeout_ms = {election_ms}")
     }
 }
 

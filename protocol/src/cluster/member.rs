@@ -155,7 +155,13 @@ pub struct Membership {
     /// Members that went down while draining. They continue to drain when they return.
     #[serde(default)]
     pub drain_when_back: BTreeSet<NodeId>,
+    /// Server processes that stay where they run, although another member may be responsible for them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub kept: KeptProcesses,
 }
+
+/// For each member, the keys of the addresses of the server processes that it keeps.
+pub type KeptProcesses = BTreeMap<NodeId, BTreeSet<String>>;
 
 impl Membership {
     /// The members to which placed actors are distributed.

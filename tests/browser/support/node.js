@@ -17,8 +17,8 @@ const ONLINE_WITHIN_MS = 120_000;
 const SETTLED_WITHIN_MS = 60_000;
 /** Below the ports that the system assigns, and above those of the Rust tests. */
 const PORTS = { first: 31_000, count: 1_000, perFile: 20 };
-/** On a busy machine, a node must keep its lease, and a slow server must not count as degraded. */
-const PATIENT = { TROUPE_CLUSTER_STALL_TOLERANCE_MS: "20000", TROUPE_HEALTH_SLOW_FROM_MS: "60000", TROUPE_HEALTH_PROBE_TIMEOUT_MS: "60000" };
+/** On a busy machine, a slow server must not count as degraded. */
+const PATIENT = { TROUPE_HEALTH_SLOW_FROM_MS: "60000", TROUPE_HEALTH_PROBE_TIMEOUT_MS: "60000" };
 
 /** The command lines of the real servers that tests/setup fetched. */
 export const servers = {

@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
+use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::dns::DnsServer;
 use troupe_tests::load::calls;
 use troupe_tests::network::{Network, isolated};
@@ -135,7 +135,6 @@ impl ListedNodes {
     fn create(&self, number: usize, secret: &Path) -> Node {
         let name = Cluster::name(number);
         let options = NodeOptions::default()
-            .stall_tolerance(STALL_TOLERANCE)
             .arguments(&["--cluster-listen", &self.addresses[number], "--name", &name])
             .environment("TROUPE_CLUSTER_DISCOVERY", &self.addresses[..3].join(","))
             .environment("TROUPE_CLUSTER_JOIN_SECRET_FILE", &secret.display().to_string());

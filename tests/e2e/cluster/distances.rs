@@ -22,10 +22,7 @@ async fn ask(node: &Node, questions: usize) -> Vec<Duration> {
 #[tokio::test]
 async fn questions_are_answered_when_a_round_trip_is_longer_than_a_heartbeat() {
     let options = ClusterOptions::default().round_trip(Duration::from_millis(300));
-    let cluster = options
-        .environment("TROUPE_CLUSTER_HEARTBEAT_MS", "130")
-        .start(3)
-        .await;
+    let cluster = options.start(3).await;
     join_all(cluster.nodes.iter().map(|node| ask(node, 2))).await;
     let status = cluster.nodes[0].api.get("/api/v1/status").await.text;
     assert!(!status.contains("distant_node"), "{status}");
@@ -50,10 +47,9 @@ async fn status_and_doctor_name_a_node_that_is_too_far_away() {
 #[tokio::test]
 #[ignore = "long: make faults"]
 async fn a_hundred_questions_are_answered_between_regions() {
-    for (round_trip_ms, tolerance_ms) in [(150, 0), (200, 0), (300, 2_000)] {
+    for round_trip_ms in [150, 300] {
         let round_trip = Duration::from_millis(round_trip_ms);
-        let options = ClusterOptions::default().stall_tolerance(Duration::from_millis(tolerance_ms));
-        let mut cluster = options.round_trip(round_trip).start(3).await;
+        let mut cluster = ClusterOptions::default().round_trip(round_trip).start(3).await;
         let askers = (0..10).map(|asker| ask(&cluster.nodes[asker % 3], 10));
         let mut times = join_all(askers).await.concat();
         times.sort();

@@ -166,7 +166,7 @@ fn one_way_packet_loss_is_harmless() {
                     .cluster
                     .wait_writable((leader + 1) % 3, &format!("one-way-{is_deaf}"))
                     .await;
-                tokio::time::sleep(STALL_TOLERANCE * 4).await;
+                tokio::time::sleep(STALL_TOLERANCE * 2).await;
                 heal(network, scene).await;
             }
         },

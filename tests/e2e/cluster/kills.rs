@@ -1,7 +1,5 @@
 //! Nodes that die (SIGKILL) while clients write and call: nothing acknowledged is lost, and the other nodes take over.
 
-use std::time::Duration;
-
 use serde_json::json;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::history::order;
@@ -65,8 +63,7 @@ async fn fifty_kills_lose_nothing_that_was_acknowledged() {
         Victim::Learner,
     ];
     let victims: Vec<Victim> = round.into_iter().cycle().take(50).collect();
-    let default_timings = ClusterOptions::default().stall_tolerance(Duration::ZERO);
-    kills(default_timings.start(4).await, &victims).await;
+    kills(ClusterOptions::default().start(4).await, &victims).await;
 }
 
 #[tokio::test]

@@ -65,7 +65,7 @@ fn a_limit_of_three_nodes_is_used_and_never_exceeded() {
         "limits::a_limit_of_three_nodes_is_used_and_never_exceeded",
         async {
             let network = Network::new(3);
-            // The use of the limit is promised for the default timings.
+            // The use of the limit is promised for the fastest failover.
             let options = ClusterOptions::default().stall_tolerance(Duration::ZERO);
             let mut cluster = options.network(&network).start(3).await;
             let upstream = HttpUpstream::start_at(network.router()).await;

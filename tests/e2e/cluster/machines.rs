@@ -38,7 +38,7 @@ async fn a_very_slow_disk_only_delays_writes() {
 async fn watch(traffic: &Traffic) {
     tokio::join!(
         traffic.registry.wait_acknowledged(WRITES),
-        tokio::time::sleep(STALL_TOLERANCE * 5 / 2)
+        tokio::time::sleep(STALL_TOLERANCE * 5 / 4)
     );
 }
 

@@ -1,5 +1,6 @@
 //! Several nodes: joining, operation, monitoring, and every fault that a cluster must survive.
 
+mod capacity;
 mod departures;
 mod discovery;
 mod disks;

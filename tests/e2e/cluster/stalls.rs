@@ -1,45 +1,129 @@
-//! Nodes that stand still for less than `cluster.stall_tolerance_ms`.
+//! Nodes that stand still or fail for a while, with the default settings.
 
 use std::time::Duration;
 
-use troupe_tests::ClusterOptions;
-use troupe_tests::scene::Scene;
+use reqwest::Method;
+use serde_json::json;
+use troupe_tests::cluster::{SETTLED_WITHIN, STALL_TOLERANCE};
+use troupe_tests::load::calls;
+use troupe_tests::scene::{PLACED, Scene};
 use troupe_tests::upstream::HttpUpstream;
+use troupe_tests::wire::Session;
+use troupe_tests::{ClusterOptions, Node, eventually};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-/// Longer than each default timing, and than the fixed timeouts between nodes.
-const STALL: Duration = Duration::from_millis(2_500);
 
-/// The term of the leader, the epoch of the members, and the number of processes that the server has had.
-async fn counts(scene: &Scene) -> (u64, u64, usize) {
-    let status = scene.cluster.status(0).await;
-    let [term, epoch] = [&status["log"]["term"], &status["epoch"]].map(|count| count.as_u64().unwrap());
-    (term, epoch, scene.journal.lives().len())
+/// The term of the leader, and the epoch of the members.
+async fn counts(scene: &Scene) -> [u64; 2] {
+    let status = scene.cluster.status(scene.cluster.any_live()).await;
+    [&status["log"]["term"], &status["epoch"]].map(|count| count.as_u64().unwrap())
 }
 
-#[tokio::test]
-async fn a_tolerated_stall_of_any_node_costs_no_election_no_process_and_no_call() {
-    let cluster = ClusterOptions::default()
-        .stall_tolerance(STALL * 2)
-        .start(3)
-        .await;
-    let mut scene = Scene::set_in(cluster, HttpUpstream::start().await, JOURNAL_SERVER).await;
-    let traffic = scene.traffic().await;
+/// Stops these nodes, one group after the other, under load on so many server processes.
+async fn stalls(servers: usize, stall: Duration, groups: &[&[usize]]) {
+    let mut scene = Scene::set(3, JOURNAL_SERVER).await;
+    let more = scene.add_placed(servers - 1, JOURNAL_SERVER).await;
+    let (traffic, apis) = (scene.traffic().await, scene.cluster.apis());
+    let pause = Duration::from_millis(100);
+    let loads: Vec<_> = more
+        .iter()
+        .map(|(_, name)| calls::placed(&apis, name, 1, pause))
+        .collect();
     let before = counts(&scene).await;
-    // The leader and the node of the server are among them.
-    for nodes in [&[0][..], &[1], &[2], &[0, 1, 2]] {
+    for nodes in groups {
         nodes.iter().for_each(|node| scene.cluster.pause(*node));
-        tokio::time::sleep(STALL).await;
+        tokio::time::sleep(stall).await;
         nodes.iter().for_each(|node| scene.cluster.resume(*node));
         traffic.wait_flowing().await;
         assert_eq!(counts(&scene).await, before, "after a stall of {nodes:?}");
     }
     let outcome = traffic.finish().await;
+    for load in loads {
+        load.account()
+            .await
+            .assert_all_succeeded("further servers", outcome.began);
+    }
     scene.assert_holds(&outcome).await;
     outcome.assert_all_succeeded();
+    for journal in more.iter().map(|(journal, _)| journal).chain([&scene.journal]) {
+        assert_eq!(journal.lives().len(), 1);
+    }
     for node in &scene.cluster.nodes {
-        let log = node.log();
-        assert!(!log.contains("lease expired"), "{log}");
         assert_eq!(node.metric("troupe_cluster_leases_lost_total").await, Some(0.0));
     }
+}
+
+#[tokio::test]
+async fn a_tolerated_stall_of_any_node_costs_no_election_no_process_and_no_call() {
+    // The leader and the node of the server are among them. Other tests may make a stall longer.
+    stalls(1, STALL_TOLERANCE / 2, &[&[0], &[1], &[2], &[0, 1, 2]]).await;
+}
+
+#[tokio::test]
+#[ignore = "long: make faults"]
+async fn fifty_stalls_of_three_seconds_cost_nine_servers_no_process_and_no_call() {
+    let groups: Vec<&[usize]> = [&[0][..], &[1], &[2]].into_iter().cycle().take(50).collect();
+    stalls(9, Duration::from_secs(3), &groups).await;
+}
+
+#[tokio::test]
+async fn a_follower_that_was_declared_down_returns_without_an_election() {
+    let mut scene = Scene::set(3, JOURNAL_SERVER).await;
+    let ([term, _], follower) = (counts(&scene).await, scene.cluster.follower().await);
+    scene.cluster.pause(follower);
+    scene.cluster.wait_settled().await;
+    tokio::time::sleep(STALL_TOLERANCE / 2).await; // the others close their links
+    scene.cluster.resume(follower);
+    scene.cluster.wait_settled().await;
+    assert_eq!(counts(&scene).await[0], term);
+}
+
+#[tokio::test]
+async fn a_single_node_keeps_its_lease_through_any_stall() {
+    let node = Node::start().await;
+    node.pause();
+    tokio::time::sleep(STALL_TOLERANCE * 3 / 2).await;
+    node.resume();
+    node.ask("what is 2 + 3?").await;
+    assert_eq!(node.metric("troupe_cluster_leases_lost_total").await, Some(0.0));
+}
+
+#[tokio::test]
+async fn a_server_moves_back_to_its_returned_node_only_when_no_session_uses_it() {
+    let options = ClusterOptions::default().environment("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS", "0");
+    let mut scene = Scene::set_in(
+        options.start(3).await,
+        HttpUpstream::start().await,
+        JOURNAL_SERVER,
+    )
+    .await;
+    let home = scene.owner().await;
+    let caller = scene.cluster.nodes[(home + 1) % 3].api.clone();
+    let [_, epoch] = counts(&scene).await;
+    scene.cluster.kill(home).await;
+    let heir = scene.owner().await;
+    let path = format!("/mcp/servers/{PLACED}");
+    let session = Session::open(&caller, &path).await.unwrap();
+    let note = json!({ "text": "state" });
+    session
+        .call(&caller, "note", &note, SETTLED_WITHIN)
+        .await
+        .unwrap();
+    // One change declares the node down, the next keeps the process.
+    eventually("the heir keeps the process", SETTLED_WITHIN, async || {
+        (scene.cluster.status(heir).await["epoch"].as_u64()? >= epoch + 2).then_some(())
+    })
+    .await;
+    scene.cluster.nodes[home].start_again().await;
+    scene.cluster.wait_settled().await;
+    tokio::time::sleep(STALL_TOLERANCE).await;
+    assert_eq!((scene.owner().await, scene.journal.lives().len()), (heir, 2));
+    let end = caller
+        .request(Method::DELETE, &path)
+        .header("mcp-session-id", &session.id);
+    assert!(end.send().await.unwrap().status().is_success());
+    eventually("the server moves back", SETTLED_WITHIN, async || {
+        scene.cluster.runs("journal-server").filter(|node| *node == home)
+    })
+    .await;
 }

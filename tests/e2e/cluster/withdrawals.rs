@@ -91,7 +91,7 @@ async fn every_withdrawal_names_the_nodes_that_have_not_confirmed() {
 #[tokio::test]
 async fn a_node_without_a_majority_trusts_its_keys_for_a_bounded_time() {
     // The loss of the majority shows within a lease; the rest is for the calls before the bound.
-    let bound_ms = (STALL_TOLERANCE * 8).as_millis().to_string();
+    let bound_ms = (STALL_TOLERANCE * 4).as_millis().to_string();
     let options = ClusterOptions::default().environment("TROUPE_CLUSTER_ISOLATION_MS_MAX", &bound_ms);
     let (mut cluster, upstream) = (options.start(3).await, HttpUpstream::start().await);
     let shop = json!({ "name": "shop", "url": upstream.url });

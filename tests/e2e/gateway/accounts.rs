@@ -95,7 +95,7 @@ async fn assert_own_issues(node: &Node, keys: &[String; 2]) {
     }
 }
 
-/// The node that has the connections of both people.
+/// The node that has the connection of one person. No person has a second connection on another node.
 async fn owner(cluster: &Cluster) -> usize {
     let actors = cluster.nodes[0].api.get("/api/v1/actors").await.ok();
     let list = actors["items"].as_array().or(actors.as_array()).unwrap();
@@ -105,10 +105,10 @@ async fn owner(cluster: &Cluster) -> usize {
     };
     let own: Vec<&Value> = list.iter().filter(is_own).collect();
     assert!(own.len() >= PEOPLE.len(), "{actors:#}");
-    assert!(
-        own.iter().all(|actor| actor["node"] == own[0]["node"]),
-        "one node has them: {own:?}"
-    );
+    for actor in &own {
+        let same = own.iter().filter(|other| other["path"] == actor["path"]);
+        assert_eq!(same.count(), 1, "{own:?}");
+    }
     let status = cluster.status(0).await;
     let members = status["members"].as_array().unwrap();
     let owner = members.iter().find(|member| member["id"] == own[0]["node"]);

@@ -63,8 +63,7 @@ impl ConversationsHandle {
     ) -> Result<ConversationSummary, ConversationError> {
         let changed = self.shared.trees.change(id, |record| choose(&mut record.summary));
         let record = changed.await?.ok_or(ConversationError::NotFound(id))?;
-        let summary = record.summary.clone();
-        self.shared.take_over_record(record);
+        let summary = record.summary;
         let event = ConversationEvent::SummaryChanged {
             summary: summary.clone(),
         };

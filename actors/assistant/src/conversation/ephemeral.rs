@@ -51,7 +51,7 @@ pub fn expiry(kind: ConversationKind) -> Option<Expiry> {
 }
 
 /// Most that are removed at a time; the rest follows with the next look.
-const SWEPT_MAX: usize = 128;
+const SWEPT_MAX: usize = 1_000;
 
 /// A question outside saved conversations.
 #[derive(Debug, Clone)]
@@ -186,32 +186,38 @@ impl ConversationsHandle {
     }
 
     fn of_thread(&self, thread: &ThreadKey, principal: &Principal) -> Option<ConversationId> {
-        let owners = Owner::all_of(principal);
-        let now = Timestamp::from(jiff::Timestamp::now());
-        let records = self.shared.records.read();
-        let is_it = |record: &&ConversationRecord| {
-            record.thread() == Some(thread) && owners.contains(&record.owner) && !is_past(record, now)
-        };
-        let found = records.values().rev().find(is_it);
-        found.map(|record| record.summary.id)
+        self.find_expiring(principal, |record| {
+            (record.thread() == Some(thread)).then_some(record.summary.id)
+        })
     }
 
     /// The answer after which a client continues again with a different message.
     fn answered(&self, thread: &ThreadKey, principal: &Principal) -> Option<TurnPosition> {
-        let owners = Owner::all_of(principal);
-        let now = Timestamp::from(jiff::Timestamp::now());
-        let records = self.shared.records.read();
-        let mut own = records
-            .values()
-            .rev()
-            .filter(|record| owners.contains(&record.owner) && !is_past(record, now));
-        own.find_map(|record| {
+        self.find_expiring(principal, |record| {
             let mut answers = record.passing.iter().flat_map(|passing| &passing.answers);
             let answer = answers.find(|answer| answer.thread == *thread)?;
             Some(TurnPosition {
                 conversation_id: record.summary.id,
                 turn_id: answer.turn_id,
             })
+        })
+    }
+
+    /// Searches the principal's conversations that have not expired yet, the latest of each kind first. After an error of the store, the
+    /// question begins a new conversation.
+    fn find_expiring<T>(
+        &self,
+        principal: &Principal,
+        find: impl Fn(&ConversationRecord) -> Option<T>,
+    ) -> Option<T> {
+        let (index, owners, now) = (&self.shared.trees.index, Owner::all_of(principal), super::now());
+        let kinds = [ConversationKind::ByThread, ConversationKind::SingleQuestion];
+        kinds.into_iter().find_map(|kind| {
+            let own = owners
+                .iter()
+                .flat_map(|owner| index.of_owner(owner, kind).rev().map_while(Result::ok));
+            own.filter(|record| !self.is_past(record, now))
+                .find_map(|record| find(&record))
         })
     }
 
@@ -231,11 +237,7 @@ impl ConversationsHandle {
             }
             is_claimed.store(is_it, Ordering::Relaxed);
         });
-        let Some(record) = changed.await? else {
-            return Ok(false);
-        };
-        self.shared.take_over_record(record);
-        Ok(is_claimed.load(Ordering::Relaxed))
+        Ok(changed.await?.is_some() && is_claimed.load(Ordering::Relaxed))
     }
 
     /// Cancels the running turn of an ephemeral conversation.
@@ -245,25 +247,54 @@ impl ConversationsHandle {
         }
     }
 
-    /// Deletes the expired conversations of this node.
-    pub(super) async fn sweep(&self, now: Timestamp) {
-        let past: Vec<ConversationId> = {
-            let records = self.shared.records.read();
-            let past = records.values().filter(|record| is_past(record, now));
-            let ids = past.map(|record| record.summary.id);
-            ids.filter(|id| self.is_here(*id)).take(SWEPT_MAX).collect()
-        };
-        for id in past {
-            if let Err(error) = self.remove(id).await {
+    /// Deletes the expired conversations of this kind that this node owns. Returns whether more remain.
+    pub(super) async fn sweep(&self, kind: ConversationKind, now: Timestamp) -> bool {
+        if self.kept_for(kind).is_none() {
+            return false;
+        }
+        let conversations = self.clone();
+        let past = tokio::task::spawn_blocking(move || {
+            let records = conversations
+                .shared
+                .trees
+                .index
+                .of_kind(kind)
+                .map_while(Result::ok);
+            let past = records.filter(|record| conversations.is_past(record, now));
+            let own = past
+                .map(|record| record.summary.id)
+                .filter(|id| conversations.is_here(*id));
+            own.take(SWEPT_MAX).collect::<Vec<_>>()
+        });
+        let past = past.await.unwrap_or_default();
+        for &id in &past {
+            // It may have been used since the scan.
+            if self
+                .shared
+                .record(id)
+                .is_some_and(|record| self.is_past(&record, now))
+                && let Err(error) = self.remove(id).await
+            {
                 tracing::debug!(conversation = %id, %error, "cannot delete an expired conversation yet");
             }
         }
+        past.len() == SWEPT_MAX
     }
-}
 
-fn is_past(record: &ConversationRecord, now: Timestamp) -> bool {
-    let age_ms = now.unix_ms().saturating_sub(record.summary.updated_at.unix_ms());
-    expiry(record.kind()).is_some_and(|expiry| age_ms > expiry.after.as_millis() as i64)
+    /// How long conversations of a kind stay after their last turn; nothing for ever.
+    fn kept_for(&self, kind: ConversationKind) -> Option<Duration> {
+        let of_kind = expiry(kind).map(|expiry| expiry.after);
+        of_kind
+            .into_iter()
+            .chain(self.shared.services.settings.retention)
+            .min()
+    }
+
+    fn is_past(&self, record: &ConversationRecord, now: Timestamp) -> bool {
+        let age_ms = now.unix_ms().saturating_sub(record.summary.updated_at.unix_ms());
+        self.kept_for(record.kind())
+            .is_some_and(|kept_for| age_ms > kept_for.as_millis() as i64)
+    }
 }
 
 /// The events of a turn until its end. Dropping the stream earlier cancels the turn.
@@ -330,9 +361,7 @@ impl TurnStream {
                 passing.answered(thread.clone(), turn_id);
             }
         });
-        if let Some(record) = kept.await? {
-            shared.take_over_record(record);
-        }
+        kept.await?;
         Ok(())
     }
 

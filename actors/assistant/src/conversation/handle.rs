@@ -77,16 +77,12 @@ pub struct ConversationsHandle {
 
 impl std::fmt::Debug for ConversationsHandle {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(
-            f,
-            "ConversationsHandle({} conversations)",
-            self.shared.records.read().len()
-        )
+        write!(f, "ConversationsHandle({} awake)", self.shared.awake_count())
     }
 }
 
 impl ConversationsHandle {
-    /// The family under a supervisor at `path`, and its handle, before the start. Reads the list of conversations.
+    /// The family under a supervisor at `path`, and its handle, before the start.
     ///
     /// # Errors
     /// When the store cannot be read.
@@ -301,15 +297,18 @@ impl ConversationsHandle {
     }
 
     /// The principal's saved conversations: pinned ones first, then the latest.
-    pub fn list(&self, principal: &Principal) -> Vec<ConversationSummary> {
-        let owners = Owner::all_of(principal);
-        let records = self.shared.records.read();
-        let own = records
-            .values()
-            .filter(|record| owners.contains(&record.owner) && record.kind() == ConversationKind::Saved);
-        let mut summaries: Vec<ConversationSummary> = own.map(|record| record.summary.clone()).collect();
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub fn list(&self, principal: &Principal) -> Result<Vec<ConversationSummary>, ConversationError> {
+        let mut summaries = Vec::new();
+        for owner in Owner::all_of(principal) {
+            for record in self.shared.trees.index.of_owner(&owner, ConversationKind::Saved) {
+                summaries.push(record?.summary);
+            }
+        }
         summaries.sort_by_key(|summary| (!summary.pinned, std::cmp::Reverse(summary.updated_at)));
-        summaries
+        Ok(summaries)
     }
 
     /// Changes title or pin. That saves a conversation which a single question has opened.

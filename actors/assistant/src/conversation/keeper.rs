@@ -8,11 +8,14 @@ use serde_json::json;
 use troupe_protocol::id::ConversationId;
 
 use super::ConversationsHandle;
-use super::watch;
+use super::storage::record::ConversationKind;
+use super::{now, watch};
 use troupe_runtime::{Actor, ActorError, Context, Message};
 
 /// How often expired conversations are deleted.
 const SWEEP_EVERY: Duration = Duration::from_secs(60);
+/// After how many of these sweeps the saved conversations are looked at again, which are far more.
+const SAVED_SWEEP_AFTER: u32 = 60;
 
 /// Starts the conversations that were interrupted.
 pub(super) struct Keeper {
@@ -34,8 +37,6 @@ pub(super) enum KeeperMessage {
     RecordsChanged,
     /// The client no longer waits for an answer of this conversation.
     Abandon(ConversationId),
-    /// Delete expired conversations.
-    SweepDue,
     /// A conversation that may be on another node has a watcher on this one.
     Follow(ConversationId),
 }
@@ -52,7 +53,7 @@ impl Actor for Keeper {
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         self.resume(ctx);
-        ctx.send_after(SWEEP_EVERY, KeeperMessage::SweepDue);
+        ctx.spawn_untraced("delete expired conversations", sweep(self.conversations.clone()));
         let conversations = self.conversations.clone();
         ctx.spawn("follow the replicated conversations", async move {
             conversations.nudge_keeper().await
@@ -82,13 +83,6 @@ impl Actor for Keeper {
                     conversations.cancel_abandoned(id).await;
                 });
             }
-            KeeperMessage::SweepDue => {
-                ctx.send_after(SWEEP_EVERY, KeeperMessage::SweepDue);
-                let conversations = self.conversations.clone();
-                ctx.spawn("remove passing conversations", async move {
-                    conversations.sweep(jiff::Timestamp::now().into()).await;
-                });
-            }
             KeeperMessage::Follow(id) => {
                 // Goes on until the last watcher leaves: as a step of the question, it would end as cancelled.
                 ctx.spawn_untraced("bring events here", watch::follow(self.conversations.clone(), id));
@@ -99,7 +93,7 @@ impl Actor for Keeper {
 
     fn snapshot(&self) -> serde_json::Value {
         let shared = &self.conversations.shared;
-        json!({ "conversations": shared.records.read().len(), "watchers_of_flow": shared.flow.receiver_count() })
+        json!({ "awake": shared.awake_count(), "watchers_of_flow": shared.flow.receiver_count() })
     }
 }
 
@@ -112,5 +106,20 @@ impl Keeper {
                 tracing::error!(%error, "cannot resume interrupted conversations");
             }
         });
+    }
+}
+
+async fn sweep(conversations: ConversationsHandle) {
+    let mut until_saved = 0;
+    loop {
+        tokio::time::sleep(SWEEP_EVERY).await;
+        for kind in [ConversationKind::ByThread, ConversationKind::SingleQuestion] {
+            conversations.sweep(kind, now()).await;
+        }
+        if until_saved > 0 {
+            until_saved -= 1;
+        } else if !conversations.sweep(ConversationKind::Saved, now()).await {
+            until_saved = SAVED_SWEEP_AFTER;
+        }
     }
 }

@@ -4,7 +4,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::event::FlowStep;
 
 use super::storage::contents::{ContentName, Contents};
-use super::storage::record::Owner;
+use super::storage::record::{ConversationKind, Owner};
 use super::thinking::{Reading, ResultId};
 use super::{ConversationError, ConversationsHandle};
 
@@ -17,13 +17,15 @@ impl ConversationsHandle {
         let Some(ResultId { turn, call: number }) = ResultId::read(id) else {
             return Ok(None);
         };
-        let owners = Owner::all_of(principal);
-        let mut own: Vec<_> = {
-            let records = self.shared.records.read();
-            let own = records.values().filter(|record| owners.contains(&record.owner));
-            own.map(|record| (record.summary.updated_at, record.summary.id))
-                .collect()
-        };
+        let mut own = Vec::new();
+        for owner in Owner::all_of(principal) {
+            for kind in ConversationKind::ALL {
+                for record in self.shared.trees.index.of_owner(&owner, kind) {
+                    let summary = record?.summary;
+                    own.push((summary.updated_at, summary.id));
+                }
+            }
+        }
         own.sort_unstable();
         let trees = &self.shared.trees;
         // A branch of a conversation has copies of its steps, but not of its large results.

@@ -43,8 +43,7 @@ impl ConversationsHandle {
             if !self.is_here(id) {
                 continue;
             }
-            let is_known = self.shared.records.read().contains_key(&id);
-            if is_known {
+            if self.shared.record(id).is_some() {
                 self.actor(id, Need::Resume).await?;
             } else if !self.shared.trees.has(id)? {
                 self.shared.trees.end(id).await?;
@@ -56,12 +55,7 @@ impl ConversationsHandle {
     /// Starts the actors of conversations that are listed without turns but have some: each corrects its summary. Release 0.1
     /// left such records behind when it was killed between its two writes.
     async fn repair_summaries(&self) -> Result<(), ConversationError> {
-        let untold: Vec<ConversationId> = {
-            let records = self.shared.records.read();
-            let untold = records.values().filter(|record| record.summary.turns == 0);
-            untold.map(|record| record.summary.id).collect()
-        };
-        for id in untold {
+        for id in self.shared.trees.index.without_turns()? {
             if self.is_here(id) && self.shared.trees.has_steps(id)? {
                 self.actor(id, Need::Resume).await?;
             }
@@ -92,7 +86,6 @@ impl ConversationsHandle {
                 .stop_child(actor.mailbox.path(), Deadline::within(ANSWER_WITHIN))
                 .await?;
         }
-        self.shared.records.write().remove(&id);
         self.shared.trees.remove(id).await?;
         if let Some(channel) = self.shared.channels.lock().remove(&id) {
             // Sending fails without watchers, which is no error.

@@ -3,7 +3,7 @@
 //! A saved conversation is never deleted to make room: at the limit, opening another is refused. The others expire by
 //! themselves, and the oldest of them makes room.
 
-use std::time::Duration;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::ConversationSummary;
@@ -15,6 +15,7 @@ use ulid::Ulid;
 use super::ephemeral::expiry;
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, valid_title};
+use super::shared::SAVING_LOCKS;
 use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner};
 use troupe_runtime::store::replicated::{RecordVersion, Versioned};
 use troupe_runtime::store::{StoreError, WriteError};
@@ -24,9 +25,6 @@ type ToSave = (ConversationRecord, Option<RecordVersion>);
 
 /// Attempts to save a conversation while other nodes save conversations of the same owner.
 const SAVE_TRIES: u32 = 16;
-/// The pause between two looks for changes of the log, and the number of looks.
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(1);
-const LOOKS_MAX: u32 = 500;
 
 impl ConversationsHandle {
     /// Opens a conversation that is saved. Its first question becomes its title.
@@ -83,16 +81,14 @@ impl ConversationsHandle {
     ) -> Result<ConversationId, ConversationError> {
         self.shared.load_reranker(principal);
         let record = new_record(principal, Some(passing));
-        for id in self.surplus(&record.owner, record.kind()) {
+        for id in self.surplus(&record.owner, record.kind())? {
             // The question is answered nevertheless; the next one tries again.
             if let Err(error) = self.remove(id).await {
                 tracing::debug!(conversation = %id, %error, "cannot delete an old conversation with a single question; retrying when the next question arrives");
             }
         }
-        let id = record.summary.id;
         self.shared.trees.put(&record).await?;
-        self.shared.records.write().insert(id, record);
-        Ok(id)
+        Ok(record.summary.id)
     }
 
     /// Saves the conversation if a single question has opened it; all others stay what they are.
@@ -119,19 +115,20 @@ impl ConversationsHandle {
         owner: &Owner,
         record: impl Fn() -> Result<Option<ToSave>, StoreError>,
     ) -> Result<(), ConversationError> {
-        let _saving = self.shared.saving.lock().await;
+        let mut hasher = DefaultHasher::new();
+        owner.hash(&mut hasher);
+        let _saving = self.shared.saving[hasher.finish() as usize % SAVING_LOCKS]
+            .lock()
+            .await;
         let mut tries = SAVE_TRIES;
         loop {
             let last = self.shared.trees.last_saved(owner)?;
-            if let Some(last) = &last {
-                self.until_known(last.value.id).await?;
-            }
-            self.shared.catch_up()?;
             let Some((record, before)) = record()? else {
                 return Ok(());
             };
-            let (count, conversations_max) =
-                (self.saved_count(owner), self.shared.services.settings.saved_max);
+            // After `last`: the index changes with the records, so the count includes that conversation.
+            let count = self.shared.trees.index.count(owner, ConversationKind::Saved)?;
+            let conversations_max = self.shared.services.settings.saved_max;
             if count >= conversations_max {
                 return Err(ConversationError::TooManySaved {
                     count,
@@ -141,48 +138,20 @@ impl ConversationsHandle {
             let last = last.map(|last| last.version);
             match self.shared.trees.save(&record, before, last).await {
                 Err(WriteError::Conflict(_)) if tries > 1 => tries -= 1,
-                Err(error) => return Err(error.into()),
-                Ok(()) => return Ok(self.shared.catch_up()?),
+                saved => return Ok(saved?),
             }
         }
-    }
-
-    /// Waits until this node lists the conversation, and so all that were saved before it. An applied record can be read a moment before
-    /// it is announced.
-    async fn until_known(&self, id: ConversationId) -> Result<(), ConversationError> {
-        for _ in 0..LOOKS_MAX {
-            self.shared.catch_up()?;
-            let is_known = self.shared.records.read().contains_key(&id);
-            if is_known || self.shared.trees.conversation(id)?.is_none() {
-                return Ok(());
-            }
-            tokio::time::sleep(LOOK_AGAIN_AFTER).await;
-        }
-        Ok(())
-    }
-
-    fn saved_count(&self, owner: &Owner) -> usize {
-        let records = self.shared.records.read();
-        let is_saved =
-            |record: &&ConversationRecord| record.kind() == ConversationKind::Saved && record.owner == *owner;
-        records.values().filter(is_saved).count()
     }
 
     /// The oldest conversations of this kind that leave no room for another.
-    fn surplus(&self, owner: &Owner, kind: ConversationKind) -> Vec<ConversationId> {
+    fn surplus(&self, owner: &Owner, kind: ConversationKind) -> Result<Vec<ConversationId>, StoreError> {
         let Some(expiry) = expiry(kind) else {
-            return Vec::new();
+            return Ok(Vec::new());
         };
-        let records = self.shared.records.read();
-        let own = records
-            .values()
-            .filter(|record| record.kind() == kind && record.owner == *owner);
-        let mut own: Vec<&ConversationSummary> = own.map(|record| &record.summary).collect();
-        let surplus = (own.len() + 1).saturating_sub(expiry.per_owner_max);
-        if surplus > 0 {
-            own.sort_by_key(|summary| summary.updated_at);
-        }
-        own.iter().take(surplus).map(|summary| summary.id).collect()
+        let index = &self.shared.trees.index;
+        let surplus = (index.count(owner, kind)? + 1).saturating_sub(expiry.per_owner_max);
+        let oldest = index.of_owner(owner, kind).take(surplus);
+        oldest.map(|record| Ok(record?.summary.id)).collect()
     }
 }
 

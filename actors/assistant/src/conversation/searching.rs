@@ -57,7 +57,7 @@ impl ConversationsHandle {
         let mut terms = analysis::index_terms(query);
         terms.truncate(TERMS_MAX);
         let (mut words, mut turns, mut found) = (RepeatedWords::default(), 0, Vec::new());
-        for summary in self.list(principal).into_iter().take(READ_MAX) {
+        for summary in self.list(principal)?.into_iter().take(READ_MAX) {
             let mut question = String::new();
             for event in state::standing(self.shared.trees.steps(summary.id)?) {
                 let answer = match event.step {
@@ -112,7 +112,7 @@ impl ConversationsHandle {
     ) -> Result<Vec<FoundConversation>, ConversationError> {
         let wanted = text.trim().to_lowercase();
         let mut found = Vec::new();
-        for (place, summary) in self.list(principal).into_iter().enumerate() {
+        for (place, summary) in self.list(principal)?.into_iter().enumerate() {
             let excerpt = match place < READ_MAX {
                 true => excerpt_of(self.shared.trees.steps(summary.id)?, &wanted),
                 false => None,

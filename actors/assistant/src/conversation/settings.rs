@@ -18,6 +18,8 @@ pub struct ConversationSettings {
     pub context_tokens_max: usize,
     /// Most saved conversations of one user.
     pub saved_max: usize,
+    /// How long any conversation stays after its last turn; without it, saved ones stay for ever.
+    pub retention: Option<Duration>,
 }
 
 impl Default for ConversationSettings {
@@ -28,6 +30,7 @@ impl Default for ConversationSettings {
             approval: ApprovalPolicy::default(),
             context_tokens_max: 200_000,
             saved_max: 10_000,
+            retention: None,
         }
     }
 }

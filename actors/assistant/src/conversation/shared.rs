@@ -1,10 +1,10 @@
-//! The shared state of handles and actors: the records of conversations, their watchers, and the actors on this node.
+//! The shared state of handles and actors: the stored conversations, their watchers, and the actors on this node.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use tokio::sync::broadcast;
 use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::conversation::{ConversationEvent, Scope};
@@ -32,6 +32,8 @@ const EVENTS_MAX: usize = 256;
 const FLOW_EVENTS_MAX: usize = 1_024;
 /// A map of fewer entries keeps its memory.
 const MAP_CAPACITY_MIN: usize = 64;
+/// Owners share them by their hash.
+pub(super) const SAVING_LOCKS: usize = 256;
 
 /// Where a conversation's events are sent. Shared pointers: an empty channel reserves room for [`EVENTS_MAX`] of them, and an
 /// event holds a whole turn.
@@ -45,17 +47,16 @@ pub(super) struct ConversationContext {
     pub services: ConversationServices,
     pub trees: ConversationTrees,
     pub flow: broadcast::Sender<FlowEvent>,
-    pub records: RwLock<BTreeMap<ConversationId, ConversationRecord>>,
     pub supervisor: SupervisorHandle,
     pub channels: Mutex<HashMap<ConversationId, EventSender>>,
     /// Held while an actor is started, so that there is one only.
     pub awake: tokio::sync::Mutex<AwakeActors>,
     /// Their number, for readers that cannot wait.
     awake_count: AtomicUsize,
-    /// Held while a conversation is saved, so that requests of this node do not conflict with each other.
-    pub saving: tokio::sync::Mutex<()>,
+    /// Held while a conversation is saved, so that requests of one owner at this node do not conflict with each other.
+    pub saving: [tokio::sync::Mutex<()>; SAVING_LOCKS],
     pub keeper: Mailbox<KeeperMessage>,
-    /// Which records have changed; made before they were read.
+    /// Which records have changed.
     pub feed: Mutex<TreeFeed>,
     /// The conversations whose events are requested from other nodes.
     pub followed: Mutex<HashSet<ConversationId>>,
@@ -110,20 +111,18 @@ impl ConversationContext {
         supervisor: SupervisorHandle,
         keeper: Mailbox<KeeperMessage>,
     ) -> Result<Self, StoreError> {
-        let trees = ConversationTrees::open(&services.store);
+        let trees = ConversationTrees::open(&services.store)?;
         let feed = trees.follow();
-        let records = trees.conversations()?.into_iter();
         Ok(Self {
             system: system.clone(),
             services,
             flow: broadcast::Sender::new(FLOW_EVENTS_MAX),
-            records: RwLock::new(records.map(|record| (record.summary.id, record)).collect()),
             trees,
             supervisor,
             channels: Mutex::default(),
             awake: tokio::sync::Mutex::default(),
             awake_count: AtomicUsize::new(0),
-            saving: tokio::sync::Mutex::default(),
+            saving: std::array::from_fn(|_| tokio::sync::Mutex::default()),
             keeper,
             followed: Mutex::default(),
             feed: Mutex::new(feed),
@@ -158,64 +157,30 @@ impl ConversationContext {
         }
     }
 
-    /// A conversation's record, also when it was written a moment ago on another node.
+    /// A conversation's record, as far as this node has applied it and can read it.
     pub fn record(&self, id: ConversationId) -> Option<ConversationRecord> {
-        let known = self.records.read().get(&id).cloned();
-        // What cannot be read now is read again when it changes.
-        known.or_else(|| self.trees.conversation(id).ok().flatten())
+        self.trees.conversation(id).ok().flatten()
     }
 
-    /// Takes over a record that was just written. A conversation that was deleted meanwhile stays deleted.
-    pub fn take_over_record(&self, record: ConversationRecord) {
-        if let Some(known) = self.records.write().get_mut(&record.summary.id) {
-            *known = record;
-        }
-    }
-
-    /// Reads the changes of other nodes.
+    /// Informs the watchers of conversations that other nodes have deleted.
     pub fn catch_up(&self) -> Result<(), StoreError> {
-        let mut feed = self.feed.lock();
-        match feed.drain() {
-            None => {}
-            Some(TreeChange::Keys(keys)) => {
-                for id in keys.iter().filter_map(|record| record.key.parse().ok()) {
-                    self.take_in(id, self.trees.conversation(id)?);
-                }
-            }
-            Some(TreeChange::Everything) => {
-                let records = self.trees.conversations()?;
-                let there: BTreeMap<_, _> = records
-                    .into_iter()
-                    .map(|record| (record.summary.id, record))
-                    .collect();
-                let gone: Vec<ConversationId> = {
-                    let known = self.records.read();
-                    known
-                        .keys()
-                        .filter(|id| !there.contains_key(id))
-                        .copied()
-                        .collect()
-                };
-                gone.into_iter().for_each(|id| self.take_in(id, None));
-                there
-                    .into_iter()
-                    .for_each(|(id, record)| self.take_in(id, Some(record)));
+        let change = self.feed.lock().drain();
+        let mut channels = self.channels.lock();
+        let changed: Vec<ConversationId> = match change {
+            None => Vec::new(),
+            Some(TreeChange::Keys(keys)) => keys.iter().filter_map(|at| at.key.parse().ok()).collect(),
+            Some(TreeChange::Everything) => channels.keys().copied().collect(),
+        };
+        for id in changed {
+            if channels.contains_key(&id)
+                && !self.trees.has(id)?
+                && let Some(channel) = channels.remove(&id)
+            {
+                // Sending fails without watchers, which is no error.
+                let _ = channel.send(Arc::new(ConversationEvent::Deleted));
             }
         }
         Ok(())
-    }
-
-    fn take_in(&self, id: ConversationId, record: Option<ConversationRecord>) {
-        match record {
-            Some(record) => drop(self.records.write().insert(id, record)),
-            None => {
-                self.records.write().remove(&id);
-                if let Some(channel) = self.channels.lock().remove(&id) {
-                    // Sending fails without watchers, which is no error.
-                    let _ = channel.send(Arc::new(ConversationEvent::Deleted));
-                }
-            }
-        }
     }
 
     /// Whether a conversation has watchers on this node.

@@ -95,7 +95,6 @@ impl ConversationsHandle {
         };
         let turns = self.shared.trees.turns(id)?;
         let is_empty = !turns.into_iter().any(|turn| record.lists(turn));
-        self.shared.take_over_record(record);
         match is_empty {
             true => self.remove(id).await,
             false => Ok(()),
@@ -159,9 +158,7 @@ impl ConversationsHandle {
                 let next = number + fitting(&copies[number..]);
                 let steps = &copies[number..next];
                 let written = trees.put_steps(number, steps, None, |record| record.summary.turns = count);
-                if let Some(record) = written.await? {
-                    self.shared.take_over_record(record);
-                }
+                written.await?;
                 number = next;
             }
         }

@@ -191,8 +191,7 @@ impl ConversationActor {
 
     /// Publishes the conversation's new summary.
     pub(super) fn tell_summary(&self, record: ConversationRecord) {
-        let summary = record.summary.clone();
-        self.shared.take_over_record(record);
+        let summary = record.summary;
         self.tell(ConversationEvent::SummaryChanged { summary });
     }
 

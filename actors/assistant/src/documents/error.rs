@@ -3,7 +3,6 @@
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::error::{Code, Coded};
 
-use super::DOCUMENTS_MAX;
 use super::upload::NAME_BYTES_MAX;
 use troupe_reading::sql::query::QueryError;
 use troupe_reading::{ENCODING_EXAMPLES, KindError, ReadError};
@@ -77,8 +76,20 @@ pub enum DocumentError {
         bytes_max: usize,
     },
     /// The limit on the number of documents is reached.
-    #[error("the limit of {DOCUMENTS_MAX} documents is reached; remove some documents first")]
-    Full,
+    #[error("the limit of {0} documents is reached; remove some documents, or raise capacity.documents_max")]
+    Full(usize),
+    /// The quota of documents of one user is used up.
+    #[error(
+        "you have reached your quota of {0} documents; remove some documents, or ask the operator to raise \
+         capacity.documents_per_user_max"
+    )]
+    CountQuota(usize),
+    /// The file does not fit into the quota of one user.
+    #[error(
+        "with this file, your documents would have {bytes} bytes, but your quota is {bytes_max}; remove some documents, or ask the \
+         operator to raise capacity.document_bytes_per_user_max"
+    )]
+    SizeQuota { bytes: u64, bytes_max: u64 },
     /// Too few nodes have the file, or no reachable node has it.
     #[error("{0}")]
     Copies(String),
@@ -135,7 +146,7 @@ impl Coded for DocumentError {
             Self::Name(_) | Self::Encoding(_) | Self::Question { .. } | Self::NotToBeShared => {
                 Code::InvalidField
             }
-            Self::Full => Code::TooManyDocuments,
+            Self::Full(_) | Self::CountQuota(_) | Self::SizeQuota { .. } => Code::TooManyDocuments,
             Self::Copies(_) => Code::NoQuorum,
             Self::NotReady(_) => Code::DeadlineExceeded,
             Self::Write(error) => error.code(),

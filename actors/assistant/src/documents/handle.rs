@@ -7,6 +7,7 @@ use arc_swap::ArcSwap;
 use bytes::Bytes;
 use tokio::sync::watch;
 use troupe_protocol::access::Principal;
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::document::{Attachment, Collection, CollectionName, Document, DocumentId};
 use troupe_protocol::id::{ActorPath, NodeId};
 
@@ -44,6 +45,7 @@ pub struct DocumentServices {
     pub reranker: Reranker,
     /// Knows the other nodes.
     pub cluster: ClusterHandle,
+    pub capacity: Capacity,
 }
 
 /// What the actor publishes and the handles share.
@@ -52,6 +54,7 @@ pub(super) struct DocumentsContext {
     pub passages: Arc<dyn PassageIndex>,
     pub reranker: Reranker,
     pub cluster: ClusterHandle,
+    pub capacity: Capacity,
     pub databases: Databases,
     pub view: ArcSwap<View>,
     /// Notified with each new view.
@@ -119,6 +122,7 @@ impl DocumentsHandle {
             passages: PassageSearch(passages),
             reranker,
             cluster,
+            capacity,
         } = services;
         let tools = Tools {
             trees: DocumentTrees::open(&store),
@@ -135,6 +139,7 @@ impl DocumentsHandle {
             passages,
             reranker,
             cluster,
+            capacity,
             databases: Databases::default(),
             view: ArcSwap::from_pointee(view),
             changes: watch::Sender::new(()),
@@ -143,6 +148,11 @@ impl DocumentsHandle {
         let of_actor = Arc::clone(&shared);
         let child = ChildSpec::actor(mailbox, move || Documents::new(Arc::clone(&of_actor)));
         Ok((Self { shared }, child))
+    }
+
+    /// The number of documents of all people.
+    pub fn count(&self) -> usize {
+        self.view().documents.len()
     }
 
     /// The reranking model, which conversations use too.

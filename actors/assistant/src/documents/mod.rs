@@ -81,8 +81,6 @@ pub fn open_trees(store: &Store) -> Result<(), StoreError> {
     files::open_tree(store).map(drop)
 }
 
-/// The most documents.
-pub const DOCUMENTS_MAX: usize = 20_000;
 /// Documents that a node reads at the same time.
 const WORKERS_MAX: usize = 2;
 /// The pause before a retry.
@@ -453,7 +451,7 @@ impl Actor for Documents {
         let bytes: usize = self.segments.values().map(|segment| segment.bytes()).sum();
         json!({
             "documents": view.documents.len(),
-            "documents_max": DOCUMENTS_MAX,
+            "documents_max": self.shared.capacity.documents_max,
             "passages": passages,
             "index_bytes": bytes,
             "at_work": self.at_work,

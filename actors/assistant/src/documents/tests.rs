@@ -57,6 +57,7 @@ async fn bed_of(store: &Store, reranker: Reranker, read_picture: ReadPicture) ->
         passages: PassageSearch::here(),
         reranker,
         cluster: alone(),
+        capacity: troupe_protocol::capacity::Capacity::DEFAULT,
     };
     let (documents, child) =
         DocumentsHandle::build(&system, ActorPath::new("node/documents"), services).unwrap();

@@ -10,12 +10,11 @@ use troupe_protocol::text::is_direction_mark;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
-use super::DOCUMENTS_MAX;
 use super::error::{DocumentError, NameFault};
 use super::files;
 use super::handle::DocumentsHandle;
 use super::record::{CHARSET, CollectionRecord, DocumentRecord, Giver, Stage};
-use super::view::Entry;
+use super::view::{Entry, View};
 use troupe_reading::{Kind, charset_of, encoding_named};
 
 /// Longest name of a file, in bytes.
@@ -43,7 +42,7 @@ impl DocumentsHandle {
     /// collection is the same document; it is read again if it has failed, or if another encoding is named.
     ///
     /// # Errors
-    /// When the file type is not supported, the principal may not add to the collection, the limit of documents is reached, or
+    /// When the file type is not supported, the principal may not add to the collection, a limit or quota is reached, or
     /// storing fails.
     pub async fn add(&self, new: NewDocument, principal: &Principal) -> Result<Document, DocumentError> {
         let name = file_name(&new.name)?;
@@ -84,10 +83,8 @@ impl DocumentsHandle {
                 return Ok(renewed);
             }
         }
-        if view.documents.len() >= DOCUMENTS_MAX {
-            return Err(DocumentError::Full);
-        }
         let size_bytes = new.file.len() as u64;
+        self.check_room(&view, size_bytes, principal)?;
         self.shared.tools.files.keep_as(&id, new.file).await?;
         let record = DocumentRecord {
             id: DocumentId::from_ulid(Ulid::generate()),
@@ -108,6 +105,28 @@ impl DocumentsHandle {
             .await?;
         self.shown(|view| view.documents.contains_key(&record.id)).await;
         Ok(record.shown(false))
+    }
+
+    /// Uploads at the same time do not see each other, so they can exceed a limit by their own number and size.
+    fn check_room(&self, view: &View, size_bytes: u64, principal: &Principal) -> Result<(), DocumentError> {
+        let capacity = &self.shared.capacity;
+        let own = view
+            .documents
+            .values()
+            .filter(|entry| entry.record.giver.is(principal));
+        let (count, bytes) = own.fold((0, size_bytes), |(count, bytes), entry| {
+            (count + 1, bytes + entry.record.size_bytes)
+        });
+        let bytes_max = capacity.document_bytes_per_user_max;
+        if count >= capacity.documents_per_user_max {
+            Err(DocumentError::CountQuota(capacity.documents_per_user_max))
+        } else if bytes > bytes_max {
+            Err(DocumentError::SizeQuota { bytes, bytes_max })
+        } else if view.documents.len() >= capacity.documents_max {
+            Err(DocumentError::Full(capacity.documents_max))
+        } else {
+            Ok(())
+        }
     }
 
     /// Has a known file read again as this media type. Nothing if its document has been removed.

@@ -97,7 +97,7 @@ impl Quest<'_> {
     fn head(&self, epoch: Epoch, hops: u8) -> Head {
         Head {
             kind: self.address.kind,
-            key: self.address.key.clone(),
+            key: self.address.key_in(self.shared.view.load().format()).to_owned(),
             epoch,
             hops,
         }

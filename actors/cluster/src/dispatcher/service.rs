@@ -97,7 +97,7 @@ fn entity_context(shared: &ClusterContext, from: NodeId, context: LinkContext) -
         from,
         deadline: context.deadline,
         trace: context.trace,
-        format: shared.view.load().membership.format(),
+        format: shared.view.load().format(),
         parts: Parts::over_link(context.parts),
     }
 }

@@ -137,7 +137,7 @@ impl Actor for LeaseActor {
         let reading = Reading::now();
         let suspended_for = reading.suspended_since(self.reading);
         self.reading = reading;
-        if !suspended_for.is_zero() {
+        if !suspended_for.is_zero() && !self.holder.is_alone() {
             self.woke(suspended_for, now, ctx);
         }
         match message {
@@ -266,11 +266,12 @@ impl LeaseActor {
         self.waited += since(self.tick_at);
         let until = self.holder.until();
         if self.holder.expire(now) {
+            let membership = self.holder.view().membership;
             let lapse = Lapse {
                 waited: self.waited,
                 overdue: since(until),
-                lasts: self.parts.timing.lasts,
-                is_sole_voter: is_sole_voter(self.parts.shared.node_id, &self.holder.view().membership),
+                lasts: self.parts.timing.lasts_among(&membership),
+                is_sole_voter: is_sole_voter(self.parts.shared.node_id, &membership),
             };
             tracing::warn!("{lapse}");
             self.publish();
@@ -285,7 +286,8 @@ impl LeaseActor {
             .as_ref()
             .is_some_and(|(_, grantor)| grantor.is_clearing());
         let mut next = if is_clearing { TICK_CLEARING } else { TICK_MAX };
-        for due in [self.renewal_due(), self.holder.until()].into_iter().flatten() {
+        let ends_at = self.holder.until().filter(|_| !self.holder.is_alone());
+        for due in [self.renewal_due(), ends_at].into_iter().flatten() {
             next = next.min(due.saturating_duration_since(now) + Duration::from_millis(1));
         }
         if let Some(timer) = self.timer.take() {
@@ -378,7 +380,10 @@ impl LeaseActor {
 
     fn show_lease(&self) {
         let lease = &self.parts.shared.lease;
-        lease.set_as_of(self.holder.until(), self.reading);
+        match self.holder.until() {
+            Some(_) if self.holder.is_alone() => lease.hold_for_ever(),
+            until => lease.set_as_of(until, self.reading),
+        }
     }
 
     /// Publishes the addresses for which this node may act.

@@ -62,6 +62,8 @@ pub(crate) struct TurnBegin {
 /// The leader's side of leases.
 pub(crate) struct LeaseGrantor<W> {
     timing: LeaseTiming,
+    /// How long the leases last that are granted now.
+    lasts: Duration,
     /// When the leases of earlier turns are over and everything has stopped.
     earlier_turns_over_at: Instant,
     /// The epoch when the turn began: no predecessor has cleared a later one.
@@ -86,10 +88,12 @@ impl<W> LeaseGrantor<W> {
             true => timing.silence_before_election,
             false => Duration::ZERO,
         };
-        let others_over_at = begin.elected_at + timing.lasts.saturating_sub(silence);
-        let own_former_over_at = begin.own_round_at + timing.lasts;
+        let lasts = timing.lasts_among(applied);
+        let others_over_at = begin.elected_at + lasts.saturating_sub(silence);
+        let own_former_over_at = begin.own_round_at + lasts;
         Self {
             timing,
+            lasts,
             earlier_turns_over_at: others_over_at.max(own_former_over_at) + timing.grace,
             floor: applied.epoch,
             applied: applied.epoch,
@@ -139,6 +143,7 @@ impl<W> LeaseGrantor<W> {
     pub fn applied(&mut self, membership: &Membership, now: Instant) -> Vec<Effect<W>> {
         if membership.epoch > self.applied {
             self.applied = membership.epoch;
+            self.lasts = self.timing.lasts_among(membership);
             self.members = membership.members.keys().copied().collect();
         }
         self.advance(now).into_iter().collect()
@@ -213,7 +218,7 @@ impl<W> LeaseGrantor<W> {
         let Some(settled) = renewal.settled.filter(|settled| *settled >= needed) else {
             return Verdict::Behind(needed);
         };
-        let ends = round.at + self.timing.lasts;
+        let ends = round.at + self.lasts;
         let gone_at = ends + self.timing.grace;
         let holder = self.holders.entry(node).or_insert(Holder { settled, gone_at });
         // A node without a lease acts for nothing, so its report counts even if it has settled for a later epoch before.

@@ -62,9 +62,14 @@ impl LeaseHolder {
         true
     }
 
+    /// Whether this node is the only member, so that no other can take over.
+    pub fn is_alone(&self) -> bool {
+        self.membership.members.keys().eq([&self.node_id])
+    }
+
     /// Notices the end of the lease. Answers whether it has just ended.
     pub fn expire(&mut self, now: Instant) -> bool {
-        let is_over = self.until.is_some_and(|until| until <= now);
+        let is_over = !self.is_alone() && self.until.is_some_and(|until| until <= now);
         if is_over {
             self.lapse();
         }

@@ -24,6 +24,8 @@
 //! A member that is declared down loses its addresses with that epoch; others get them when the epoch is cleared: when it
 //! has settled, or its lease is over. A node whose lease has ended stops everything before it asks for the next.
 //!
+//! The only member of a cluster keeps its lease without renewals. It admits another node only after it has given up that exception.
+//!
 //! # Layout
 //! - `holder`: the holder's side, pure; `grantor`: the leader's side, pure
 //! - `actor`: the actor of both sides; `messages`: its messages and [`LeaseHandle`]; `service`: over links
@@ -45,6 +47,8 @@ mod wire;
 
 use std::time::Duration;
 
+use troupe_protocol::cluster::{ClusterFormat, Membership};
+
 pub(crate) use actor::{LeaseParts, child};
 pub(crate) use clock::LeaseClock;
 pub(crate) use holder::LeaseHolder;
@@ -58,6 +62,8 @@ pub(crate) use suspend::running_ns;
 pub struct LeaseTiming {
     /// From when the leader sent what a majority confirmed to the end of the lease.
     pub lasts: Duration,
+    /// The same while a member has a release without a stall tolerance, which waits only this long for the leases of other leaders.
+    pub lasts_before_v3: Duration,
     /// What a node may take to stop when its lease has ended, and clocks may differ in speed meanwhile.
     pub grace: Duration,
     /// How often a node renews a lease that it got; one that it did not get it asks for twice as often. This and
@@ -70,10 +76,22 @@ pub struct LeaseTiming {
     pub round_serves: Duration,
 }
 
+impl LeaseTiming {
+    /// How long leases last among these members. A leader has applied all that its predecessors knew, and a cluster must not return
+    /// to an earlier format; so no earlier lease is longer.
+    fn lasts_among(&self, membership: &Membership) -> Duration {
+        match membership.format() >= ClusterFormat::V3 {
+            true => self.lasts,
+            false => self.lasts_before_v3,
+        }
+    }
+}
+
 impl Default for LeaseTiming {
     fn default() -> Self {
         Self {
             lasts: Duration::from_millis(1_100),
+            lasts_before_v3: Duration::from_millis(1_100),
             grace: Duration::from_millis(150),
             renew_every: Duration::from_millis(244),
             silence_before_election: Duration::from_millis(600),

@@ -13,9 +13,10 @@
 //! - `waiting`: who waits for answers; `window`: how much may be under way
 //! - `outbox`: what goes when: small ahead of large, and no more under way than the window; `assembly`: its counterpart
 //! - `pulse`: round trips, clocks, and when a silent peer is dead
-//! - `session`: ractor_cluster, which carries the batches; `transport`: the stream as it gets it; `crypt`: its TLS
+//! - `session`: ractor_cluster, which opens and authenticates; `transport`: its stream, into which batches are written directly;
+//!   `crypt`: the TLS of that stream
 //!
-//! State here is cached. The path of an ask touches no mailbox but those of ractor_cluster.
+//! State here is cached. The path of an ask touches no mailbox.
 
 mod actor;
 mod assembly;

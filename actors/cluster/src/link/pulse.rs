@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::connection::Connection;
 use super::settings::{BULK_BYTES_PER_US, BULK_FLIGHT_BYTES_MIN, LinkSettings};
 
-/// Looks at a peer of which something is expected, before its silence counts as death.
+/// Looks at a peer of which something is expected, before its silence counts as a stall.
 const LOOKS: u32 = 10;
 /// From this silent look on it is asked for a sign of life, at every other look: most answers need no asking for, and a
 /// lease may wait for the next word of the log's leader to its followers.
@@ -86,6 +86,8 @@ impl Pulse {
 struct Vigil {
     bytes_heard: u64,
     silent_looks: u32,
+    /// For how many further looks a peer may stand still.
+    stall_looks: u32,
 }
 
 /// The result of a check.
@@ -110,7 +112,8 @@ impl Vigil {
             self.silent_looks += 1;
         }
         match self.silent_looks {
-            LOOKS.. => Verdict::Dead,
+            looks if looks >= LOOKS + self.stall_looks => Verdict::Dead,
+            LOOKS.. => Verdict::Wait,
             looks if looks >= ASK_FROM_LOOK && (looks - ASK_FROM_LOOK).is_multiple_of(2) => Verdict::Ask,
             _ => Verdict::Wait,
         }
@@ -123,6 +126,8 @@ impl Vigil {
 /// that an idle cluster sends next to nothing. What it says by itself, its own questions included, is such a sign.
 pub(super) async fn watch(connection: Arc<Connection>, settings: LinkSettings) {
     let look_every = Duration::from_millis(settings.silence_ms_max.max(50)) / LOOKS;
+    let stall = Duration::from_millis(settings.stall_tolerance_ms);
+    let stall_looks = stall.div_duration_f64(look_every).ceil() as u32;
     let ask_every = Duration::from_millis(settings.idle_ping_interval_ms);
     let mut bytes_heard = connection.traffic().bytes_in();
     connection.ping();
@@ -142,17 +147,18 @@ pub(super) async fn watch(connection: Arc<Connection>, settings: LinkSettings) {
             }
         }
         connection.watched(true);
-        if !keep_vigil(&connection, look_every).await {
+        if !keep_vigil(&connection, look_every, stall_looks).await {
             return;
         }
     }
 }
 
 /// Looks until nothing is expected any more and the peer has been heard. False when the connection has ended.
-async fn keep_vigil(connection: &Connection, look_every: Duration) -> bool {
+async fn keep_vigil(connection: &Connection, look_every: Duration, stall_looks: u32) -> bool {
     let mut vigil = Vigil {
         bytes_heard: connection.traffic().bytes_in(),
         silent_looks: 0,
+        stall_looks,
     };
     let mut ticks = tokio::time::interval(look_every);
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -170,7 +176,7 @@ async fn keep_vigil(connection: &Connection, look_every: Duration) -> bool {
             Verdict::Alive | Verdict::Wait => {}
             Verdict::Ask => connection.ping(),
             Verdict::Dead => {
-                let silence_ms = (look_every * LOOKS).as_millis();
+                let silence_ms = (look_every * vigil.silent_looks).as_millis();
                 connection.end(&format!("the other node sent no data for {silence_ms} ms"));
                 return false;
             }
@@ -202,6 +208,17 @@ mod tests {
         use Verdict::{Ask, Wait};
         assert_eq!(verdicts, [Wait, Wait, Wait, Ask, Wait, Ask, Wait, Ask, Wait]);
         assert_eq!(vigil.look(10, false), Verdict::Dead);
+    }
+
+    #[test]
+    fn a_tolerated_stall_delays_the_verdict_and_causes_no_further_pings() {
+        let mut vigil = Vigil {
+            silent_looks: LOOKS - 1,
+            stall_looks: 80,
+            ..Vigil::default()
+        };
+        assert!((0..80).all(|_| vigil.look(0, false) == Verdict::Wait));
+        assert_eq!(vigil.look(0, false), Verdict::Dead);
     }
 
     #[test]

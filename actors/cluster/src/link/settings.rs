@@ -9,6 +9,8 @@ use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERS
 pub struct LinkSettings {
     /// A peer of which something is expected and nothing is heard for so long is taken for dead, in milliseconds.
     pub silence_ms_max: u64,
+    /// How much longer a peer may stand still, in milliseconds.
+    pub stall_tolerance_ms: u64,
     /// How often a peer of which nothing is expected is asked for a sign of life, in milliseconds.
     pub idle_ping_interval_ms: u64,
     /// Bytes under way to a peer that it has not taken yet.
@@ -25,6 +27,7 @@ impl Default for LinkSettings {
     fn default() -> Self {
         Self {
             silence_ms_max: 500,
+            stall_tolerance_ms: 0,
             idle_ping_interval_ms: 2_500,
             window_bytes: 1024 * 1024,
             redial_ms_max: 2_000,

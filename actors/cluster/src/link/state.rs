@@ -243,10 +243,10 @@ pub(super) fn negotiate(ours: (u16, u16), hello: &Hello) -> Result<u16, ServiceE
 /// When they differ.
 pub(super) fn compare_timing(ours: Option<ClusterTiming>, hello: &Hello) -> Result<(), ServiceError> {
     match (ours, hello.timing) {
-        (Some(ours), Some(theirs)) if ours != theirs => {
+        (Some(ours), Some(theirs)) if !ours.agrees_with(theirs) => {
             let detail = format!(
                 "node {} has {theirs}, but its peer has {ours}. Stop all nodes, then set the same values \
-                 under [cluster] in cluster.toml, including stall_tolerance_ms",
+                 under [cluster] in cluster.toml",
                 hello.node
             );
             Err(ServiceError::new(Code::ClusterSettingsDiffer, detail))

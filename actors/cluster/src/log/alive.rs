@@ -24,7 +24,6 @@ use troupe_protocol::wire as encoding;
 use super::command::Term;
 use super::core::Core;
 use super::error::LogError;
-use super::stand;
 use super::wire::LogRequest;
 use troupe_runtime::Deadline;
 
@@ -65,9 +64,9 @@ pub(super) fn follow(core: &Core, leader: NodeId, term: Term) -> Result<Bytes, L
     Ok(Bytes::new())
 }
 
-/// Asks while this node leads, and sees to the rest, until cancelled.
+/// Asks while this node leads, and watches openraft, until cancelled.
 pub(super) async fn run(core: &Core) {
-    tokio::join!(watch_openraft(core), ask_voters(core), stand_again(core));
+    tokio::join!(watch_openraft(core), ask_voters(core));
 }
 
 async fn watch_openraft(core: &Core) {
@@ -141,16 +140,4 @@ async fn ask(core: &Core, voter: NodeId, term: Term) -> (NodeId, Instant) {
         }
     }
     (voter, sent_at)
-}
-
-/// A follower that waited for its disk seems to openraft to have heard of no leader. It may stand again when it has heard no
-/// sign of life either; one voter after the other.
-async fn stand_again(core: &Core) {
-    loop {
-        tokio::time::sleep(core.settings.heartbeat()).await;
-        let free_at = core.network.voice.free_at().await;
-        let later = core.leader_now().map(|(leader, _)| stand::later(core, leader));
-        let may_stand = free_at.is_none_or(|at| at + later.unwrap_or_default() <= Instant::now());
-        core.raft().runtime_config().elect(may_stand);
-    }
 }

@@ -1,5 +1,7 @@
 //! The commands in the log.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::id::NodeId;
@@ -49,6 +51,9 @@ pub enum MemberCommand {
     },
     /// A member is none any more.
     Remove { id: NodeId },
+    /// The server processes that a member keeps from now on, by the keys of their addresses. Those that it does not own are left out.
+    /// Only in clusters of format 3.
+    Keep { id: NodeId, keys: BTreeSet<String> },
 }
 
 /// A command that was committed and applied.

@@ -26,6 +26,7 @@ use super::raft::{LogSettings, Metrics, Raft, RaftNode, StorageError, Vote};
 use super::reach::Reach;
 use super::receive::Receiver;
 use super::repair::Repair;
+use super::stand::OwnStalls;
 use super::transport::RaftTransport;
 use super::voice::{Voice, candidate_of};
 use troupe_runtime::store::Store;
@@ -57,6 +58,7 @@ pub(super) struct Core {
     /// Whether this node leads and wants to hand over.
     pub(super) hands_over: AtomicBool,
     pub(super) alive: Alive,
+    pub(super) own_stalls: Mutex<OwnStalls>,
     /// Whether this node led when it ended, and is to stand for election as soon as voters are free to vote.
     pub(super) led_before: AtomicBool,
     resumed: Option<Resumed>,
@@ -132,6 +134,7 @@ impl Core {
             lost_leader: watch::Sender::new(None),
             hands_over: AtomicBool::new(false),
             alive: Alive::default(),
+            own_stalls: Mutex::default(),
             led_before: AtomicBool::new(vote != vote_before),
             resumed,
         })

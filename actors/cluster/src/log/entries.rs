@@ -33,7 +33,7 @@ const CACHE_BYTES_MAX: usize = 2 * 1024 * 1024;
 pub(super) struct LogEntries {
     log: RawLog,
     cache: Arc<Mutex<Cache>>,
-    /// Bytes of entries written since the last call of [`have_grown_by`](Self::have_grown_by).
+    /// Bytes of entries written since the start.
     written_bytes: Arc<AtomicU64>,
 }
 
@@ -67,14 +67,9 @@ impl LogEntries {
         })
     }
 
-    /// Whether this number of bytes of entries was written since this method last returned true.
-    pub(super) fn have_grown_by(&self, bytes: u64) -> bool {
-        let written = self.written_bytes.load(Ordering::Relaxed);
-        let have_grown = written >= bytes;
-        if have_grown {
-            self.written_bytes.fetch_sub(written, Ordering::Relaxed);
-        }
-        have_grown
+    /// Bytes of entries written since the start.
+    pub(super) fn written_bytes(&self) -> u64 {
+        self.written_bytes.load(Ordering::Relaxed)
     }
 
     /// Of a log that does not lead to `last`, which was committed, removes the end that was not.

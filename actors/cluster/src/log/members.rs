@@ -1,8 +1,9 @@
 //! How the membership changes, pure: the same on every node.
 
+use std::collections::BTreeSet;
 use std::collections::btree_map::Entry;
 
-use troupe_protocol::cluster::{Epoch, Member, MemberState, Membership, Role};
+use troupe_protocol::cluster::{Address, EntityKind, Epoch, Member, MemberState, Membership, Role};
 use troupe_protocol::id::NodeId;
 
 use super::command::{MemberCommand, MemberRefusal};
@@ -15,6 +16,8 @@ const REMOVED_MAX: usize = 500;
 const ADDRESS_BYTES_MAX: usize = 260;
 /// The longest version of a program.
 const VERSION_BYTES_MAX: usize = 64;
+/// The keys of all kept processes: about 1,000. Further processes move back as soon as their member returns.
+const KEPT_BYTES_MAX: usize = 16 * 1024;
 
 /// The membership after a command; nothing when the command changes nothing.
 ///
@@ -55,15 +58,33 @@ pub(super) fn after(
             member.edge_address.clone_from(edge_address);
             member.version.clone_from(version);
             next.drain_when_back.remove(id);
+            next.kept.remove(id);
         }
         MemberCommand::Remove { id } => remove(&mut next, *id)?,
+        MemberCommand::Keep { id, keys } => keep(&mut next, *id, keys),
     }
-    if next.members == membership.members && next.drain_when_back == membership.drain_when_back {
+    let up: Vec<NodeId> = next.eligible().map(|member| member.id).collect();
+    next.kept.retain(|id, keys| up.contains(id) && !keys.is_empty());
+    if next == *membership {
         return Ok(None);
     }
     next.epoch = Epoch(membership.epoch.0 + 1);
     note_removed(&mut next, membership);
     Ok(Some(next))
+}
+
+/// Keeping moves nothing: a member keeps only what it owns, and only as much as the record holds.
+fn keep(membership: &mut Membership, id: NodeId, keys: &BTreeSet<String>) {
+    let bytes = |key: &String| key.len() + r#""","#.len();
+    let of_others = membership.kept.iter().filter(|(other, _)| **other != id);
+    let mut kept_bytes: usize = of_others.flat_map(|(_, keys)| keys).map(bytes).sum();
+    let owns = |key: &&String| Address::new(EntityKind::Upstream, *key).owner(membership) == Some(id);
+    let fitting = keys.iter().filter(owns).take_while(|key| {
+        kept_bytes += bytes(key);
+        kept_bytes <= KEPT_BYTES_MAX
+    });
+    let kept = fitting.cloned().collect();
+    membership.kept.insert(id, kept);
 }
 
 /// Removed nodes stay in the membership, so that nodes that joined later refuse their connections, too.
@@ -222,6 +243,42 @@ mod tests {
             version: "0.1.0".to_owned(),
             joined_at: Timestamp::from_unix_ms(0),
         }
+    }
+
+    #[test]
+    fn a_member_keeps_only_what_it_owns_and_only_while_it_is_up() {
+        use MemberState::{Down, Up};
+        let mut membership = Membership::default();
+        for number in [1, 2] {
+            apply(&mut membership, MemberCommand::Add(node(number, Role::Voter)));
+        }
+        let keys: BTreeSet<String> = (0..5_000).map(|number| format!("server-{number}")).collect();
+        let keep = MemberCommand::Keep {
+            id: id(2),
+            keys: keys.clone(),
+        };
+        let owned_by_second = |membership: &Membership| {
+            let owner = |key: &&String| Address::new(EntityKind::Upstream, *key).owner(membership);
+            keys.iter().filter(|key| owner(key) == Some(id(2))).count()
+        };
+        let share = owned_by_second(&membership);
+        apply(&mut membership, keep.clone());
+        assert_eq!(owned_by_second(&membership), share);
+        apply(&mut membership, set(Up, Down));
+        apply(&mut membership, keep);
+        apply(&mut membership, set(Down, Up));
+        assert!(owned_by_second(&membership) > share + 400);
+        assert!(serde_json::to_string(&membership.kept).unwrap().len() < KEPT_BYTES_MAX + 100);
+        let (from, state) = (Up, Down);
+        apply(
+            &mut membership,
+            MemberCommand::SetState {
+                id: id(2),
+                from,
+                state,
+            },
+        );
+        assert!(membership.kept.is_empty());
     }
 
     /// The state of node 1.

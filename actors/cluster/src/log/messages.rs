@@ -19,7 +19,7 @@ use super::raft::LogSettings;
 use super::serve::Confirmation;
 use super::state::{self, Exchange};
 use super::transport::RaftTransport;
-use super::{alive, forward, hand_over, propose, reconcile, repair, serve, stand};
+use super::{alive, compaction, forward, hand_over, propose, reconcile, repair, serve, stand};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::LogIndex;
 use troupe_runtime::store::{RecordBatch, ReplicatedWrites, Store, WriteError};
@@ -68,6 +68,7 @@ impl LogHandle {
             core.follow(),
             propose::run(core),
             reconcile::run(core),
+            compaction::run(core),
             backup::run(core),
             stand::run(core),
             alive::run(core),

@@ -12,7 +12,7 @@
 //! - `core`: what the parts share, and openraft; `raft`: its types and timing; `reach`: since when the leader is unknown
 //!   or unreachable
 //! - `entries`: the log on the disk; `machine`: what entries do; `requests`: so that nothing happens twice;
-//!   `snapshot`, `image`: the state in a file; `backup`: the same for people
+//!   `snapshot`, `image`: the state in a file; `compaction`: when it is taken; `backup`: the same for people
 //! - `transport`, `links`, `wire`, `network`, `serve`, `receive`: between nodes; `quorum`: when a majority last answered
 //! - `propose`: from writes to entries; `forward`: from any node to the leader
 //! - `members`: how the membership changes; `state`: who should vote; `reconcile`: the leader sees to it;
@@ -26,6 +26,7 @@
 mod alive;
 mod backup;
 mod command;
+mod compaction;
 mod core;
 mod difference;
 mod digest;

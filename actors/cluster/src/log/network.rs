@@ -38,8 +38,9 @@ const RETRY_UNREACHABLE: Duration = Duration::from_millis(200);
 const ENTRIES_WITHIN: Duration = Duration::from_secs(2);
 const SNAPSHOT_PART_BYTES: usize = 128 * 1024;
 const SNAPSHOT_PART_WITHIN: Duration = Duration::from_secs(5);
-/// Installing replaces the whole state.
+/// Installing replaces the whole state: this time, and as much as a slow node takes for its size.
 const SNAPSHOT_INSTALL_WITHIN: Duration = Duration::from_secs(60);
+const INSTALLED_BYTES_PER_S_MIN: u64 = 500_000;
 
 /// The state that all connections of this node share. Cheap to clone.
 #[derive(Clone)]
@@ -246,7 +247,8 @@ impl Connection {
             vote,
             meta: snapshot.meta,
         };
-        let answer = self.ask(&end, Deadline::within(SNAPSHOT_INSTALL_WITHIN)).await?;
+        let within = SNAPSHOT_INSTALL_WITHIN + Duration::from_secs(offset / INSTALLED_BYTES_PER_S_MIN);
+        let answer = self.ask(&end, Deadline::within(within)).await?;
         taken(answer)
     }
 }

@@ -11,6 +11,7 @@ use ulid::Ulid;
 
 use super::command::{Entry, Outcome};
 use super::snapshot::SnapshotFile;
+use super::stand::MARGIN;
 
 /// A node's id as openraft wants one. Travels as 128 bits, since every entry and every heartbeat holds some.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -89,11 +90,13 @@ pub struct LogSettings {
     /// election.
     pub election_min_ms: u64,
     pub election_max_ms: u64,
+    /// A leader to which the link is open may stand still for this long before a voter stands for election.
+    pub stall_tolerance_ms: u64,
     /// Most voters; an odd number.
     pub voters_max: usize,
     /// A voter that is down so long is replaced by a learner that is up.
     pub replace_voter_after: Duration,
-    /// Entries after which the log is compacted into a snapshot.
+    /// Entries after which the log is compacted into a snapshot, unless the state is large.
     pub snapshot_every_entries: u64,
     /// Entries before the last snapshot that are kept, for members that are a little behind.
     pub keep_entries: u64,
@@ -107,6 +110,7 @@ impl Default for LogSettings {
             heartbeat_ms: 130,
             election_min_ms: 300,
             election_max_ms: 600,
+            stall_tolerance_ms: 0,
             voters_max: 5,
             replace_voter_after: Duration::from_secs(30),
             snapshot_every_entries: 5_000,
@@ -129,9 +133,15 @@ impl LogSettings {
         Duration::from_millis(self.election_max_ms)
     }
 
+    /// How long a voter waits for a leader whose link is open: a stall may begin just before a heartbeat.
+    pub(crate) fn silence_tolerated(&self) -> Duration {
+        let stall = Duration::from_millis(self.stall_tolerance_ms) + self.heartbeat() * 3 / 2;
+        stall.max(self.silence_before_election()) + MARGIN
+    }
+
     /// A leader that has not heard of a majority for so long takes no writes.
     pub(super) fn quorum_lost_after(&self) -> Duration {
-        Duration::from_millis(self.election_max_ms * 2)
+        Duration::from_millis(self.election_max_ms + self.election_max_ms.max(self.stall_tolerance_ms))
     }
 
     pub(super) fn raft(&self) -> Result<Arc<openraft::Config>, Box<openraft::ConfigError>> {
@@ -143,7 +153,7 @@ impl LogSettings {
             install_snapshot_timeout: 10_000,
             max_payload_entries: PAYLOAD_ENTRIES_MAX,
             replication_lag_threshold: self.keep_entries,
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_every_entries),
+            snapshot_policy: SnapshotPolicy::Never, // `compaction` decides
             max_in_snapshot_log_to_keep: self.keep_entries,
             purge_batch_size: 256,
             ..openraft::Config::default()

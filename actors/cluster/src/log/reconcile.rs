@@ -1,4 +1,4 @@
-//! The leader adjusts the voters and learners of the log to the membership. Every node compacts its own log.
+//! The leader adjusts the voters and learners of the log to the membership.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,8 +23,6 @@ const STEP_WITHIN: Duration = Duration::from_secs(10);
 const SETTLE: Duration = Duration::from_millis(50);
 /// A removed node gets no more entries. This is its time to receive the entry of its removal, also with a slow disk.
 const LAST_WORDS: Duration = Duration::from_millis(500);
-/// Entries of this size are worth a snapshot.
-const COMPACT_EVERY_BYTES: u64 = 64 * 1024 * 1024;
 /// A member that lacks at most this number of entries counts as up to date.
 const CAUGHT_UP_ENTRIES: u64 = 200;
 
@@ -48,7 +46,6 @@ pub(super) async fn run(core: &Core) {
                 Err(error) => tracing::warn!(%error, "cannot change the log configuration"),
             }
         }
-        compact_if_large(core).await;
         tokio::select! {
             changed = membership.changed() => if changed.is_err() { return },
             changed = leader.changed() => if changed.is_err() { return },
@@ -82,15 +79,6 @@ pub(super) fn caught_up(metrics: &Metrics) -> BTreeSet<NodeId> {
     let caught_up =
         replication.filter(|(_, matched)| matched.is_some_and(|matched| has_nearly_all(matched.index)));
     caught_up.map(|(node, _)| node.0).chain([metrics.id.0]).collect()
-}
-
-/// Entries are compacted after this number, by openraft itself, or after this number of bytes.
-async fn compact_if_large(core: &Core) {
-    if core.entries.have_grown_by(COMPACT_EVERY_BYTES)
-        && let Err(error) = core.raft().trigger().snapshot().await
-    {
-        tracing::warn!(%error, "cannot compact the log");
-    }
 }
 
 fn situation(core: &Core, down: &DownSince<Instant>) -> Situation {

@@ -99,6 +99,15 @@ impl Snapshots {
         })
     }
 
+    /// The size of the current snapshot; 0 without one.
+    pub(super) fn current_bytes(&self) -> u64 {
+        let current = self.current.lock();
+        let size = current
+            .as_ref()
+            .and_then(|(_, snapshot)| snapshot.file.metadata().ok());
+        size.map_or(0, |size| size.len())
+    }
+
     /// Writes a snapshot of the state and makes it the current one. Blocks.
     pub(super) fn build(
         &self,

@@ -2,29 +2,103 @@
 //!
 //! A voter that has heard of a leader grants no vote for `election_max_ms`, not even to itself: from this a new leader knows
 //! when the leases of its predecessors end. openraft follows this rule when another node asks for the vote, also after a
-//! restart; before it stands for election itself, it waits 300 to 600 ms more. A voter that knows that its link to the
-//! leader has ended need not wait for these. The voters stand one after the other, so that they do not split the votes.
+//! restart. When this voter stands itself is decided here:
+//!
+//! - The link to the leader has ended: as soon as voters are free.
+//! - The link is open but silent: after the tolerated stall.
+//! - This node has stalled for longer than that, so that the others have closed their links: only after it has listened for a leader.
+//!
+//! The voters stand one after the other, so that they do not split the votes.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 
 use super::core::Core;
 use super::error::LogError;
 
 /// What clocks and messages may take beyond the time after which voters are free.
-const MARGIN: Duration = Duration::from_millis(30);
+pub(super) const MARGIN: Duration = Duration::from_millis(30);
 /// How much later the next voter stands, should the one before have not been elected.
 const APART: Duration = Duration::from_millis(100);
 /// So many stand before openraft's own time is over.
 const IN_HASTE_MAX: u32 = 3;
 /// A leader whose last words came after the end of its link is waited for again, so often.
 const LAST_WORDS_MAX: u32 = 2;
+/// How long a node listens after a long stall: longer than the others pause between attempts to connect.
+const LISTEN_FOR: Duration = Duration::from_secs(3);
 
-/// Stands for election after a restart if this node led before, and whenever the link to the leader has ended, until
-/// cancelled.
+/// Notices stalls of this node.
+#[derive(Debug, Default)]
+pub(super) struct OwnStalls {
+    looked_at: Option<Instant>,
+    listens_until: Option<Instant>,
+}
+
+impl OwnStalls {
+    /// Whether this node listens for a leader. A longer gap between two looks is a stall.
+    fn is_listening(&mut self, gap_max: Duration, now: Instant) -> bool {
+        if self.looked_at.replace(now).is_some_and(|at| at + gap_max < now) {
+            self.listens_until = Some(now + LISTEN_FOR);
+        }
+        self.listens_until.is_some_and(|until| now < until)
+    }
+}
+
+fn is_listening(core: &Core) -> bool {
+    let gap_max = core.settings.silence_tolerated();
+    core.own_stalls.lock().is_listening(gap_max, Instant::now())
+}
+
+/// Decides when this voter stands for election, until cancelled.
 pub(super) async fn run(core: &Core) {
+    tokio::join!(after_lost_links(core), after_silence(core));
+}
+
+/// Holds back openraft's own elections, which know neither the tolerated stall nor [signs of life](super::alive), until they are due.
+async fn after_silence(core: &Core) {
+    let mut was_due = false;
+    loop {
+        let (due_at, silent_leader) = due(core).await;
+        let left = due_at.map_or(Duration::ZERO, |at| at.saturating_duration_since(Instant::now()));
+        let is_due = !is_listening(core) && left.is_zero();
+        // openraft would wait for its next tick, while the leases of all nodes run out.
+        if let Some(leader) = silent_leader.filter(|_| is_due && !was_due)
+            && rank_after(core, leader).is_some()
+            && let Ok(true) = when_free(core, leader, MARGIN).await
+        {
+            tracing::info!(%leader, "the leader does not respond: this node starts an election");
+        }
+        was_due = is_due;
+        core.raft().runtime_config().elect(is_due);
+        let heartbeat = core.settings.heartbeat();
+        let pause = if left.is_zero() {
+            heartbeat
+        } else {
+            left.min(heartbeat)
+        };
+        tokio::time::sleep(pause).await;
+    }
+}
+
+/// From when this voter may stand unless it hears of a leader, and the leader for which it waits over an open link.
+async fn due(core: &Core) -> (Option<Instant>, Option<NodeId>) {
+    let free_at = core.network.voice.free_at().await;
+    let Some((leader, _)) = core.leader_now().filter(|(leader, _)| *leader != core.own) else {
+        return (free_at, None);
+    };
+    let is_linked = core.network.transport.is_open_since(leader, Instant::now());
+    let heard_at = core.reach.lock().heard_at().filter(|_| is_linked);
+    let tolerated_until = heard_at.map(|at| at + core.settings.silence_tolerated());
+    let turn = APART * rank_after(core, leader).unwrap_or(IN_HASTE_MAX);
+    let due_at = free_at.map(|at| at + MARGIN).max(tolerated_until);
+    (due_at.map(|at| at + turn), heard_at.map(|_| leader))
+}
+
+/// Stands for election after a restart if this node led before, and whenever the link to the leader has ended.
+async fn after_lost_links(core: &Core) {
     let mut lost = core.lost_leader.subscribe();
     if core.led_before.swap(false, Ordering::Relaxed)
         && let Err(error) = when_free(core, core.own, MARGIN).await
@@ -35,7 +109,7 @@ pub(super) async fn run(core: &Core) {
         let Some(leader) = *lost.borrow_and_update() else {
             continue;
         };
-        let Some(rank) = rank_after(core, leader) else {
+        let Some(rank) = rank_after(core, leader).filter(|_| !is_listening(core)) else {
             continue;
         };
         for _ in 0..LAST_WORDS_MAX {
@@ -71,11 +145,6 @@ fn may_stand_after(core: &Core, leader: NodeId) -> bool {
     core.leader_now().is_none_or(|(known, _)| known == leader)
 }
 
-/// How much later than free this voter stands, so that voters which lost the leader at the same time do not split the votes.
-pub(super) fn later(core: &Core, leader: NodeId) -> Duration {
-    MARGIN + APART * rank_after(core, leader).unwrap_or(IN_HASTE_MAX)
-}
-
 fn follows(core: &Core, leader: NodeId) -> bool {
     core.leader_now().is_some_and(|(known, _)| known == leader)
 }
@@ -93,4 +162,17 @@ fn rank_after(core: &Core, leader: NodeId) -> Option<u32> {
     others.sort_unstable();
     let rank = others.iter().position(|voter| *voter == core.own)?;
     u32::try_from(rank).ok().filter(|rank| *rank < IN_HASTE_MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_listens_only_after_a_long_stall() {
+        let (mut stalls, start) = (OwnStalls::default(), Instant::now());
+        let mut listens_at = |s| stalls.is_listening(Duration::from_secs(4), start + Duration::from_secs(s));
+        let listens = [0, 3, 8, 10, 11].map(&mut listens_at);
+        assert_eq!(listens, [false, false, true, true, false]);
+    }
 }

@@ -82,6 +82,9 @@ entry:
                 version: text
               5 Remove:
                 id: text
+              6 Keep:
+                id: text
+                keys: list of text
     2 Membership:
       configs: list of list of u128
       nodes:

@@ -96,6 +96,9 @@ question:
                       version: text
                     5 Remove:
                       id: text
+                    6 Keep:
+                      id: text
+                      keys: list of text
           2 Membership:
             configs: list of list of u128
             nodes:
@@ -225,6 +228,9 @@ question:
               version: text
             5 Remove:
               id: text
+            6 Keep:
+              id: text
+              keys: list of text
     within_ms: u64
   5 ReadIndex:
     within_ms: u64

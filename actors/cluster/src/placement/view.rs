@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use troupe_protocol::cluster::{Address, Epoch, Membership};
+use troupe_protocol::cluster::{Address, ClusterFormat, Epoch, KeptProcesses, Membership};
 use troupe_protocol::id::NodeId;
 
 /// Where a placed actor is to be asked.
@@ -31,6 +31,8 @@ pub enum Nowhere {
 pub(crate) struct Owners {
     pub epoch: Epoch,
     pub up: Vec<NodeId>,
+    kept: KeptProcesses,
+    format: ClusterFormat,
 }
 
 impl Owners {
@@ -38,6 +40,8 @@ impl Owners {
         Self {
             epoch: membership.epoch,
             up: membership.eligible().map(|member| member.id).collect(),
+            kept: membership.kept.clone(),
+            format: membership.format(),
         }
     }
 
@@ -45,7 +49,7 @@ impl Owners {
         match self.up.as_slice() {
             [] => None,
             [only] => Some(*only),
-            up => address.owner_among(up),
+            up => address.owner_in(up, &self.kept, self.format),
         }
     }
 }
@@ -85,6 +89,13 @@ impl View {
         };
         let owned_at = |owners: &Arc<Owners>| owners.owner(address) == Some(self.node_id);
         oldest.epoch <= self.cleared && earlier.iter().all(owned_at)
+    }
+
+    /// The format of the cluster at the current epoch.
+    pub fn format(&self) -> ClusterFormat {
+        self.owners
+            .last()
+            .map_or(ClusterFormat::V1, |owners| owners.format)
     }
 
     pub fn epoch(&self) -> Epoch {

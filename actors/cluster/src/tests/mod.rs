@@ -244,7 +244,7 @@ async fn a_join_string_can_be_reused_only_by_its_node_and_only_until_its_removal
     let hasty = Applicant {
         timing: Some(ClusterTiming {
             lease_ms: 1,
-            election_timeout_ms: 1,
+            ..ClusterTiming::default()
         }),
         ..applicant(2, "beta")
     };

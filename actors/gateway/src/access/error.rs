@@ -7,7 +7,7 @@ use troupe_protocol::access::{KeyId, RuleId};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::time::Timestamp;
 
-use super::state::{KEY_NAME_CHARS_MAX, KEYS_MAX};
+use super::state::KEY_NAME_CHARS_MAX;
 use troupe_runtime::AskError;
 use troupe_runtime::store::{StoreError, WriteError};
 
@@ -39,8 +39,20 @@ pub enum AccessError {
     #[error("{0}")]
     OwnKey(String),
     /// No room for another.
-    #[error("the limit of {KEYS_MAX} keys is reached; revoke unused keys with `troupe key revoke KEY`")]
-    Full,
+    #[error(
+        "the limit of {max} {entries} is reached; remove unused {entries}, or raise capacity.{entries}_max"
+    )]
+    Full {
+        /// `users`, `groups` or `keys`.
+        entries: &'static str,
+        max: usize,
+    },
+    /// No session ends to make room for another.
+    #[error(
+        "{whose} has reached the limit of {max} signed-in browsers; sign out in another browser, or ask the operator to raise \
+         capacity.browser_sessions_max"
+    )]
+    SessionsFull { whose: &'static str, max: usize },
     #[error("key {id} does not exist; see `troupe key list`")]
     NotFound { id: KeyId },
     /// A new secret would be invalid, too.
@@ -95,13 +107,9 @@ pub enum AccessError {
     /// The definition of a rule or group is invalid.
     #[error("{0}")]
     Rule(String),
-    /// No room for another user, group or rule.
+    /// No room for another rule.
     #[error("the limit of {max} {entries} is reached; remove unused {entries} first")]
-    DirectoryFull {
-        /// Such as `groups`.
-        entries: &'static str,
-        max: usize,
-    },
+    DirectoryFull { entries: &'static str, max: usize },
     /// Only a key can open a session.
     #[error("this request requires an API key, but the caller `{name}` has none. Sign in with an API key")]
     NoKey { name: String },
@@ -160,7 +168,8 @@ impl Coded for AccessError {
         match self {
             Self::Name { .. } => Code::InvalidName,
             Self::Exists { .. } => Code::KeyExists,
-            Self::Full => Code::RecordTooLarge,
+            Self::Full { .. } => Code::RecordTooLarge,
+            Self::SessionsFull { .. } => Code::TooManyRequests,
             Self::NotFound { .. } => Code::KeyNotFound,
             Self::LastAdmin { .. } => Code::LastAdminKey,
             Self::LoginCode => Code::LoginCodeInvalid,

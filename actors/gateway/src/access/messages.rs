@@ -128,6 +128,11 @@ impl AccessHandle {
         self.view.load().authenticate_session(presented, now())
     }
 
+    /// How many users, groups, keys and sessions there are.
+    pub fn counts(&self) -> super::AccessCounts {
+        self.view.load().counts()
+    }
+
     /// The current policy: who may call what.
     pub fn policy(&self) -> &PolicyHandle {
         &self.policy

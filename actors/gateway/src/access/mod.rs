@@ -19,6 +19,7 @@ use arc_swap::ArcSwap;
 use secrecy::SecretString;
 use serde_json::json;
 use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 
@@ -50,9 +51,9 @@ pub use first_start::{FirstStart, prepare, prepare_joined};
 pub use messages::{AccessHandle, AccessMessage};
 pub use restored::{RenamedKey, keys_of_other_nodes, removal_of_node_keys, rename_duplicates};
 pub use session::{SESSION_AGE_MAX, SESSION_IDLE_MAX};
-pub use state::{KEYS_MAX, LOGIN_CODE_TTL, LOGIN_CODES_MAX, SESSIONS_MAX};
+pub use state::{LOGIN_CODE_TTL, LOGIN_CODES_MAX};
 pub use storage::TREES;
-pub use view::AccessView;
+pub use view::{AccessCounts, AccessView};
 
 use session::SessionOwner;
 use state::{AccessState, Expired};
@@ -80,8 +81,10 @@ pub fn actor(
     system: &System,
     path: ActorPath,
     store: &Store,
+    capacity: Capacity,
 ) -> Result<(AccessHandle, ChildSpec), AccessError> {
-    let kept = AccessTrees::open(store)?;
+    let mut kept = AccessTrees::open(store)?;
+    kept.capacity = capacity;
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     // Published before the actor starts, so that keys work while the node starts.
     let mut first = kept.read()?;
@@ -174,9 +177,9 @@ impl Actor for Access {
     fn snapshot(&self) -> serde_json::Value {
         json!({
             "keys": self.state.keys_len(),
-            "keys_max": KEYS_MAX,
+            "keys_max": self.kept.capacity.keys_max,
             "sessions": self.state.sessions_len(),
-            "sessions_max": SESSIONS_MAX,
+            "sessions_max": self.kept.capacity.browser_sessions_max,
             "login_codes": self.state.login_codes_len(),
         })
     }
@@ -290,12 +293,12 @@ impl Access {
         principal: &Principal,
         token: &Token,
     ) -> Result<(), AccessError> {
-        let (session, evicted) = self.state.new_session(principal, token, now())?;
+        let (session, outdated) = self.state.new_session(principal, token, now())?;
         if let SessionOwner::Key { key_id } = session.owner {
             self.require_key(batch, key_id)?;
         }
         self.kept.put_session(batch, &session)?;
-        for hash in evicted {
+        for hash in outdated {
             self.kept.remove_session(batch, hash);
         }
         Ok(())

@@ -46,10 +46,6 @@ impl SessionOwner {
         matches!(self, Self::Key { key_id } if *key_id == id)
     }
 
-    pub fn is_of_key(&self) -> bool {
-        matches!(self, Self::Key { .. })
-    }
-
     /// The account, if the owner is one.
     pub fn account(&self) -> Option<&Principal> {
         match self {

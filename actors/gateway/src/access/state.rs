@@ -20,12 +20,6 @@ use super::token::{Token, TokenHash};
 use super::view::{AccessView, ShownKey, ShownSession};
 use crate::policy::{KeyFacts, PolicyRecords};
 
-/// The most keys.
-pub const KEYS_MAX: usize = 10_000;
-/// The most browser sessions of keys. Beyond this, the key with the most sessions loses the one that was unused the longest.
-pub const SESSIONS_MAX: usize = 1_000;
-/// The most browser sessions of accounts and invited users, likewise.
-pub const ACCOUNT_SESSIONS_MAX: usize = 10_000;
 /// The most unused login codes. Beyond this, the oldest is removed.
 pub const LOGIN_CODES_MAX: usize = 64;
 /// How long a login code can be used.
@@ -297,8 +291,9 @@ impl AccessState {
                 name: new.name.clone(),
             });
         }
-        if self.keys.len() >= KEYS_MAX {
-            return Err(AccessError::Full);
+        let (entries, max) = ("keys", self.directory.capacity.keys_max);
+        if self.keys.len() >= max {
+            return Err(AccessError::Full { entries, max });
         }
         let user = new.user.as_ref().map(|name| self.directory.user_named(name));
         let user = user.transpose()?.map(|user| user.id);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use troupe_protocol::access::{KeyId, Role, RuleCaller, User};
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::cluster::NodeName;
 
 use super::AccessError;
@@ -62,6 +63,8 @@ pub(super) struct AccessTrees {
     codes: ReplicatedTree<LoginCodeRecord>,
     usage: TypedTree<Timestamp>,
     pub directory: DirectoryTrees,
+    /// For the states that are read.
+    pub capacity: Capacity,
 }
 
 impl AccessTrees {
@@ -74,6 +77,7 @@ impl AccessTrees {
             codes: store.replicated(CODES_TREE, SCHEMA),
             usage: store.tree(USAGE_TREE, SCHEMA)?,
             directory: DirectoryTrees::open(store),
+            capacity: Capacity::DEFAULT,
         })
     }
 
@@ -97,6 +101,7 @@ impl AccessTrees {
             state.take_code(record?.1);
         }
         *state.directory_mut() = self.directory.read()?;
+        state.directory_mut().capacity = self.capacity;
         Ok(state)
     }
 

@@ -20,7 +20,7 @@ async fn started(folder: &Path) -> (AccessHandle, Option<FirstStart>, Root, Syst
     let store = Store::open(folder).unwrap();
     let first = prepare(&store).await.unwrap();
     let system = System::new(SystemConfig::default());
-    let (handle, spec) = actor(&system, ActorPath::new("node/access"), &store).unwrap();
+    let (handle, spec) = actor(&system, ActorPath::new("node/access"), &store, Capacity::DEFAULT).unwrap();
     let root = testkit::start(&system, vec![spec]).await.unwrap();
     (handle, first, root, system)
 }
@@ -184,7 +184,8 @@ impl TwoNodes {
         let mut nodes = Vec::new();
         for store in &stores {
             let system = System::new(SystemConfig::default());
-            let (access, spec) = actor(&system, ActorPath::new("node/access"), store).unwrap();
+            let (access, spec) =
+                actor(&system, ActorPath::new("node/access"), store, Capacity::DEFAULT).unwrap();
             nodes.push((access, testkit::start(&system, vec![spec]).await.unwrap()));
         }
         Self {
@@ -256,7 +257,7 @@ async fn a_restored_key_is_shown_and_revoked_under_its_new_name() {
     let store = Store::open(folder.path()).unwrap();
     prepare(&store).await.unwrap();
     let system = System::new(SystemConfig::default());
-    let (access, spec) = actor(&system, ActorPath::new("node/access"), &store).unwrap();
+    let (access, spec) = actor(&system, ActorPath::new("node/access"), &store, Capacity::DEFAULT).unwrap();
     let root = testkit::start(&system, vec![spec]).await.unwrap();
     let key = restore_key(&store, "admin").await;
     access.refresh().await;

@@ -29,6 +29,17 @@ pub struct AccessView {
     pub(super) standings: HashMap<UserId, Standing>,
     /// Of the keys that have one.
     pub(super) sponsors: HashMap<KeyId, UserId>,
+    users: usize,
+    groups: usize,
+}
+
+/// What counts towards the limits of `[capacity]`.
+#[derive(Debug, Clone, Copy)]
+pub struct AccessCounts {
+    pub users: usize,
+    pub groups: usize,
+    pub keys: usize,
+    pub sessions: usize,
 }
 
 /// A key as the next view shows it.
@@ -123,6 +134,17 @@ impl AccessView {
             by_old_secret: rotated.collect(),
             keys,
             sessions: sessions.map(session).collect(),
+            users: directory.users.len(),
+            groups: directory.groups.len(),
+        }
+    }
+
+    pub(super) fn counts(&self) -> AccessCounts {
+        AccessCounts {
+            users: self.users,
+            groups: self.groups,
+            keys: self.keys.len(),
+            sessions: self.sessions.len(),
         }
     }
 

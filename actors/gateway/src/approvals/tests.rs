@@ -55,7 +55,14 @@ impl Bed {
         let settings = AuditSettings { events_max: 1_000 };
         let (audit, _) = audit::actor(&system, ActorPath::new("node/audit"), &store, settings).unwrap();
         let vault_key = VaultKey::open(&store, KeySource::File).await.unwrap();
-        let (vault, _) = vault::actor(&system, ActorPath::new("node/vault"), &store, vault_key).unwrap();
+        let (vault, _) = vault::actor(
+            &system,
+            ActorPath::new("node/vault"),
+            &store,
+            vault_key,
+            usize::MAX,
+        )
+        .unwrap();
         let path = ActorPath::new("node/guards");
         let (guards, _) = guards::actor(&system, path, &store, alone(), vault, policy.clone()).unwrap();
         let approvals = ApprovalsHandle::new(&store, alone(), policy.clone(), audit, guards);

@@ -84,6 +84,15 @@ impl Identity {
         Self::Session(digest(session))
     }
 
+    /// What stands for one principal or session in addresses, which appear in errors and traces.
+    pub fn digest(&self) -> Option<String> {
+        match self {
+            Self::Everybody => None,
+            Self::Principal(principal) => Some(digest(principal)),
+            Self::Session(digest) => Some(digest.clone()),
+        }
+    }
+
     pub fn is_shared(&self) -> bool {
         *self == Self::Everybody
     }

@@ -7,6 +7,7 @@ use std::sync::{Arc, LazyLock};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::server::Transport;
 
 use super::oauth::Bearer;
 use super::orphans::OrphanGuard;
@@ -154,8 +155,10 @@ pub struct UpstreamSettings {
     pub backoff_ms_max: u64,
     /// Time for which lists are cached if the server does not announce changes, in milliseconds.
     pub list_age_ms_max: u64,
-    /// Maximum number of connections to one server for single principals or sessions.
-    pub connections_per_server_max: usize,
+    /// Maximum number of connections from this node to one server for single principals or sessions, if it is set.
+    pub connections_per_server_max: Option<usize>,
+    /// How long a process stays on this node at least after its former node has returned, in milliseconds.
+    pub move_back_after_ms: u64,
     /// Time without calls after which a dedicated connection is closed, in milliseconds.
     pub connection_idle_ms_max: u64,
     /// Resource limits for each process of a server.
@@ -164,6 +167,19 @@ pub struct UpstreamSettings {
     pub orphan_guard: Option<Arc<OrphanGuard>>,
     /// The installations of packages on this node.
     pub installations: Arc<Installations>,
+}
+
+impl UpstreamSettings {
+    /// Maximum number of connections from this node to a server for single principals or sessions. A process costs far more than a
+    /// connection over the network.
+    pub(super) fn connections_max(&self, transport: &Transport) -> usize {
+        let default = if super::placed::is_process(transport) {
+            64
+        } else {
+            4_096
+        };
+        self.connections_per_server_max.unwrap_or(default)
+    }
 }
 
 impl Default for UpstreamSettings {
@@ -179,7 +195,8 @@ impl Default for UpstreamSettings {
             restart_wait_ms_max: 15_000,
             backoff_ms_max: 30_000,
             list_age_ms_max: 300_000,
-            connections_per_server_max: 64,
+            connections_per_server_max: None,
+            move_back_after_ms: 300_000,
             connection_idle_ms_max: 600_000,
             process_limits: ProcessLimits::default(),
             orphan_guard: None,

@@ -118,7 +118,11 @@ impl UpstreamsHandle {
             settings: Arc::new(settings),
             servers,
             logins: Logins::new(Arc::clone(&secrets)),
-            bearers: Arc::new(Bearers::new(Arc::clone(&secrets), cluster.clone())),
+            bearers: Arc::new(Bearers::new(
+                Arc::clone(&secrets),
+                cluster.clone(),
+                Identity::Everybody,
+            )),
             secrets,
             supervisor: supervisor.handle(),
             events: broadcast::Sender::new(EVENTS_MAX),
@@ -422,7 +426,11 @@ impl UpstreamsHandle {
     pub(crate) fn locate(&self, name: &ServerName) -> Option<ActorLocation> {
         let connection_pool = &self.connection_pool;
         let is_placed = connection_pool.is_placed(name);
-        is_placed.then(|| connection_pool.cluster.locate(&placed::address_of(name)))
+        is_placed.then(|| {
+            connection_pool
+                .cluster
+                .locate(&placed::address_of(name, &Identity::Everybody))
+        })
     }
 
     /// The calls in flight to all servers, oldest first.

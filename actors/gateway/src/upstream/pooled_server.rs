@@ -13,6 +13,7 @@ use arc_swap::ArcSwapOption;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
+use troupe_protocol::cluster::Address;
 use troupe_protocol::mcp::{Era, LogLevel};
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::time::Timestamp;
@@ -81,6 +82,8 @@ pub(super) struct PooledServer {
     pub name: ServerName,
     /// Whose connection this is. A legacy server learns their capabilities from the handshake.
     pub connection_key: ConnectionKey,
+    /// Decides which node holds the connection, if the server is placed.
+    pub address: Address,
     /// Whether each person and program has a personal account at the server.
     pub is_personal: bool,
     /// The personal account that the connection uses.
@@ -149,6 +152,7 @@ impl PooledServer {
         let is_personal = connection_pool.is_personal(&name);
         let account = AccountKey::of_connection(&connection_key.identity, &name).filter(|_| is_personal);
         Self {
+            address: placed::address_of(&name, &connection_key.identity),
             is_personal,
             account,
             gate: OpaqueArc::from(Arc::clone(&connection_pool.gate)),
@@ -267,11 +271,15 @@ impl PooledServer {
     /// Whether this node may run the server.
     pub fn may_run(&self) -> bool {
         !self.is_placed()
-            || (!self.is_moving()
-                && matches!(
-                    self.cluster.locate(&placed::address_of(&self.name)),
-                    ActorLocation::Here(_)
-                ))
+            || (!self.is_moving() && matches!(self.cluster.locate(&self.address), ActorLocation::Here(_)))
+    }
+
+    /// Whether the connection is open, or about to be.
+    pub fn is_started(&self) -> bool {
+        matches!(
+            *self.state.borrow(),
+            ConnectionState::Connecting | ConnectionState::Ready(_)
+        )
     }
 
     /// Suspends or resumes the process. Returns whether that was possible.
@@ -408,7 +416,7 @@ impl PooledServer {
         self.made.elapsed().saturating_sub(last_used)
     }
 
-    /// Whether one of these open sessions has used the connection. The server may keep state for it.
+    /// Whether one of these open sessions has used the connection. The server may keep state for it. Forgets all other users.
     pub fn is_used_by(&self, open_sessions: &HashSet<CallerId>) -> bool {
         self.users.any_of(open_sessions)
     }

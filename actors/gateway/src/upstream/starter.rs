@@ -14,7 +14,7 @@ use troupe_cluster::{ActorLocation, Nowhere};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, OpaqueArc, StartChildError};
 
 use super::actor::UpstreamActor;
-use super::connection_key::ConnectionKey;
+use super::connection_key::{ConnectionKey, Identity};
 use super::connection_pool::UpstreamConnectionPool;
 use super::error::UpstreamError;
 use super::messages::{StarterMessage, UpstreamEvent, UpstreamMessage};
@@ -75,8 +75,16 @@ impl Starter {
     }
 
     /// Checks that this node may run a server with this transport.
-    fn check_owner(&self, name: &ServerName, transport: &Transport) -> Result<(), UpstreamError> {
-        let location = self.connection_pool.cluster.locate(&placed::address_of(name));
+    fn check_owner(
+        &self,
+        name: &ServerName,
+        identity: &Identity,
+        transport: &Transport,
+    ) -> Result<(), UpstreamError> {
+        let location = self
+            .connection_pool
+            .cluster
+            .locate(&placed::address_of(name, identity));
         let is_placed = placed::is_process(transport) || self.connection_pool.is_personal(name);
         if !is_placed || matches!(location, ActorLocation::Here(_)) {
             return Ok(());
@@ -93,12 +101,13 @@ impl Starter {
         &self,
         name: &ServerName,
         connection_key: &ConnectionKey,
+        transport: &Transport,
         ctx: &Context<Self>,
     ) -> Result<(), UpstreamError> {
         let is_shared = connection_key.identity.is_shared();
         let connections_max = match is_shared {
             true => DEDICATED_OF_SERVER_MAX,
-            false => self.connection_pool.settings.connections_per_server_max,
+            false => self.connection_pool.settings.connections_max(transport),
         };
         let mut dedicated = self.dedicated_to(name);
         dedicated.retain(|other| other.connection_key.identity.is_shared() == is_shared);
@@ -141,7 +150,7 @@ impl Starter {
             return Ok(pooled_server);
         }
         let transport = self.registered(&name)?;
-        self.check_owner(&name, &transport)?;
+        self.check_owner(&name, &connection_key.identity, &transport)?;
         if let Some(returned) = self.connection_pool.finishing.take_back(&name, &connection_key)
             && returned.is_personal == self.connection_pool.is_personal(&name)
         {
@@ -150,7 +159,7 @@ impl Starter {
             return Ok(returned);
         }
         if !connection_key.is_shared() {
-            self.make_room(&name, &connection_key, ctx)?;
+            self.make_room(&name, &connection_key, &transport, ctx)?;
         }
         let connection_pool = &self.connection_pool;
         let path = connection_pool
@@ -206,7 +215,8 @@ impl Starter {
             if self.connection_pool.pooled_server(&name).is_some() || !self.connection_pool.is_placed(&name) {
                 continue;
             }
-            match self.connection_pool.cluster.locate(&placed::address_of(&name)) {
+            let address = placed::address_of(&name, &Identity::Everybody);
+            match self.connection_pool.cluster.locate(&address) {
                 ActorLocation::Here(_) => match self.ensure(name.clone(), ConnectionKey::SHARED, ctx).await {
                     Ok(pooled_server) => {
                         self.connection_pool.remote_statuses.forget(&name);
@@ -234,39 +244,54 @@ impl Starter {
         if !self.connection_pool.is_placed(name) {
             self.connection_pool.forget_remote(name);
         }
-        let Some(pooled_server) = self.connection_pool.pooled_server(name) else {
-            return;
-        };
-        let is_as_before = pooled_server.is_personal == self.connection_pool.is_personal(name);
-        let registered = self.registered(name).and_then(|transport| match is_as_before {
-            true => Ok(transport),
-            // The next call creates connections for other accounts.
-            false => Err(UpstreamError::Stopped(name.clone())),
-        });
-        match registered.and_then(|transport| self.check_owner(name, &transport).map(|()| transport)) {
-            Ok(transport) => {
-                for pooled_server in std::iter::once(pooled_server).chain(self.dedicated_to(name)) {
-                    self.update(&pooled_server, &transport);
+        let mut connections = self.dedicated_to(name);
+        connections.extend(self.connection_pool.pooled_server(name));
+        let (mut ended, mut reason) = (Vec::new(), String::new());
+        for pooled_server in &connections {
+            match self.transport_of(pooled_server) {
+                Ok(transport) => self.update(pooled_server, &transport),
+                Err(why) => {
+                    reason = why.to_string();
+                    ended.push(pooled_server);
                 }
             }
-            Err(why) => {
-                self.connection_pool.update_shared(|shared| {
-                    shared.remove(name);
-                });
-                self.connection_pool.announced_list_changes.forget(name);
-                let dedicated = self.dedicated_to(name);
-                self.connection_pool.update_dedicated(|kept| {
-                    kept.retain(|(of, _), _| of != name);
-                });
-                // At the same time, because the handover waits for all of them to end.
-                let all = dedicated.iter().chain(std::iter::once(&pooled_server));
-                join_all(all.map(|pooled_server| stop(&self.connection_pool, pooled_server))).await;
-                let _ = self.connection_pool.events.send(UpstreamEvent::Down {
-                    server: name.clone(),
-                    reason: why.to_string(),
-                });
-            }
         }
+        if ended.is_empty() {
+            return;
+        }
+        let stays =
+            |pooled_server: &Arc<PooledServer>| !ended.iter().any(|gone| Arc::ptr_eq(gone, pooled_server));
+        self.connection_pool
+            .update_shared(|shared| shared.retain(|_, pooled_server| stays(pooled_server)));
+        self.connection_pool
+            .update_dedicated(|dedicated| dedicated.retain(|_, pooled_server| stays(pooled_server)));
+        // At the same time, because the handover waits for all of them to end.
+        join_all(
+            ended
+                .iter()
+                .map(|pooled_server| stop(&self.connection_pool, pooled_server)),
+        )
+        .await;
+        if ended.len() == connections.len() {
+            self.connection_pool.announced_list_changes.forget(name);
+            let server = name.clone();
+            let _ = self
+                .connection_pool
+                .events
+                .send(UpstreamEvent::Down { server, reason });
+        }
+    }
+
+    /// The transport that a connection has to use now, or why the connection has to end.
+    fn transport_of(&self, pooled_server: &PooledServer) -> Result<Transport, UpstreamError> {
+        let name = &pooled_server.name;
+        let transport = self.registered(name)?;
+        if pooled_server.is_personal != self.connection_pool.is_personal(name) {
+            // The next call creates connections for other accounts.
+            return Err(UpstreamError::Stopped(name.clone()));
+        }
+        self.check_owner(name, &pooled_server.connection_key.identity, &transport)?;
+        Ok(transport)
     }
 
     /// Updates one connection to the server's entry, which has this transport.
@@ -324,6 +349,10 @@ impl Starter {
         for pooled_server in dedicated.values().filter(is_unused) {
             self.stop_dedicated(pooled_server, ctx);
         }
+        // A shared process stays, but forgets the users whose sessions have ended.
+        for pooled_server in self.connection_pool.shared.load().values() {
+            pooled_server.is_used_by(&open_sessions);
+        }
         let check_every = (idle_max / 2).min(IDLE_CHECK_EVERY_MAX);
         ctx.send_after(check_every, StarterMessage::EndIdle);
     }
@@ -350,13 +379,9 @@ impl Starter {
     }
 
     async fn follow_all(&self) {
-        let names: BTreeSet<ServerName> = {
-            let (shared, remotes) = (
-                self.connection_pool.shared.load(),
-                self.connection_pool.remotes.load(),
-            );
-            shared.keys().chain(remotes.keys()).cloned().collect()
-        };
+        let all = self.connection_pool.all();
+        let mut names: BTreeSet<ServerName> = all.iter().map(|server| server.name.clone()).collect();
+        names.extend(self.connection_pool.remotes.load().keys().cloned());
         for name in names {
             self.follow(&name).await;
         }
@@ -407,6 +432,10 @@ impl Actor for Starter {
             async move { placed::share_logs(&connection_pool).await },
         );
         let connection_pool = self.connection_pool.clone();
+        ctx.spawn_untraced("keep processes", async move {
+            placed::keep_processes(&connection_pool).await
+        });
+        let connection_pool = self.connection_pool.clone();
         ctx.spawn("keep subscriptions", watch::keep_watches(connection_pool));
         self.follow_all().await;
         self.end_idle(ctx);
@@ -416,11 +445,6 @@ impl Actor for Starter {
     async fn handle(&mut self, message: StarterMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
         match message {
             StarterMessage::Ensure(name, connection_key, reply) => {
-                if !connection_key.is_shared() && self.connection_pool.is_personal(&name) {
-                    // The shared connection follows the server's entry for all others. If it cannot be created,
-                    // neither can this one.
-                    let _ = self.ensure(name.clone(), ConnectionKey::SHARED, ctx).await;
-                }
                 reply.send(self.ensure(name, connection_key, ctx).await);
             }
             StarterMessage::EndIdle => self.end_idle(ctx),

@@ -345,7 +345,9 @@ async fn make(
     let made = &mut *made;
     subscriptions.has_changed.store(false, Ordering::Release);
     if connection_pool.is_placed(name)
-        && let ActorLocation::At(node, _) = connection_pool.cluster.locate(&placed::address_of(name))
+        && let ActorLocation::At(node, _) = connection_pool
+            .cluster
+            .locate(&placed::address_of(name, &key.identity))
     {
         subscriptions.wants.lock().of_nodes.clear();
         made.begin_at(Where::Node(node));

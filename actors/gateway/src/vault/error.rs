@@ -6,7 +6,7 @@ use thiserror::Error;
 use troupe_protocol::access::{SecretName, TemplateError};
 use troupe_protocol::error::{Code, Coded};
 
-use super::{SECRET_BYTES_MAX, SECRETS_MAX};
+use super::SECRET_BYTES_MAX;
 use crate::secret_sources::SourceError;
 use troupe_runtime::AskError;
 use troupe_runtime::store::{StoreError, WriteError};
@@ -37,10 +37,10 @@ pub enum VaultError {
     Changed { name: SecretName },
     /// No room for another.
     #[error(
-        "the limit of {SECRETS_MAX} secrets is reached; remove unused secrets with `troupe secret remove \
-         NAME`"
+        "the limit of {secrets_max} secrets is reached; remove unused secrets with `troupe secret remove \
+         NAME`, or raise capacity.secrets_max"
     )]
-    Full,
+    Full { secrets_max: usize },
     /// There are sealed secrets and no key file.
     #[error(
         "the vault's key file {} is missing, so the secrets cannot be decrypted. Restore the file from a \
@@ -127,7 +127,7 @@ impl Coded for VaultError {
             Self::Template(TemplateError::Name { .. }) | Self::Outside { .. } => Code::InvalidName,
             Self::Source(error) => error.code(),
             Self::Template(_) => Code::InvalidSecretTemplate,
-            Self::TooLarge { .. } | Self::Full => Code::RecordTooLarge,
+            Self::TooLarge { .. } | Self::Full { .. } => Code::RecordTooLarge,
             Self::KeyMissing { .. }
             | Self::KeyWrong { .. }
             | Self::KeyUnreadable { .. }

@@ -264,6 +264,11 @@ impl VaultHandle {
         self.view.load().as_ref().clone()
     }
 
+    /// The number of stored secrets.
+    pub fn count(&self) -> usize {
+        self.view.load().len()
+    }
+
     /// Whether there is a secret with this name, or a source that may have it. Sends no request.
     pub fn contains(&self, name: &SecretName) -> bool {
         if name.source_reference().is_some() {

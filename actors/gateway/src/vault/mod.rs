@@ -50,8 +50,6 @@ use state::{Usage, VaultRecord, VaultState};
 
 /// The largest secret, in bytes.
 pub const SECRET_BYTES_MAX: usize = 32 * 1024;
-/// The most secrets, those of people's accounts at servers included.
-pub const SECRETS_MAX: usize = 50_000;
 
 const MAILBOX_MESSAGES_MAX: u32 = 1024;
 /// How often last use is written down, when there was any.
@@ -80,6 +78,7 @@ pub fn actor(
     path: ActorPath,
     store: &Store,
     key: VaultKey,
+    secrets_max: usize,
 ) -> Result<(VaultHandle, ChildSpec), VaultError> {
     let secrets = store.replicated::<VaultRecord>(VAULT_TREE, VAULT_SCHEMA);
     let usage = store.tree::<Usage>(USAGE_TREE, USAGE_SCHEMA)?;
@@ -95,6 +94,7 @@ pub fn actor(
         key: key.clone(),
         view: Arc::clone(&view),
         state: VaultState::default(),
+        secrets_max,
         writes_usage: false,
     };
     Ok((handle, ChildSpec::actor(mailbox, factory)))
@@ -119,6 +119,7 @@ struct Vault {
     key: VaultKey,
     view: Arc<ArcSwap<Vec<SecretInfo>>>,
     state: VaultState,
+    secrets_max: usize,
     /// Whether a timer to write the usage is under way.
     writes_usage: bool,
 }
@@ -217,7 +218,7 @@ impl Actor for Vault {
     fn snapshot(&self) -> serde_json::Value {
         json!({
             "secrets": self.state.len(),
-            "secrets_max": SECRETS_MAX,
+            "secrets_max": self.secrets_max,
             "key": self.key.describe(),
             "resolved": self.state.resolved(),
             "missed": self.state.missed(),
@@ -267,7 +268,7 @@ impl Vault {
     /// The sealed secret, to be written.
     fn seal(&self, name: SecretName, value: &SecretString) -> Result<RecordBatch, VaultError> {
         let clear = value.expose_secret();
-        self.state.refuse_put(&name, clear.len())?;
+        self.state.refuse_put(&name, clear.len(), self.secrets_max)?;
         let sealed = cipher::seal(self.key.master(), name.as_str(), clear.as_bytes())?;
         let secret = self
             .state

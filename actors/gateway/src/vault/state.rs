@@ -9,7 +9,7 @@ use troupe_protocol::time::Timestamp;
 use zeroize::Zeroizing;
 
 use super::cipher::{self, Derivation, MasterKey, Sealed};
-use super::{SECRET_BYTES_MAX, SECRETS_MAX, VaultError};
+use super::{SECRET_BYTES_MAX, VaultError};
 
 /// Users of a secret that are remembered.
 const USERS_MAX: usize = 5;
@@ -92,7 +92,12 @@ impl VaultState {
     }
 
     /// Whether a put must be refused.
-    pub(super) fn refuse_put(&self, name: &SecretName, bytes: usize) -> Result<(), VaultError> {
+    pub(super) fn refuse_put(
+        &self,
+        name: &SecretName,
+        bytes: usize,
+        secrets_max: usize,
+    ) -> Result<(), VaultError> {
         if name.source_reference().is_some() {
             return Err(VaultError::Outside { name: name.clone() });
         }
@@ -102,8 +107,8 @@ impl VaultState {
                 bytes,
             });
         }
-        if self.secrets.len() >= SECRETS_MAX && !self.contains(name) {
-            return Err(VaultError::Full);
+        if self.secrets.len() >= secrets_max && !self.contains(name) {
+            return Err(VaultError::Full { secrets_max });
         }
         Ok(())
     }
@@ -341,12 +346,12 @@ mod tests {
     fn limits_are_kept() {
         let (state, _) = with(&[]);
         assert!(matches!(
-            state.refuse_put(&name("a"), SECRET_BYTES_MAX + 1),
+            state.refuse_put(&name("a"), SECRET_BYTES_MAX + 1, 9),
             Err(VaultError::TooLarge { .. })
         ));
-        assert!(state.refuse_put(&name("a"), SECRET_BYTES_MAX).is_ok());
+        assert!(state.refuse_put(&name("a"), SECRET_BYTES_MAX, 9).is_ok());
         assert!(matches!(
-            state.refuse_put(&name("corp:a"), 1),
+            state.refuse_put(&name("corp:a"), 1, 9),
             Err(VaultError::Outside { .. })
         ));
     }

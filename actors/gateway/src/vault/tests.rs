@@ -21,7 +21,7 @@ async fn started(folder: &Path, source: KeySource) -> Result<(VaultHandle, Root,
     let store = Store::open(folder)?;
     let key = VaultKey::open(&store, source).await?;
     let system = System::new(SystemConfig::default());
-    let (handle, spec) = actor(&system, ActorPath::new("node/vault"), &store, key)?;
+    let (handle, spec) = actor(&system, ActorPath::new("node/vault"), &store, key, usize::MAX)?;
     let root = testkit::start(&system, vec![spec]).await.unwrap();
     Ok((handle, root, system))
 }
@@ -295,7 +295,7 @@ async fn secrets_are_replicated() {
     for store in &stores {
         let system = System::new(SystemConfig::default());
         let key = VaultKey::open(store, source()).await.unwrap();
-        let (vault, spec) = actor(&system, ActorPath::new("node/vault"), store, key).unwrap();
+        let (vault, spec) = actor(&system, ActorPath::new("node/vault"), store, key, usize::MAX).unwrap();
         nodes.push((vault, testkit::start(&system, vec![spec]).await.unwrap()));
     }
     let (here, there) = (&nodes[0].0, &nodes[1].0);

@@ -50,6 +50,11 @@ impl<V: Serialize + DeserializeOwned> Codec<V> {
         }
     }
 
+    /// For copies of the records in another tree.
+    pub(super) fn in_tree(self, tree: &'static str) -> Self {
+        Self { tree, ..self }
+    }
+
     pub(super) fn tree(&self) -> &'static str {
         self.tree
     }

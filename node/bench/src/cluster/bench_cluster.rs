@@ -11,7 +11,7 @@ use troupe_testbed::{node::clean_command, process::cpu_time};
 
 use crate::{
     BenchError, failed,
-    node::{BenchNode, NodeSetup},
+    node::{BenchNode, NodeSetup, READY_TIMEOUT},
     program,
 };
 
@@ -34,16 +34,25 @@ impl BenchCluster {
             nodes: Vec::new(),
             folder,
         };
-        for number in 0..nodes {
-            let mut setup = NodeSetup::new(&cluster.folder, &format!("bench-{number}"))?;
-            if let Some(first) = cluster.nodes.first().and_then(Option::as_ref) {
+        cluster.grow(nodes, READY_TIMEOUT).await?;
+        Ok(cluster)
+    }
+
+    /// Adds nodes until there are so many, and waits until all are up.
+    pub async fn grow(&mut self, nodes: usize, ready_within: Duration) -> Result<(), BenchError> {
+        for number in self.nodes.len()..nodes {
+            let mut setup = NodeSetup::new(&self.folder, &format!("bench-{number}"))?;
+            setup.ready_within = ready_within;
+            // A killed node gets its servers back before it is killed again.
+            let move_back = ("TROUPE_UPSTREAM_MOVE_BACK_AFTER_MS".to_owned(), "0".to_owned());
+            setup.command.environment.push(move_back);
+            if let Some(first) = self.nodes.first().and_then(Option::as_ref) {
                 setup.key = Some(first.key.clone());
                 setup.command.join = Some(invite(first).await?);
             }
-            cluster.nodes.push(Some(BenchNode::start(setup).await?));
+            self.nodes.push(Some(BenchNode::start(setup).await?));
         }
-        cluster.settle().await?;
-        Ok(cluster)
+        self.settle().await
     }
 
     /// The running nodes with their numbers.

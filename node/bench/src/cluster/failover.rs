@@ -13,6 +13,7 @@ use futures::future::select_all;
 use reqwest::Method;
 use serde::Serialize;
 use serde_json::{Value, json};
+use troupe_cluster::Timing;
 use troupe_protocol::mcp::Era;
 use troupe_testbed::process::parent;
 
@@ -32,10 +33,13 @@ const PLACED_SERVERS: usize = 12;
 const WRITTEN_SERVER: &str = "written";
 /// Between two attempts: the resolution of the measurement.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
-const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Servers move back to a restarted node when they are idle.
+const MOVED_BACK_WITHIN: Duration = Duration::from_secs(2);
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
-/// Limit of the 99th percentile.
-const P99_MS_MAX: f64 = 2_000.0;
+/// Limits of the 99th percentiles. A server starts only after the lease of its node, which outlasts the tolerated stall.
+const WRITE_MS_MAX: f64 = 1_000.0;
+const ANSWER_MS_MAX: f64 = Timing::DEFAULT.stall_tolerance_ms as f64 + 1_000.0;
 
 #[derive(Debug, Serialize)]
 pub struct FailoverReport {
@@ -81,6 +85,7 @@ async fn kills(
     let (mut writes, mut answers) = (Vec::new(), Vec::new());
     for kill in 1..=kills {
         cluster.settle().await?;
+        tokio::time::sleep(MOVED_BACK_WITHIN).await;
         let victim = cluster.leader().await?;
         let server = server_of(cluster, victim).await?;
         let (killed, setup) = cluster.kill(victim).await?;
@@ -213,14 +218,18 @@ impl FailoverReport {
 
     /// Limits of both recovery times.
     pub fn limits(&self) -> Vec<Limit> {
-        let limit = |to: &str, times: &LatencyStatistics| {
+        let limit = |to: &str, times: &LatencyStatistics, ms_max| {
             let measured = if times.count > 0 { times.p99_ms } else { f64::NAN };
             let what = format!("kill of the leader to {to}: p99 of {}", times.count);
-            Limit::at_most(what, measured, P99_MS_MAX, "ms")
+            Limit::at_most(what, measured, ms_max, "ms")
         };
         vec![
-            limit("the next acknowledged write", &self.write),
-            limit("the next answer of a server that the leader ran", &self.answer),
+            limit("the next acknowledged write", &self.write, WRITE_MS_MAX),
+            limit(
+                "the next answer of a server that the leader ran",
+                &self.answer,
+                ANSWER_MS_MAX,
+            ),
         ]
     }
 }

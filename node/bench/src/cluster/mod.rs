@@ -13,7 +13,7 @@
 //! - [`idle`]: memory, CPU time and traffic of idle nodes; [`socket_traffic`]: traffic of each node
 //! - [`latency`]: percentiles of recovery and write times
 
-mod bench_cluster;
+pub(crate) mod bench_cluster;
 mod failover;
 mod idle;
 mod latency;

@@ -95,7 +95,7 @@ async fn list_conversations(
     let search = query.search.filter(|search| !search.trim().is_empty());
     let conversations = match search {
         None => {
-            let listed = state.conversations.list(&caller.principal).into_iter();
+            let listed = state.conversations.list(&caller.principal)?.into_iter();
             listed.map(FoundConversation::from).collect()
         }
         Some(search) => {

@@ -5,7 +5,6 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use axum::{Json, extract::State};
 use troupe_actors::{
     backup::LastBackup,
-    cluster::Timing,
     pipeline::speech::language::Spoken,
     runtime::warnings::{of_offline_servers, warnings},
 };
@@ -22,7 +21,12 @@ use super::{
     builtin,
     cluster::{counts_of, warnings_of},
 };
-use crate::{EdgeState, disk::DiskSpace, tls::CertificateStore};
+use crate::{
+    EdgeState,
+    capacity::{self, Usage},
+    disk::DiskSpace,
+    tls::CertificateStore,
+};
 
 /// Warning for a node that serves plain HTTP on a network.
 pub const UNENCRYPTED: &str = "clients send keys and receive answers without encryption; set \
@@ -66,6 +70,7 @@ pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
     warnings.extend(of_offline_servers(&registry.offline(&health)));
     warnings.extend(backup_warning(&state.backups.last()));
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
+    warnings.extend(capacity::usage(state).into_iter().filter_map(Usage::warning));
     warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));
     warnings.extend(state.lasting_keys_warning());
     warnings.extend(state.language_model.warnings());
@@ -109,15 +114,16 @@ fn distance_warning(state: &EdgeState, cluster: &ClusterStatus) -> Option<Warnin
     let distances = members.filter_map(|member| Some((state.cluster.distance(member.id)?, &member.name)));
     let (distance, name) = distances.max()?;
     let round_trip_ms = distance.as_millis() as u64;
-    let round_trip_ms_max = state.config.cluster.timing().round_trip_ms_max();
+    let timing = state.config.cluster.timing();
+    let (round_trip_ms_max, advised) = (timing.round_trip_ms_max(), timing.for_round_trip(round_trip_ms));
     (round_trip_ms > round_trip_ms_max).then(|| Warning {
         code: Warning::DISTANT_NODE.to_owned(),
         severity: Severity::Warning,
         text: format!(
             "a round trip to node {name} takes {round_trip_ms} ms, but the timings of the cluster allow \
              {round_trip_ms_max} ms, so elections and leases may fail. Stop all nodes, and set \
-             cluster.stall_tolerance_ms to {} on each",
-            Timing::tolerance_ms_for(round_trip_ms)
+             cluster.election_timeout_ms to {} and cluster.stall_tolerance_ms to {} on each",
+            advised.election_timeout_ms, advised.stall_tolerance_ms
         ),
         subject: String::new(),
     })

@@ -74,6 +74,7 @@ pub async fn gather(state: &EdgeState) -> Vec<MetricFamily> {
     let status = api::status_within(state, &cluster);
     node(&mut figures, state, &status);
     storage::add(&mut figures, state, &status);
+    capacity(&mut figures, state);
     servers(&mut figures, state);
     calls::add(&mut figures, &state.upstreams.gate().meter().figures());
     endpoints(&mut figures, state);
@@ -84,6 +85,26 @@ pub async fn gather(state: &EdgeState) -> Vec<MetricFamily> {
     actors::add(&mut figures, &directory.reports(), &directory.totals());
     process::add(&mut figures, state.started.elapsed());
     figures.0
+}
+
+fn capacity(figures: &mut Figures, state: &EdgeState) {
+    let usage = crate::capacity::usage(state);
+    let used = figures.family(
+        MetricKind::Gauge,
+        "troupe_capacity_used",
+        "What the cluster stores of each limited resource",
+    );
+    for usage in &usage {
+        used.add(label("resource", usage.resource), usage.used as u64);
+    }
+    let limit = figures.family(
+        MetricKind::Gauge,
+        "troupe_capacity_limit",
+        "The limit of each resource on this node",
+    );
+    for usage in &usage {
+        limit.add(label("resource", usage.resource), usage.limit as u64);
+    }
 }
 
 fn node(figures: &mut Figures, state: &EdgeState, status: &NodeStatus) {

@@ -25,11 +25,7 @@ pub const NAMES: [&str; 3] = ["alpha", "beta", "gamma"];
 /// Long enough to see the cluster without a node.
 pub const RESTART_AFTER: Duration = Duration::from_secs(30);
 
-/// With the default timings, a busy laptop would look like a failed node.
 const SETTINGS: &str = r#"
-[cluster]
-stall_tolerance_ms = 2000
-
 [call_records]
 arguments = "full"
 "#;

@@ -5,6 +5,7 @@
 //! State is **owned** by the conversation's actor, which rebuilds it from here.
 
 pub(super) mod contents;
+mod index;
 pub mod record;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +17,7 @@ use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{ConversationId, TurnId};
 
 use contents::{Contents, PreparedContent};
+use index::ConversationIndex;
 use record::{ConversationRecord, LastSaved, Owner, Unfinished};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
@@ -44,30 +46,27 @@ pub struct ConversationTrees {
     steps: ReplicatedTree<FlowEvent>,
     unfinished: ReplicatedTree<Unfinished>,
     pub(super) contents: Contents,
+    pub(super) index: ConversationIndex,
 }
 
 impl ConversationTrees {
-    pub fn open(store: &Store) -> Self {
-        Self {
+    /// Blocks while it builds the index, if that is missing.
+    pub fn open(store: &Store) -> Result<Self, StoreError> {
+        let conversations = store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION);
+        Ok(Self {
             store: store.clone(),
             contents: Contents::open(store),
-            conversations: store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION),
+            index: ConversationIndex::open(&conversations)?,
+            conversations,
             steps: store.replicated(STEPS_TREE, SCHEMA_VERSION),
             unfinished: store.replicated(UNFINISHED_TREE, SCHEMA_VERSION),
             last_saved: store.replicated(LAST_SAVED_TREE, SCHEMA_VERSION),
-        }
+        })
     }
 
     /// Which conversations change from now on, by their keys.
     pub fn follow(&self) -> TreeFeed {
         self.store.follow(&[CONVERSATIONS_TREE])
-    }
-
-    pub fn conversations(&self) -> Result<Vec<ConversationRecord>, StoreError> {
-        self.conversations
-            .scan_prefix("")
-            .map(|entry| Ok(entry?.1))
-            .collect()
     }
 
     pub fn conversation(&self, id: ConversationId) -> Result<Option<ConversationRecord>, StoreError> {
@@ -356,7 +355,7 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn a_change_does_not_restore_a_deleted_conversation() {
         let folder = tempfile::tempdir().unwrap();
-        let trees = ConversationTrees::open(&Store::open(folder.path()).unwrap());
+        let trees = ConversationTrees::open(&Store::open(folder.path()).unwrap()).unwrap();
         let id = ConversationId::from_ulid(ulid::Ulid(1));
         let at = Timestamp::from_unix_ms(0);
         let summary = ConversationSummary {

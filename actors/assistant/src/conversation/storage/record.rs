@@ -13,7 +13,7 @@ use troupe_protocol::time::Timestamp;
 const ANSWERS_MAX: usize = 16;
 
 /// The owner of a conversation: an account or a key, otherwise a name.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Owner(String);
 
@@ -59,12 +59,16 @@ pub struct ConversationRecord {
 /// What a conversation is kept for: this decides how long it stays, and how many its owner may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ConversationKind {
-    /// A chat in the owner's list. It stays until the owner deletes it.
+    /// A chat in the owner's list. It stays until the owner deletes it, or its retention ends.
     Saved,
     /// Opened by a single question (`POST /api/v1/ask`); a follow-up names its id.
     SingleQuestion,
     /// Opened through the OpenAI API; a follow-up is recognised by the messages before it.
     ByThread,
+}
+
+impl ConversationKind {
+    pub const ALL: [Self; 3] = [Self::Saved, Self::SingleQuestion, Self::ByThread];
 }
 
 impl ConversationRecord {

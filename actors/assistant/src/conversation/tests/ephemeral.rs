@@ -44,7 +44,7 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
     stream.keep_as(key.clone()).await.unwrap();
     let id = stream.conversation_id();
     drop(stream);
-    assert_eq!(conversations.list(&ada()), [], "it is in no list");
+    assert_eq!(conversations.list(&ada()).unwrap(), [], "it is in no list");
 
     let eve = Principal {
         name: "eve".to_owned(),
@@ -82,10 +82,14 @@ async fn an_ephemeral_conversation_is_found_by_its_messages_and_expires() {
     heard(again).await;
 
     let soon = Timestamp::from(jiff::Timestamp::now());
-    conversations.sweep(soon).await;
+    conversations
+        .sweep(record::ConversationKind::ByThread, soon)
+        .await;
     assert_eq!(conversations.get(id, &ada()).await.unwrap().history.len(), 3);
     let later = Timestamp::from_unix_ms(soon.unix_ms() + 3_700_000);
-    conversations.sweep(later).await;
+    conversations
+        .sweep(record::ConversationKind::ByThread, later)
+        .await;
     let gone = conversations.get(id, &ada()).await.unwrap_err();
     assert_eq!(gone.code(), Code::ConversationNotFound);
 }

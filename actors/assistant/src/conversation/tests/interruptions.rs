@@ -113,5 +113,5 @@ async fn an_interrupted_turn_continues_after_a_restart() {
     assert_eq!(last_turn(&second, id).await.answer, "half past nine");
     let history = second.conversations.get(id, &ada()).await.unwrap().history;
     assert_eq!(history.len(), 1);
-    assert_eq!(second.conversations.list(&ada()).len(), 1);
+    assert_eq!(second.conversations.list(&ada()).unwrap().len(), 1);
 }

@@ -79,6 +79,7 @@ async fn a_conversation_runs_on_its_owner_and_is_reachable_from_every_node() {
     let listed = || {
         second
             .list(&ada())
+            .unwrap()
             .iter()
             .any(|summary| summary.id == id && summary.title == "Clocks")
     };
@@ -162,7 +163,7 @@ async fn a_turn_continued_by_another_node_shows_its_result() {
     };
     node.conversations.say(id, question, &ada()).await.unwrap();
     script.called.notified().await;
-    let trees = storage::ConversationTrees::open(&store);
+    let trees = storage::ConversationTrees::open(&store).unwrap();
     let steps = trees.steps(id).unwrap();
     let answered = FlowStep::AnswerReady {
         status: TurnStatus::Answered,

@@ -63,7 +63,7 @@ async fn a_question_replaces_a_turn_and_those_after_it() {
         history.into_iter().map(|turn| turn.question).collect::<Vec<_>>()
     };
     assert_eq!(questions().await, ["what time is it in Tokyo?", "and in Berlin?"]);
-    assert_eq!(conversations.list(&ada())[0].turns, 2);
+    assert_eq!(conversations.list(&ada()).unwrap()[0].turns, 2);
     let trees = &conversations.shared.trees;
     let kept = |turn: TurnId| trees.steps(id).unwrap().iter().any(|step| step.turn_id == turn);
     eventually(PATIENCE, || !kept(asked[1]) && !kept(asked[2]))

@@ -1,5 +1,7 @@
 //! How many conversations an owner may save, and what single questions leave behind.
 
+use std::time::Duration;
+
 use futures::FutureExt;
 use futures::future::join_all;
 
@@ -33,6 +35,7 @@ async fn single_questions_leave_saved_conversations_alone() {
     }
     let listed: Vec<_> = conversations
         .list(&ada())
+        .unwrap()
         .iter()
         .map(|summary| summary.id)
         .collect();
@@ -52,11 +55,20 @@ async fn single_questions_leave_saved_conversations_alone() {
     );
     conversations.delete(second.id, &ada).await.unwrap();
     assert!(pin(asked[0]).await.unwrap().pinned);
-    assert_eq!(conversations.list(&ada)[0].id, asked[0], "it is saved now");
+    assert_eq!(
+        conversations.list(&ada).unwrap()[0].id,
+        asked[0],
+        "it is saved now"
+    );
 
     let tomorrow = now().unix_ms() + 25 * 3_600 * 1_000;
-    conversations.sweep(Timestamp::from_unix_ms(tomorrow)).await;
-    assert_eq!(conversations.list(&ada).len(), 2);
+    conversations
+        .sweep(
+            record::ConversationKind::SingleQuestion,
+            Timestamp::from_unix_ms(tomorrow),
+        )
+        .await;
+    assert_eq!(conversations.list(&ada).unwrap().len(), 2);
     assert!(conversations.get(asked[1], &ada).await.is_err());
     let is_asleep = || conversations.shared.awake_count() <= 2;
     eventually(PATIENCE, is_asleep).await.unwrap();
@@ -79,8 +91,8 @@ async fn the_limit_holds_for_requests_at_the_same_time_on_several_nodes() {
     for refused in opened.into_iter().filter_map(Result::err) {
         assert_eq!(refused.code(), Code::TooManyConversations, "{refused}");
     }
-    let trees = ConversationTrees::open(&store);
-    assert_eq!(trees.conversations().unwrap().len(), 7);
+    let trees = ConversationTrees::open(&store).unwrap();
+    assert_eq!(trees.index.of_kind(record::ConversationKind::Saved).count(), 7);
 }
 
 /// Release 0.1 kept up to 1,000 of each owner, and more under load.
@@ -99,7 +111,7 @@ async fn more_conversations_than_allowed_are_all_kept() {
         .ask(QUESTION, None, &ada(), soon())
         .await
         .unwrap();
-    assert_eq!(node.conversations.list(&ada()).len(), 5);
+    assert_eq!(node.conversations.list(&ada()).unwrap().len(), 5);
 }
 
 #[tokio::test]
@@ -112,7 +124,7 @@ async fn a_conversation_is_listed_with_its_title_while_it_answers() {
         text: QUESTION.to_owned(),
     };
     node.conversations.say(id, question, &ada()).await.unwrap();
-    let listed = node.conversations.list(&ada()).remove(0);
+    let listed = node.conversations.list(&ada()).unwrap().remove(0);
     assert_eq!((listed.title.as_str(), listed.turns), (QUESTION, 1));
 }
 
@@ -139,7 +151,7 @@ async fn the_last_step_and_the_summary_are_one_write() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_summary_that_was_not_written_is_repaired_at_start() {
     let (_folder, store) = store();
-    let trees = ConversationTrees::open(&store);
+    let trees = ConversationTrees::open(&store).unwrap();
     let id = ConversationId::from_ulid(ulid::Ulid(7));
     let at = Timestamp::from_unix_ms(1_000);
     let summary =
@@ -174,7 +186,35 @@ async fn a_summary_that_was_not_written_is_repaired_at_start() {
     trees.put_steps(0, &steps, begun, |_| ()).await.unwrap();
 
     let node = node(&store, &scripted(Vec::new())).await;
-    let listed = || node.conversations.list(&ada()).remove(0);
+    let listed = || node.conversations.list(&ada()).unwrap().remove(0);
     eventually(PATIENCE, || listed().turns == 1).await.unwrap();
     assert_eq!((listed().title.as_str(), listed().updated_at), (QUESTION, at));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn saved_conversations_are_deleted_only_after_a_retention_that_is_set() {
+    const DAY: Duration = Duration::from_hours(24);
+    for (retention, days, stays) in [
+        (None, 9_999, true),
+        (Some(DAY * 30), 29, true),
+        (Some(DAY * 30), 31, false),
+    ] {
+        let (_folder, store) = store();
+        let settings = ConversationSettings {
+            retention,
+            ..ConversationSettings::default()
+        };
+        let node = node_with(&store, &scripted(Vec::new()), alone(), settings).await;
+        node.conversations.open(&ada()).await.unwrap();
+        let later = Timestamp::from(jiff::Timestamp::now() + DAY * days);
+        node.conversations
+            .sweep(record::ConversationKind::Saved, later)
+            .await;
+        let listed = node.conversations.list(&ada()).unwrap();
+        assert_eq!(
+            listed.len(),
+            usize::from(stays),
+            "{retention:?} after {days} days"
+        );
+    }
 }

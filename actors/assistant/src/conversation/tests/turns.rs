@@ -47,7 +47,7 @@ async fn a_question_is_answered_streamed_and_stored() {
     assert_eq!(second.turn.answer, "half past one");
     assert_eq!(script.calls.lock()[1].1["timezone"], "Europe/Paris");
 
-    let summary = node.conversations.list(&ada()).pop().unwrap();
+    let summary = node.conversations.list(&ada()).unwrap().pop().unwrap();
     assert_eq!(
         (summary.title.as_str(), summary.turns),
         ("what time is it in Tokyo?", 2)
@@ -64,7 +64,7 @@ async fn other_users_cannot_access_a_conversation() {
         name: "bob".to_owned(),
         ..ada()
     };
-    assert!(node.conversations.list(&bob).is_empty());
+    assert!(node.conversations.list(&bob).unwrap().is_empty());
     let refused = node.conversations.get(id, &bob).await.unwrap_err();
     assert_eq!(refused.code(), Code::ConversationNotFound);
     assert!(node.conversations.subscribe(id, &bob).is_err());
@@ -95,7 +95,7 @@ async fn other_users_cannot_access_a_conversation() {
             .is_err()
     );
     node.conversations.delete(id, &ada()).await.unwrap();
-    assert!(node.conversations.list(&ada()).is_empty());
+    assert!(node.conversations.list(&ada()).unwrap().is_empty());
     assert!(node.conversations.get(id, &ada()).await.is_err());
 }
 

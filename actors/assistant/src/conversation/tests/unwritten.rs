@@ -91,7 +91,7 @@ async fn an_abandoned_turn_is_not_resumed_later() {
         .ask(QUESTION, Some(id), &ada(), soon())
         .await
         .unwrap();
-    let trees = ConversationTrees::open(&store);
+    let trees = ConversationTrees::open(&store).unwrap();
     let read = ConversationState::rebuild(trees.steps(id).unwrap());
     let turns: Vec<TurnStatus> = read.turns().map(|turn| turn.status).collect();
     assert_eq!(
@@ -131,7 +131,7 @@ async fn an_expired_turn_ends_without_calls() {
         scope: Scope::All,
         instructions: None,
     };
-    let trees = ConversationTrees::open(&store);
+    let trees = ConversationTrees::open(&store).unwrap();
     trees.put_steps(0, &[event], Some(&begun), |_| ()).await.unwrap();
     let turn = node
         .conversations

@@ -158,7 +158,7 @@ async fn nodes_with_different_lease_times_refuse_the_link_with_a_reason() {
     let with = |lease_ms| LinkSettings {
         timing: Some(ClusterTiming {
             lease_ms,
-            election_timeout_ms: 300,
+            ..ClusterTiming::default()
         }),
         ..unhurried()
     };

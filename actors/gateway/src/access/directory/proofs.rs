@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{Account, Role, User, UserId, UserKind};
 use troupe_protocol::time::Timestamp;
 
-use super::state::{Directory, USERS_MAX};
+use super::state::Directory;
 
 /// A proof that changes nothing else is stored at most this often, because each write involves all nodes.
 const RENEWED_AFTER_MAX: Duration = Duration::from_secs(3_600);
@@ -144,7 +144,7 @@ impl Directory {
 
     /// A new user for an account; `None` if there is no room.
     fn user_of_account(&self, id: UserId, statement: Statement<'_>, now: Timestamp) -> Option<User> {
-        if self.users.len() >= USERS_MAX {
+        if self.users.len() >= self.capacity.users_max {
             return None;
         }
         let name = statement.name.strip_prefix("oauth:").unwrap_or(statement.name);

@@ -8,6 +8,7 @@ use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser, RuleCaller,
     RuleEffect, RuleId, User, UserId, UserPatch,
 };
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
@@ -16,10 +17,6 @@ use crate::access::AccessError;
 use crate::access::state::check_name;
 use crate::access::token::TokenHash;
 
-/// The most users.
-pub const USERS_MAX: usize = 10_000;
-/// The most groups.
-pub const GROUPS_MAX: usize = 1_000;
 /// The most access rules.
 pub const RULES_MAX: usize = 2_000;
 /// How long an invitation can be used.
@@ -55,6 +52,8 @@ pub(in crate::access) struct Directory {
     pub groups: BTreeMap<String, Group>,
     pub invitations: HashMap<TokenHash, InvitationRecord>,
     pub default: AccessDefault,
+    /// The settings of this node.
+    pub capacity: Capacity,
     /// By the own users of the accounts.
     pub proofs: HashMap<UserId, ProofRecord>,
 }
@@ -153,10 +152,10 @@ impl Directory {
                 name: new.name.clone(),
             });
         }
-        if self.users.len() >= USERS_MAX {
-            return Err(AccessError::DirectoryFull {
+        if self.users.len() >= self.capacity.users_max {
+            return Err(AccessError::Full {
                 entries: "users",
-                max: USERS_MAX,
+                max: self.capacity.users_max,
             });
         }
         self.check_groups(&new.groups)?;
@@ -192,10 +191,10 @@ impl Directory {
         let claims = new.claims.as_ref().or(known.map(|group| &group.claims));
         let claims = claims.cloned().unwrap_or_default();
         check_names("claims", &claims)?;
-        if known.is_none() && self.groups.len() >= GROUPS_MAX {
-            return Err(AccessError::DirectoryFull {
+        if known.is_none() && self.groups.len() >= self.capacity.groups_max {
+            return Err(AccessError::Full {
                 entries: "groups",
-                max: GROUPS_MAX,
+                max: self.capacity.groups_max,
             });
         }
         Ok(Group {

@@ -1,15 +1,9 @@
 //! Sessions: opening, ending and expiry. Pure.
 
-use std::cmp::Reverse;
-use std::collections::HashMap;
-
 use troupe_protocol::access::{Principal, UserId};
 use troupe_protocol::time::Timestamp;
 
-use super::{
-    ACCOUNT_SESSIONS_MAX, AccessState, Expired, FreshUsage, SESSION_WRITE_AFTER_MS, SESSIONS_MAX,
-    principal_of_user,
-};
+use super::{AccessState, Expired, FreshUsage, SESSION_WRITE_AFTER_MS, principal_of_user};
 use crate::access::AccessError;
 use crate::access::session::{SessionOwner, SessionRecord};
 use crate::access::token::{Token, TokenHash};
@@ -25,7 +19,7 @@ impl AccessState {
         self.sessions.remove(&hash);
     }
 
-    /// The record of a new session, and the sessions that end to make room.
+    /// The record of a new session, and the sessions of the same account that end because its role has changed.
     pub(in crate::access) fn new_session(
         &self,
         principal: &Principal,
@@ -33,28 +27,19 @@ impl AccessState {
         now: Timestamp,
     ) -> Result<(SessionRecord, Vec<TokenHash>), AccessError> {
         let owner = self.owner_of(principal, now)?;
-        let mut held: HashMap<_, usize> = HashMap::new();
-        for session in self.sessions.values() {
-            *held.entry(session.owner.identity()).or_default() += 1;
+        let all = self.sessions.values();
+        let own = all.filter(|session| session.owner.identity() == owner.identity());
+        let (outdated, own): (Vec<_>, Vec<_>) = own.partition(|session| session.owner.is_outdated_by(&owner));
+        let all_max = self.directory.capacity.browser_sessions_max;
+        // A tenth, so that one owner cannot keep the others from signing in.
+        for (whose, count, max) in [
+            ("this user or key", own.len(), all_max / 10),
+            ("the cluster", self.sessions.len() - outdated.len(), all_max),
+        ] {
+            if count >= max {
+                return Err(AccessError::SessionsFull { whose, max });
+            }
         }
-        // Repeated sign-ins end sessions of the same owner, not those of others.
-        let is_like = |session: &&SessionRecord| session.owner.is_of_key() == owner.is_of_key();
-        let mut candidates: Vec<&SessionRecord> = self.sessions.values().filter(is_like).collect();
-        candidates.sort_by_key(|session| {
-            let count = held.get(&session.owner.identity()).copied();
-            (Reverse(count), session.last_seen_at, session.hash)
-        });
-        let sessions_max = match owner.is_of_key() {
-            true => SESSIONS_MAX,
-            false => ACCOUNT_SESSIONS_MAX,
-        };
-        let too_many = (candidates.len() + 1).saturating_sub(sessions_max);
-        let evicted = candidates
-            .iter()
-            .enumerate()
-            .filter(|(place, session)| *place < too_many || session.owner.is_outdated_by(&owner))
-            .map(|(_, session)| session.hash)
-            .collect();
         Ok((
             SessionRecord {
                 hash: token.hash(),
@@ -62,7 +47,7 @@ impl AccessState {
                 created_at: now,
                 last_seen_at: now,
             },
-            evicted,
+            outdated.iter().map(|session| session.hash).collect(),
         ))
     }
 

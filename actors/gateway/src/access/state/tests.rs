@@ -227,29 +227,22 @@ fn a_session_that_another_node_sees_used_stays() {
 }
 
 #[test]
-fn sessions_are_bounded_and_the_one_unused_the_longest_goes() {
+fn at_the_limit_a_sign_in_is_refused_and_no_session_ends() {
     let mut state = AccessState::default();
-    let (admin, _) = with_key(&mut state, "admin", Role::Admin);
-    let oldest = open(&mut state, &admin, at(0));
-    for n in 0..SESSIONS_MAX {
-        open(&mut state, &admin, at(1 + i64::try_from(n).unwrap()));
+    state.directory.capacity.browser_sessions_max = 20;
+    let refusal = |state: &AccessState, principal: &Principal| {
+        let refused = state.new_session(principal, &token(TokenKind::Session), at(1));
+        refused.map(drop).unwrap_err().to_string()
+    };
+    for number in 0..10 {
+        let (user, _) = with_key(&mut state, &format!("user-{number}"), Role::User);
+        open(&mut state, &user, at(0));
+        open(&mut state, &user, at(0));
+        assert!(refusal(&state, &user).starts_with("this user or key has reached the limit of 2 "));
     }
-    assert_eq!(state.sessions_len(), SESSIONS_MAX);
-    assert!(!state.close_session(oldest.hash()));
-}
-
-#[test]
-fn repeated_sign_ins_end_no_session_of_others() {
-    let mut state = AccessState::default();
-    let (admin, _) = with_key(&mut state, "admin", Role::Admin);
-    let (user, _) = with_key(&mut state, "user", Role::User);
-    let session = open(&mut state, &admin, at(0)).into_secret();
-    for n in 0..SESSIONS_MAX {
-        open(&mut state, &user, at(1 + n as i64));
-    }
-    assert_eq!(state.sessions_len(), SESSIONS_MAX);
-    let found = view(&state).authenticate_session(session.expose_secret(), at(2));
-    assert_eq!(found, Some(admin));
+    let (late, _) = with_key(&mut state, "late", Role::User);
+    assert!(refusal(&state, &late).starts_with("the cluster has reached the limit of 20 "));
+    assert_eq!(state.sessions_len(), 20);
 }
 
 #[test]

@@ -173,7 +173,7 @@ impl Bed {
             ActorPath::new("node/upstreams"),
             UpstreamSettings {
                 probe_timeout_ms: 60_000,
-                connections_per_server_max: 1,
+                connections_per_server_max: Some(1),
                 ..UpstreamSettings::default()
             },
             Arc::new(Fakes(registry.clone())),

@@ -288,7 +288,11 @@ impl UpstreamConnectionPool {
         if let Some(bearers) = known.get(account).and_then(Weak::upgrade) {
             return (secrets, bearers);
         }
-        let bearers = Arc::new(Bearers::new(Arc::clone(&secrets), self.cluster.clone()));
+        let bearers = Arc::new(Bearers::new(
+            Arc::clone(&secrets),
+            self.cluster.clone(),
+            account.identity(),
+        ));
         known.insert(account.clone(), Arc::downgrade(&bearers));
         (secrets, bearers)
     }

@@ -62,6 +62,11 @@ impl AccountKey {
         }
     }
 
+    /// The identity of the account's connections.
+    fn identity(&self) -> Identity {
+        Identity::Principal(self.owner.replace('.', ":"))
+    }
+
     /// The secret that holds the result of an OAuth login.
     ///
     /// Never with a valid server name.

@@ -7,12 +7,13 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use rmcp::transport::auth::AuthError;
 use secrecy::SecretString;
-use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::server::ServerName;
 
 use super::bearer::Bearer;
 use super::login::Login;
 use super::schedule::History;
+use crate::upstream::connection_key::Identity;
+use crate::upstream::placed::address_of;
 use crate::upstream::sources::{SecretFailure, SecretSource};
 use troupe_cluster::ClusterHandle;
 use troupe_runtime::Deadline;
@@ -65,9 +66,10 @@ struct TokenEntry {
 }
 
 impl Bearers {
-    pub fn new(secrets: Arc<dyn SecretSource>, cluster: ClusterHandle) -> Self {
+    /// The tokens of the connections with this identity.
+    pub fn new(secrets: Arc<dyn SecretSource>, cluster: ClusterHandle, identity: Identity) -> Self {
         let priority = move |server: &ServerName| {
-            let address = Address::new(EntityKind::Upstream, server.as_str());
+            let address = address_of(server, &identity);
             let turn = address.turn_of(cluster.node_id(), &cluster.membership());
             RenewalPriority {
                 turn: u32::try_from(turn).unwrap_or(u32::MAX),

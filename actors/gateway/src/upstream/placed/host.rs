@@ -1,7 +1,7 @@
 //! The owner's side: answers requests of other nodes, takes over servers that move to this node, and hands over those
 //! that leave it.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -22,8 +22,8 @@ use super::finishing::{end, may_finish};
 use super::interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
 use super::leaving::{finish_calls, moving_away};
 use super::news::TOPIC;
+use super::of_process;
 use super::question::{ANSWERS, Answer, Answered, Listed, Part, Question, Text, caller_of};
-use super::{address_of, of_process};
 use crate::policy::CallSource;
 use crate::upstream::connection_key::ConnectionKey;
 use crate::upstream::connection_pool::UpstreamConnectionPool;
@@ -101,7 +101,7 @@ impl EntityHost for UpstreamsHost {
         let (uploads, asked) = (Arc::clone(&self.uploads), Arc::clone(&self.asked));
         Box::pin(async move {
             let connection_pool = connection_pool.ok_or_else(ServiceError::stopping)?;
-            let server = ServerName::new(&key)
+            let server = ServerName::new(key.split_once('/').map_or(key.as_str(), |(server, _)| server))
                 .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
             let question = decode(&question)?;
             let host_state = HostState {
@@ -137,12 +137,10 @@ impl EntityHost for UpstreamsHost {
         let Some(connection_pool) = OpaqueArc::upgrade(&self.connection_pool) else {
             return 0;
         };
-        connection_pool
-            .shared
-            .load()
-            .values()
-            .filter(|pooled_server| pooled_server.is_placed())
-            .count()
+        let all = connection_pool.all();
+        let placed = all.iter().filter(|pooled_server| pooled_server.is_placed());
+        let addresses: HashSet<_> = placed.map(|pooled_server| &pooled_server.address).collect();
+        addresses.len()
     }
 }
 
@@ -335,7 +333,7 @@ async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &
     let all = connection_pool.all();
     let suspended = all.iter().filter(|pooled_server| pooled_server.is_suspended());
     for pooled_server in
-        suspended.filter(|pooled_server| owned(pooled_server.name.as_str()) && pooled_server.may_run())
+        suspended.filter(|pooled_server| owned(&pooled_server.address.key) && pooled_server.may_run())
     {
         pooled_server.suspend(false);
     }
@@ -345,10 +343,10 @@ async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &
 /// Suspends servers while their owner is unknown, and ends those that other nodes own.
 async fn release_foreign(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &Owned) {
     let is_foreign = |pooled_server: &PooledServer| {
-        if !pooled_server.is_placed() || owned(pooled_server.name.as_str()) {
+        if !pooled_server.is_placed() || owned(&pooled_server.address.key) {
             return false;
         }
-        match connection_pool.cluster.locate(&address_of(&pooled_server.name)) {
+        match connection_pool.cluster.locate(&pooled_server.address) {
             ActorLocation::Here(_) => false,
             ActorLocation::At(..) => true,
             ActorLocation::Nowhere(_) => !pooled_server.is_suspended() && !pooled_server.suspend(true),

@@ -6,14 +6,15 @@
 //! ([`Profile`](troupe_protocol::mcp::Profile)). If the server's entry says so, each principal or session has a
 //! process.
 //!
-//! Each server has an owner, the node that its address `upstream/NAME` belongs to. The owner holds the connections to
-//! the server. Every other node forwards calls to the owner over the link, byte for byte. Other servers reached over
+//! Each server has an owner, the node that its address `upstream/NAME` belongs to. The connection of one principal or session has
+//! an address of its own, `upstream/NAME/DIGEST`, so that all nodes share them. Every other node forwards calls to the owner over the link, byte for byte. Other servers reached over
 //! HTTP are not part of this module: each node has its own connections to them.
 //!
 //! # Layout
 //! - `server`: [`PlacedServer`], a server on any node: finds its owner, and follows it when it moves
 //! - `remote`: requests to a server on another node, and the state that the caller's node keeps
 //! - `host`: the owner's side: answers other nodes, and hands over servers that it no longer owns
+//! - `keeping`: a process stays on this node when its former node returns
 //! - `attempts`: how often a request is repeated while the owner changes, and after its loss
 //! - `leaving`: running calls finish before the node gives its servers away; `finishing`: calls that take longer
 //! - `question`: the messages between the two
@@ -29,6 +30,7 @@ mod attempts;
 mod finishing;
 mod host;
 mod interim_messages;
+mod keeping;
 mod leaving;
 mod news;
 mod question;
@@ -38,18 +40,22 @@ mod server;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::server::{ServerName, Transport};
 
-use super::connection_key::ConnectionKey;
+use super::connection_key::{ConnectionKey, Identity};
 
 pub(super) use finishing::FinishingServers;
 pub(super) use host::UpstreamsHost;
+pub(super) use keeping::keep_processes;
 pub(super) use leaving::Leaving;
 pub(super) use news::{RemoteStatuses, UpstreamNews, read_others, share_logs};
 pub(super) use remote::Remote;
 pub(super) use server::{PlacedServer, watch_remotely};
 
-/// The address of a server.
-pub(super) fn address_of(name: &ServerName) -> Address {
-    Address::new(EntityKind::Upstream, name.as_str())
+/// The address of the connections to a server that have this identity.
+pub(super) fn address_of(name: &ServerName, identity: &Identity) -> Address {
+    match identity.digest() {
+        None => Address::new(EntityKind::Upstream, name.as_str()),
+        Some(digest) => Address::new(EntityKind::Upstream, format!("{name}/{digest}")),
+    }
 }
 
 /// Whether a server with this transport is a process, of which the cluster runs one.

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use troupe_protocol::cluster::Address;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
@@ -82,7 +83,10 @@ impl Remote {
 
     /// Makes the owner connect if necessary; returns the server's information.
     pub(super) async fn ready(&self, deadline: Deadline) -> Result<Arc<UpstreamInfo>, RemoteCallError> {
-        let text = self.text(method::INITIALIZE, Question::Ready, deadline).await;
+        let address = self.address(&ConnectionKey::SHARED);
+        let text = self
+            .text(&address, method::INITIALIZE, Question::Ready, deadline)
+            .await;
         let text = text.map_err(|error| match error {
             // Only connecting takes this long.
             RemoteCallError::Final(UpstreamError::DeadlineExceeded { server, .. }) => {
@@ -111,7 +115,10 @@ impl Remote {
             connection_key: connection_key.clone(),
             client: connection_key.profile.to_capabilities(),
         };
-        let text = self.text(method::INITIALIZE, question, deadline).await?;
+        let address = self.address(connection_key);
+        let text = self
+            .text(&address, method::INITIALIZE, question, deadline)
+            .await?;
         let info: Arc<UpstreamInfo> =
             Arc::new(serde_json::from_str(&text).map_err(|error| self.garbled(&error))?);
         let mut infos = self.infos.lock();
@@ -176,9 +183,10 @@ impl Remote {
             .flatten();
         let params = with_token.as_deref().or(params);
         let request = question::request_id(options.caller());
+        let address = &self.address(connection_key);
         let question = Question::Request {
             method: method.to_owned(),
-            params: self.text_of(method, params, options.deadline).await?,
+            params: self.text_of(address, method, params, options.deadline).await?,
             principal: AsJson(options.principal.as_deref().cloned()),
             client: options.client.as_str().to_owned(),
             wants_notifications: options.progress.is_some() || needs_progress,
@@ -188,14 +196,17 @@ impl Remote {
         };
         let relay = CallRelay {
             remote: self,
-            node: self.owner(),
+            address,
+            node: self.owner(address),
             call,
             request,
             caller: options.caller(),
             notifications: options.progress.as_ref(),
             own_token: needs_token.then(|| call.to_string()),
         };
-        let (answer, text) = self.ask(method, question, Some(&relay), options.deadline).await?;
+        let (answer, text) = self
+            .ask(address, method, question, Some(&relay), options.deadline)
+            .await?;
         match answer {
             Answer::Result(_) => Ok(RawReply::Result(self.raw(text)?)),
             Answer::Error(_) => Ok(RawReply::Error(self.raw(text)?)),
@@ -203,9 +214,13 @@ impl Remote {
         }
     }
 
+    fn address(&self, connection_key: &ConnectionKey) -> Address {
+        address_of(&self.name, &connection_key.identity)
+    }
+
     /// The node that runs the server now.
-    fn owner(&self) -> Option<NodeId> {
-        match self.cluster.locate(&address_of(&self.name)) {
+    fn owner(&self, address: &Address) -> Option<NodeId> {
+        match self.cluster.locate(address) {
             ActorLocation::At(node, _) => Some(node),
             ActorLocation::Here(_) | ActorLocation::Nowhere(_) => None,
         }
@@ -218,13 +233,16 @@ impl Remote {
         connection_key: &ConnectionKey,
         deadline: Deadline,
     ) -> Result<(), RemoteCallError> {
-        let params = self.text_of(method, params, deadline).await?;
+        let address = &self.address(connection_key);
+        let params = self.text_of(address, method, params, deadline).await?;
         let question = Question::Notify {
             method: method.to_owned(),
             params,
             connection_key: connection_key.clone(),
         };
-        self.ask(method, question, None, deadline).await.map(|_| ())
+        self.ask(address, method, question, None, deadline)
+            .await
+            .map(|_| ())
     }
 
     /// The server's list for these clients, and whether it is for them only.
@@ -234,9 +252,14 @@ impl Remote {
         connection_key: &ConnectionKey,
         deadline: Deadline,
     ) -> Result<(Arc<Vec<Descriptor>>, bool), RemoteCallError> {
-        let connection_key = connection_key.clone();
+        let (address, connection_key) = (self.address(connection_key), connection_key.clone());
         let text = self
-            .text(kind.method(), Question::List { kind, connection_key }, deadline)
+            .text(
+                &address,
+                kind.method(),
+                Question::List { kind, connection_key },
+                deadline,
+            )
             .await?;
         let listed: Listed<'_> = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
         let items = listed.items.into_iter();
@@ -253,11 +276,13 @@ impl Remote {
     ) -> Result<Refused, RemoteCallError> {
         const WHAT: &str = method::RESOURCES_SUBSCRIBE;
         let uris = serde_json::value::to_raw_value(uris).map_err(|error| self.garbled(&error))?;
-        let Some(uris) = self.text_of(WHAT, Some(&uris), deadline).await? else {
+        let address = &self.address(connection_key);
+        let Some(uris) = self.text_of(address, WHAT, Some(&uris), deadline).await? else {
             return Ok(Refused::new());
         };
         let text = self
             .text(
+                address,
                 WHAT,
                 Question::Watch {
                     uris,
@@ -271,8 +296,9 @@ impl Remote {
 
     /// Informs the owner of a change of a session that may have its own process.
     pub async fn announce_session_change(&self, identity: Identity, news: SessionNews, deadline: Deadline) {
+        let address = address_of(&self.name, &identity);
         let question = Question::Session { identity, news };
-        let sent = self.ask("a change of a session", question, None, deadline);
+        let sent = self.ask(&address, "a change of a session", question, None, deadline);
         if let Err(trouble) = sent.await {
             let error = trouble.into_error();
             tracing::debug!(server = %self.name, %error, "cannot send session events to the node that runs the server");
@@ -281,11 +307,12 @@ impl Remote {
 
     async fn text(
         &self,
+        address: &Address,
         what: &str,
         question: Question,
         deadline: Deadline,
     ) -> Result<String, RemoteCallError> {
-        match self.ask(what, question, None, deadline).await? {
+        match self.ask(address, what, question, None, deadline).await? {
             (Answer::Text(_), text) => Ok(text),
             _ => Err(self.unexpected(what)),
         }
@@ -294,6 +321,7 @@ impl Remote {
     /// Asks the owner; returns the kind of the answer and its whole text.
     async fn ask(
         &self,
+        address: &Address,
         what: &str,
         question: Question,
         relay: Option<&CallRelay<'_>>,
@@ -303,7 +331,7 @@ impl Remote {
         let trouble = |error| self.trouble(what, began, error);
         let stream = self
             .cluster
-            .stream::<_, Part, Answered>(&address_of(&self.name), &question, deadline);
+            .stream::<_, Part, Answered>(address, &question, deadline);
         let mut stream = stream.map_err(trouble)?;
         let mut text = String::new();
         loop {
@@ -368,6 +396,7 @@ impl Remote {
     /// The parameters for a question. Long ones are sent before it, in pieces.
     async fn text_of(
         &self,
+        address: &Address,
         method: &str,
         params: Option<&RawValue>,
         deadline: Deadline,
@@ -383,7 +412,7 @@ impl Remote {
             let text = piece.to_owned();
             // Boxed: `ask` and this function call each other.
             let sending: BoxFuture<'_, _> =
-                Box::pin(self.ask(method, Question::Piece { upload, text }, None, deadline));
+                Box::pin(self.ask(address, method, Question::Piece { upload, text }, None, deadline));
             // Whatever the error, the request itself has not begun.
             sending.await.map_err(|trouble| match trouble {
                 RemoteCallError::Lost(error) => RemoteCallError::NotAsked(error),

@@ -19,7 +19,7 @@ use super::leaving::moving_away;
 use super::remote::RemoteCallError;
 use super::{address_of, of_process};
 use crate::policy::CallGate;
-use crate::upstream::connection_key::ConnectionKey;
+use crate::upstream::connection_key::{ConnectionKey, Identity};
 use crate::upstream::connection_pool::UpstreamConnectionPool;
 use crate::upstream::error::UpstreamError;
 use crate::upstream::messages::CallOptions;
@@ -58,7 +58,7 @@ impl PlacedServer {
     ) -> Result<Self, UpstreamError> {
         let mut attempts = Attempts::new(connection_pool, deadline);
         loop {
-            let outcome = match place_of(connection_pool, name) {
+            let outcome = match place_of(connection_pool, name, &Identity::Everybody) {
                 ServerLocation::Here => {
                     match local_server(connection_pool, name, &ConnectionKey::SHARED, deadline).await {
                         Ok(pooled_server) => {
@@ -353,7 +353,7 @@ impl PlacedServer {
     }
 
     fn place(&self) -> ServerLocation {
-        place_of(&self.connection_pool, &self.name)
+        place_of(&self.connection_pool, &self.name, &self.connection_key.identity)
     }
 }
 
@@ -378,7 +378,11 @@ pub(in crate::upstream) async fn watch_remotely(
     }
 }
 
-fn place_of(connection_pool: &UpstreamConnectionPool, name: &ServerName) -> ServerLocation {
+fn place_of(
+    connection_pool: &UpstreamConnectionPool,
+    name: &ServerName,
+    identity: &Identity,
+) -> ServerLocation {
     let no_owner = |code: Code, reason: &str| {
         ServerLocation::Nowhere(UpstreamError::NoOwner {
             server: name.clone(),
@@ -386,7 +390,7 @@ fn place_of(connection_pool: &UpstreamConnectionPool, name: &ServerName) -> Serv
             code,
         })
     };
-    match connection_pool.cluster.locate(&address_of(name)) {
+    match connection_pool.cluster.locate(&address_of(name, identity)) {
         ActorLocation::Here(_) => ServerLocation::Here,
         ActorLocation::At(node, _) => ServerLocation::At(node),
         ActorLocation::Nowhere(Nowhere::NoLease) => no_owner(
@@ -412,7 +416,7 @@ async fn info_for(
 ) -> Result<Arc<UpstreamInfo>, UpstreamError> {
     let mut attempts = Attempts::new(connection_pool, deadline);
     loop {
-        let outcome = match place_of(connection_pool, name) {
+        let outcome = match place_of(connection_pool, name, &connection_key.identity) {
             ServerLocation::Here => {
                 match local_server(connection_pool, name, connection_key, deadline).await {
                     Ok(pooled_server) => {

@@ -99,7 +99,10 @@ impl PooledServer {
             }),
             questions: options.questions,
         };
-        if let Some(caller) = outgoing.caller.filter(|_| !self.connection_key.is_shared()) {
+        if let Some(caller) = outgoing
+            .caller
+            .filter(|_| !self.connection_key.is_shared() || self.is_process())
+        {
             self.users.note(caller);
         }
         // Pinned and borrowed: a future passed by value is stored in both async frames.

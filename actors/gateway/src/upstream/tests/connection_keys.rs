@@ -242,7 +242,7 @@ async fn a_server_of_one_session_has_its_roots_before_the_first_call_and_after_e
 async fn the_longest_idle_process_is_replaced_and_busy_ones_stay() {
     let bed = Arc::new(
         Bed::with(UpstreamSettings {
-            connections_per_server_max: 2,
+            connections_per_server_max: Some(2),
             stop_timeout_ms: 10_000,
             ..UpstreamSettings::default()
         })

@@ -17,6 +17,7 @@ use troupe_protocol::record::TreeScope;
 
 use super::batch::{Conflict, LogIndex, RecordBatch, RecordChange, RecordGuard, RecordVersion};
 use super::feed::{AppliedChanges, FEED_BATCHES_MAX, RecordKey};
+use super::index::Indexer;
 use super::redo;
 use super::snapshot::Beheld;
 use crate::store::StoreError;
@@ -67,6 +68,8 @@ pub(in crate::store) struct ReplicatedCore {
 pub(super) struct Applied {
     /// Snapshots that are being read.
     pub(super) beheld: Vec<std::sync::Weak<Mutex<Beheld>>>,
+    /// By the names of their trees.
+    pub(super) indexers: HashMap<&'static str, Arc<Indexer>>,
 }
 
 impl ReplicatedCore {
@@ -158,6 +161,18 @@ impl ReplicatedCore {
         Ok(Some(opened.payload.to_vec()))
     }
 
+    /// Keeps the index of a tree up to date from now on, with this indexer unless the tree has one.
+    pub(super) fn index(&self, tree: &'static str, indexer: Indexer) -> Result<Arc<Indexer>, StoreError> {
+        let mut applied = self.applying.lock();
+        if let Some(known) = applied.indexers.get(tree) {
+            return Ok(Arc::clone(known));
+        }
+        indexer.build(self)?;
+        Ok(Arc::clone(
+            applied.indexers.entry(tree).or_insert(Arc::new(indexer)),
+        ))
+    }
+
     /// Applies a write without a log, on the commit thread.
     pub(in crate::store) fn write_direct(
         &self,
@@ -204,15 +219,16 @@ impl ReplicatedCore {
                 self.inspect(key, record);
             }
         }
-        let changes = changed.into_iter().map(|(key, record)| match record {
+        let mut changes = Vec::new();
+        for indexer in applied.indexers.values() {
+            changes.extend(indexer.changes(raw, &changed)?);
+        }
+        changes.extend(changed.into_iter().map(|(key, record)| match record {
             Some(value) => RawChange::Put { key, value },
             None => RawChange::Remove { key },
-        });
-        let position = position.map(|position| RawChange::Put {
-            key: raw_key(OWN_TREE, POSITION_KEY),
-            value: sealed_position(position),
-        });
-        redo::apply(raw, changes.chain(position).collect())?;
+        }));
+        changes.extend(position.into_iter().flat_map(|position| applied.at(position)));
+        redo::apply(raw, changes)?;
         for changes in announced {
             let _ = self.feed.send(Arc::new(changes)); // there may be no follower
         }
@@ -247,10 +263,7 @@ impl ReplicatedCore {
         let mut applied = self.applying.lock();
         applied.void_snapshots();
         let next = 1 - *self.in_use.read();
-        self.raw[next].apply(vec![RawChange::Put {
-            key: raw_key(OWN_TREE, POSITION_KEY),
-            value: sealed_position(position),
-        }])?;
+        self.raw[next].apply(applied.at(position))?;
         let place = RecordAddress {
             tree: CHOICE_TREE,
             key: CHOICE_KEY,
@@ -308,8 +321,19 @@ fn own_place() -> RecordAddress<'static> {
     }
 }
 
-fn sealed_position(position: &[u8]) -> Vec<u8> {
-    envelope::seal(own_place(), OWN_SCHEMA, position)
+impl Applied {
+    /// The changes that store a position: the markers of the indexes, then the position itself.
+    fn at(&self, position: &[u8]) -> Vec<RawChange> {
+        let markers = self
+            .indexers
+            .values()
+            .filter_map(|indexer| indexer.marker(position));
+        let own = RawChange::Put {
+            key: raw_key(OWN_TREE, POSITION_KEY),
+            value: envelope::seal(own_place(), OWN_SCHEMA, position),
+        };
+        markers.chain([own]).collect()
+    }
 }
 
 /// Entries that are being applied: reads see what the entries before have changed.

@@ -10,7 +10,7 @@
 //!
 //! # Layout
 //! - `batch`: what is written, what stands in its way
-//! - `tree`: the typed view; `feed`: which records have changed
+//! - `tree`: the typed view; `index`: its records by other keys; `feed`: which records have changed
 //! - `core`: the raw tree; `state`, `snapshot`: the log's view of it; `redo`: changes that are larger than a batch of the engine
 //! - `value`: records outside a store
 //! - `former`: records from before there were replicated trees
@@ -21,6 +21,7 @@ mod batch;
 mod core;
 mod feed;
 mod former;
+mod index;
 mod redo;
 mod snapshot;
 mod state;
@@ -33,6 +34,7 @@ pub use batch::{
 };
 pub(super) use core::{RAW_TREES, ReplicatedCore, raw_key, split_raw_key};
 pub use feed::{AppliedChanges, RecordKey, TreeChange, TreeFeed, nudge};
+pub use index::{Index, IndexKeys};
 pub use snapshot::{Installation, ReplicatedSnapshot, SNAPSHOT_CHUNK_BYTES_MAX, records_of_chunk};
 pub use state::{Entries, ReplicatedState};
 pub use tree::{ReplicatedTree, Versioned, WRITE_WITHIN};

@@ -162,7 +162,8 @@ impl ReplicatedSnapshot {
         let mut chunk = Chunk::default();
         let from = match &beheld.read {
             Some(read) => Bound::Excluded(read.clone()),
-            None => Bound::Unbounded,
+            // The keys of the store's own records begin with a zero byte.
+            None => Bound::Included(vec![1]),
         };
         let mut stored = self.raw.range(from, Bound::Unbounded).peekable();
         loop {
@@ -337,8 +338,17 @@ impl Installation {
                 self.unreadable.push((key.clone(), value.clone()));
             }
         }
+        let mut entries = Vec::new();
+        for indexer in self.core.lock().indexers.values() {
+            for record in &records {
+                if let RawChange::Put { key, value } = record {
+                    entries.extend(indexer.entries(key, value));
+                }
+            }
+        }
+        entries.extend(records);
         let engine = self.store.inner.engine.as_ref();
-        let written = self.core.spare().apply(records);
+        let written = self.core.spare().apply(entries);
         let written = written.and_then(|()| self.bulk.wrote(engine, chunk.len()));
         written.map_err(|error| {
             let error = self.core.failed(&error);

@@ -9,6 +9,7 @@ use troupe_protocol::record::TreeScope;
 
 use super::batch::{RecordBatch, RecordBytes, RecordChange, RecordGuard, RecordVersion, WriteError};
 use super::feed::TreeFeed;
+use super::index::{Index, IndexKeys};
 use crate::Deadline;
 use crate::store::codec::Codec;
 use crate::store::tree::{Change, Migration, end_of_prefix};
@@ -80,6 +81,15 @@ where
             is_strict: true,
             ..self
         }
+    }
+
+    /// The tree's index on this node; a tree has at most one. Blocks while it builds an index that is missing or out of date, so open it
+    /// before the log is applied.
+    ///
+    /// # Errors
+    /// When the engine cannot read or write.
+    pub fn indexed(&self, keys: IndexKeys<V>) -> Result<Index<V>, StoreError> {
+        Index::open(self.store.clone(), self.codec.clone(), keys)
     }
 
     /// The tree's changes from now on.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
+use troupe_protocol::cluster::Address;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, edit};
 use troupe_protocol::mcp::{meta, method};
@@ -25,6 +26,7 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// The call that notifications and questions of the server belong to.
 pub(super) struct CallRelay<'a> {
     pub remote: &'a Arc<Remote>,
+    pub address: &'a Address,
     /// The node that executes the call.
     pub node: Option<NodeId>,
     pub call: u64,
@@ -59,10 +61,11 @@ impl CallRelay<'_> {
 
     pub fn question(&self, number: u32, method: String, params: Option<Box<RawValue>>, id: Box<RawValue>) {
         let (remote, runtime) = (Arc::downgrade(self.remote), Handle::current());
-        let (node, request) = (self.node, self.request);
+        let (address, node, request) = (self.address.clone(), self.node, self.request);
         let answer_to = move |line| {
             if let Some(remote) = remote.upgrade() {
                 let answer = ClientAnswer {
+                    address: address.clone(),
                     node,
                     request,
                     number,
@@ -81,6 +84,7 @@ impl CallRelay<'_> {
 
 /// A client's answer to a question of the server.
 struct ClientAnswer {
+    address: Address,
     /// The node that executes the call.
     node: Option<NodeId>,
     request: u128,
@@ -103,7 +107,9 @@ impl Remote {
             let deadline = Deadline::within(ANSWER_TIMEOUT);
             // After a move, the call finishes where it began. A call that began during the move may run on the next node, so
             // that node gets the answer, too. A node without the question ignores the answer.
-            if let Some(node) = answer.node.filter(|node| Some(*node) != remote.owner())
+            if let Some(node) = answer
+                .node
+                .filter(|node| Some(*node) != remote.owner(&answer.address))
                 && let Err(error) = remote.answer_at(node, &answer, deadline).await
             {
                 tracing::debug!(server = %remote.name, %error, "cannot send the response of a client to the node that runs the server");
@@ -120,13 +126,14 @@ impl Remote {
     async fn answer(&self, answer: ClientAnswer, deadline: Deadline) -> Result<(), RemoteCallError> {
         const WHAT: &str = "an answer";
         let ClientAnswer {
+            address,
             request,
             number,
             line,
             ..
         } = answer;
         let line = self.raw(line)?;
-        let Some(line) = self.text_of(WHAT, Some(&line), deadline).await? else {
+        let Some(line) = self.text_of(&address, WHAT, Some(&line), deadline).await? else {
             return Ok(());
         };
         let answered = Question::Answered {
@@ -134,7 +141,9 @@ impl Remote {
             number,
             line,
         };
-        self.ask(WHAT, answered, None, deadline).await.map(|_| ())
+        self.ask(&address, WHAT, answered, None, deadline)
+            .await
+            .map(|_| ())
     }
 
     /// Sends an answer to a node that no longer runs the server. A long answer is sent in pieces.

@@ -1,0 +1,66 @@
+//! Conversations by kind and owner, in the order of their last use. On the disk of each node: there may be millions.
+
+use troupe_protocol::id::ConversationId;
+
+use super::record::{ConversationKind, ConversationRecord, Owner};
+use troupe_runtime::store::replicated::Index;
+use troupe_runtime::store::{ReplicatedTree, StoreError};
+
+/// The prefix of conversations whose summary counts no turn.
+const WITHOUT_TURNS: &str = "empty/";
+/// Of the hash of an owner.
+const OWNER_DIGITS: usize = 32;
+
+type Found = Result<ConversationRecord, StoreError>;
+
+#[derive(Clone)]
+pub struct ConversationIndex(Index<ConversationRecord>);
+
+impl ConversationIndex {
+    pub(super) fn open(conversations: &ReplicatedTree<ConversationRecord>) -> Result<Self, StoreError> {
+        conversations.indexed(keys).map(Self)
+    }
+
+    /// The owner's conversations of a kind, beginning with the one that was unused the longest.
+    pub fn of_owner(
+        &self,
+        owner: &Owner,
+        kind: ConversationKind,
+    ) -> impl DoubleEndedIterator<Item = Found> + use<'_> {
+        self.0.scan(&owner_prefix(owner, kind))
+    }
+
+    pub fn count(&self, owner: &Owner, kind: ConversationKind) -> Result<usize, StoreError> {
+        self.0.count(&owner_prefix(owner, kind))
+    }
+
+    /// The conversations of a kind, of all owners.
+    pub fn of_kind(&self, kind: ConversationKind) -> impl Iterator<Item = Found> + use<'_> {
+        self.0.scan(kind_prefix(kind))
+    }
+
+    pub fn without_turns(&self) -> Result<Vec<ConversationId>, StoreError> {
+        let records = self.0.scan(WITHOUT_TURNS);
+        records.map(|record| Ok(record?.summary.id)).collect()
+    }
+}
+
+fn keys(record: &ConversationRecord) -> Vec<String> {
+    let (id, used_ms) = (record.summary.id, record.summary.updated_at.unix_ms().max(0));
+    let prefix = owner_prefix(&record.owner, record.kind());
+    let mut keys = vec![format!("{prefix}{used_ms:012x}/{id}")];
+    keys.extend((record.summary.turns == 0).then(|| format!("{WITHOUT_TURNS}{id}")));
+    keys
+}
+
+fn kind_prefix(kind: ConversationKind) -> &'static str {
+    match kind {
+        ConversationKind::Saved => "saved/",
+        ConversationKind::SingleQuestion => "single/",
+        ConversationKind::ByThread => "thread/",
+    }
+}
+
+fn owner_prefix(owner: &Owner, kind: ConversationKind) -> String {
+    format!("{}{:.OWNER_DIGITS$}/", kind_prefix(kind), owner.key())
+}

@@ -1,0 +1,80 @@
+//! When this node replaces its log by a snapshot.
+//!
+//! A snapshot writes the whole state. So the log must have grown by half of the last snapshot's size, which limits what snapshots write
+//! to twice what the log writes.
+
+use std::time::Duration;
+
+use super::core::Core;
+
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// Entries of this size are worth a snapshot, however few they are.
+const WORTH_BYTES: u64 = 64 * 1024 * 1024;
+/// A smaller snapshot costs next to nothing.
+const SMALL_SNAPSHOT_BYTES: u64 = 1024 * 1024;
+/// What an entry counts for at least: the size of entries from before the start is not known.
+const ENTRY_BYTES_MIN: u64 = 256;
+
+/// What the log has gained since the last snapshot.
+#[derive(Debug, Clone, Copy)]
+struct Growth {
+    entries: u64,
+    bytes: u64,
+}
+
+impl Growth {
+    fn is_due(self, entries_min: u64, snapshot_bytes: u64) -> bool {
+        let bytes = self.bytes.max(self.entries * ENTRY_BYTES_MIN);
+        let is_in_proportion = snapshot_bytes <= SMALL_SNAPSHOT_BYTES || bytes >= snapshot_bytes / 2;
+        is_in_proportion && (self.entries >= entries_min || bytes >= WORTH_BYTES)
+    }
+}
+
+/// Takes snapshots when they are due, until cancelled.
+pub(super) async fn run(core: &Core) {
+    let mut applied = core.views.applied.clone();
+    let entries_min = core.settings.snapshot_every_entries;
+    // When the last snapshot was requested, which may still be under way.
+    let (mut requested_entry, mut requested_bytes) = (0, 0);
+    loop {
+        let status = core.status();
+        let since = status.snapshot.max(requested_entry.min(status.applied));
+        let written_bytes = core.entries.written_bytes();
+        let growth = Growth {
+            entries: status.applied.saturating_sub(since),
+            bytes: written_bytes.saturating_sub(requested_bytes),
+        };
+        if growth.is_due(entries_min, core.machine.snapshots().current_bytes()) {
+            (requested_entry, requested_bytes) = (status.applied, written_bytes);
+            if let Err(error) = core.raft().trigger().snapshot().await {
+                tracing::warn!(%error, "cannot compact the log");
+            }
+            continue;
+        }
+        let has_enough = async {
+            applied
+                .wait_for(|applied| *applied >= since + entries_min)
+                .await
+                .is_ok()
+        };
+        tokio::select! {
+            true = has_enough, if growth.entries < entries_min => {}
+            () = tokio::time::sleep(LOOK_EVERY) => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_larger_state_waits_for_a_larger_log() {
+        const MB: u64 = 1_000_000;
+        let is_due = |entries, bytes, snapshot_bytes| Growth { entries, bytes }.is_due(5_000, snapshot_bytes);
+        assert!(is_due(5_000, MB, 0) && !is_due(4_999, MB, 0));
+        assert!(is_due(500, 70 * MB, 0), "few large entries");
+        assert!(!is_due(100_000, 400 * MB, 1_000 * MB) && is_due(100_000, 500 * MB, 1_000 * MB));
+        assert!(is_due(2_000_000, 0, 1_000 * MB), "a node that restarts often");
+    }
+}

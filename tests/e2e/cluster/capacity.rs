@@ -1,0 +1,67 @@
+//! What a cluster holds, and what another node adds.
+
+use reqwest::Method;
+use serde_json::{Value, json};
+use troupe_tests::{Answer, Api, Node, NodeOptions, binary};
+
+#[tokio::test]
+async fn the_connections_of_personal_accounts_spread_over_the_nodes() {
+    let arguments =
+        "bench company --json --people 90 --at-once 90 --servers 2 --conversations 900 --nodes 1,3";
+    let mut command = troupe_testbed::node::clean_command(binary::path());
+    let printed = command.args(arguments.split(' ')).output().await.unwrap();
+    assert!(
+        printed.status.success(),
+        "{}",
+        String::from_utf8_lossy(&printed.stderr)
+    );
+    let report: Value = serde_json::from_slice(&printed.stdout).unwrap();
+    let figures = |name: &str| [0, 1].map(|size| report["sizes"][size][name].as_u64().unwrap());
+    assert_eq!(figures("failed_calls"), [0, 0], "{report}");
+    let [of_one, of_three] = figures("placed_actors");
+    assert!(of_one > 90 && of_three < 70, "{report}");
+}
+
+async fn add_user(node: &Node, name: &str) -> Api {
+    node.api
+        .post("/api/v1/users", &json!({ "name": name }))
+        .await
+        .ok();
+    let key = json!({ "name": name, "role": "user", "user": name });
+    let made = node.api.post("/api/v1/keys", &key).await.ok();
+    node.api.with_key(made["key"].as_str())
+}
+
+#[tokio::test]
+async fn quotas_limit_each_user_and_the_status_warns_before_the_cluster_is_full() {
+    let node = NodeOptions::default()
+        .environment("TROUPE_CAPACITY_DOCUMENTS_MAX", "5")
+        .environment("TROUPE_CAPACITY_DOCUMENTS_PER_USER_MAX", "3")
+        .environment("TROUPE_CAPACITY_DOCUMENT_BYTES_PER_USER_MAX", "2000")
+        .start()
+        .await;
+    let (ada, bob) = (add_user(&node, "ada").await, add_user(&node, "bob").await);
+    let add = async |api: &Api, text: String| {
+        Answer::of(
+            api.request(Method::POST, "/api/v1/documents?name=note.txt")
+                .body(text),
+        )
+        .await
+    };
+    let refusal = |answer: Answer| answer.problem(409, "T6104")["detail"].to_string();
+    let status = async || node.cli(&["status"]).await.stdout;
+    for number in 0..3 {
+        add(&ada, format!("note {number}")).await.ok();
+    }
+    assert!(refusal(add(&ada, "one more".to_owned()).await).contains("quota of 3 documents"));
+    assert!(!status().await.contains("capacity."));
+    add(&bob, "word ".repeat(300)).await.ok();
+    assert!(refusal(add(&bob, "more ".repeat(300)).await).contains("would have 3000 bytes"));
+    assert!(status().await.contains("4 of at most 5 documents"));
+    assert_eq!(
+        node.metric(r#"troupe_capacity_used{resource="documents"}"#).await,
+        Some(4.0)
+    );
+    add(&bob, "short".to_owned()).await.ok();
+    assert!(refusal(add(&bob, "last".to_owned()).await).contains("capacity.documents_max"));
+}
