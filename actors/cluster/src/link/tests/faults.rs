@@ -205,10 +205,12 @@ async fn a_removed_node_is_disconnected_and_dialled_when_it_joins_again() {
 async fn links_are_restored_after_a_crash_of_their_actor() {
     let bed = Bed::new();
     let (one, two) = bed.pair().await;
+    let openings = || [one.links.open_since(id(2)), two.links.open_since(id(1))];
+    let before = openings();
     one.crash();
-    one.is_not_linked_to(2).await;
-    one.is_linked_to(2).await;
-    two.is_linked_to(1).await;
+    // The link is down for too short a time to be seen, so its replacement is the sign of the crash.
+    let is_replaced = || std::iter::zip(openings(), before).all(|(now, then)| now > then);
+    eventually(PATIENCE, is_replaced).await.unwrap();
     assert_eq!(one.ask(2, "hello").await.unwrap(), "hello");
     assert_eq!(two.ask(1, "hello").await.unwrap(), "hello");
 }
