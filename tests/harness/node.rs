@@ -288,6 +288,15 @@ impl Node {
         .await;
     }
 
+    /// The audit entries for this query, once they contain the text: they are written in the background, in order.
+    pub async fn wait_audited(&self, query: &str, text: &str) -> Value {
+        eventually(&format!("{text} in the audit log"), READY_WITHIN, async || {
+            let page = self.api.get(&format!("/api/v1/audit?{query}")).await.ok();
+            page["items"].to_string().contains(text).then_some(page)
+        })
+        .await
+    }
+
     /// The value of a series in `/metrics`, such as `troupe_link_up{node="beta"}`.
     pub async fn metric(&self, series: &str) -> Option<f64> {
         let metrics = self.api.get("/metrics").await.text;

@@ -28,12 +28,10 @@ async fn connections_over_the_limit_get_503() {
     let address = bed.node.state.config.edge.listen;
     let mut first = TcpStream::connect(address).await.unwrap();
     let _second = TcpStream::connect(address).await.unwrap();
-    let refused = loop {
-        let mut third = TcpStream::connect(address).await.unwrap();
-        if bed.node.state.connections.open() == 2 {
-            break read_to_end(&mut third).await;
-        }
-    };
+    // Connections are accepted in order. Further attempts could use up the places for refusals.
+    let mut third = TcpStream::connect(address).await.unwrap();
+    let refused = read_to_end(&mut third).await;
+    assert_eq!(bed.node.state.connections.open(), 2);
     assert!(
         refused.starts_with("HTTP/1.1 503") && refused.contains("edge.connections_max"),
         "{refused}"

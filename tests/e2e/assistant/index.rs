@@ -113,7 +113,7 @@ async fn call_outcomes_are_listed_and_can_be_reset() {
 
     node.cli(&["tool", "forget", "kitchen", "bake_bread"]).await;
     assert_eq!(outcomes().await, json!([]));
-    let audit = node.api.get("/api/v1/audit").await.ok();
+    let audit = node.wait_audited("action=outcomes", "outcomes.reset").await;
     let reset = audit["items"]
         .as_array()
         .unwrap()

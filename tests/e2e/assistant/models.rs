@@ -125,6 +125,8 @@ async fn a_person_chooses_a_model_by_name_and_the_conversation_keeps_it() {
     assert_answered(&ada.post("/api/v1/ask", &again).await.ok(), "small");
     let secrets = run(&node, "secret list").await;
     assert_eq!(secrets.matches("language-model/").count(), 1, "{secrets}");
+    node.wait_audited("action=language_model", "language_model.remove")
+        .await;
     let audit = run(&node, "audit").await;
     for action in ["connect", "add", "change", "remove"] {
         assert!(audit.contains(&format!("language_model.{action}")), "{audit}");

@@ -180,10 +180,8 @@ async fn a_model_reads_that_its_call_was_rejected() {
     );
     assert!(journal.notes().is_empty());
     let audit = node
-        .api
-        .get("/api/v1/audit?action=approval")
+        .wait_audited("action=approval", "approval.reject")
         .await
-        .ok()
         .to_string();
     assert!(
         audit.contains("approval.ask") && audit.contains("approval.reject"),

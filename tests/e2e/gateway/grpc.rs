@@ -164,12 +164,13 @@ async fn errors_say_whose_mistake_it_was() {
     assert_eq!(large["result"]["isError"], true);
     assert!(large.to_string().contains("too large"), "{large}");
 
+    // The service counts only a call that it has begun before the timeout.
     let timeout = [
         "server",
         "set",
         "shop",
         "--tool-timeout-ms",
-        "Diagnostics_Wait=500",
+        "Diagnostics_Wait=10000",
     ];
     node.cli(&timeout).await.ok();
     let slow = call(&node.api, "Diagnostics_Wait", json!({ "value": "600s" })).await;

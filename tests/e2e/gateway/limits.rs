@@ -126,7 +126,10 @@ async fn every_way_in_leaves_a_record() {
     assert_eq!(record["server"], "shop");
     let lines = node.cli(&["call", "export", "--since", "1h"]).await.ok();
     assert_eq!(lines.lines().count(), 5, "{lines}");
-    let audit = node.api.get("/api/v1/audit?action=calls").await.ok().to_string();
+    let audit = node
+        .wait_audited("action=calls", "calls.export")
+        .await
+        .to_string();
     assert!(
         audit.contains("calls.read") && audit.contains("calls.export"),
         "{audit}"

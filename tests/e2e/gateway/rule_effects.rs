@@ -301,7 +301,7 @@ async fn the_audit_log_has_the_condition_and_approvers_of_a_rule() {
         "access ask everyone shop --if arguments.amount>100 --approver role:operator",
     )
     .await;
-    let events = node.api.get("/api/v1/audit?action=access.add").await.ok();
+    let events = node.wait_audited("action=access.add", "access.add").await;
     assert_says(
         events["items"][0]["subject"].as_str().unwrap(),
         &["arguments.amount>100", "role:operator"],

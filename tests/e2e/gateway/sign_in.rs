@@ -132,8 +132,10 @@ async fn keys_and_sessions_follow_the_role_at_the_provider() {
     assert_eq!(company.role_of_session(&second).await, "user");
     assert_eq!(company.role_of_session(&first).await, Value::Null);
     assert_eq!(company.user("ada").await["role"], "user");
-    let audit = company.node.api.get("/api/v1/audit?action=user.change").await;
-    assert!(audit.text.contains("ada (role user"), "{}", audit.text);
+    company
+        .node
+        .wait_audited("action=user.change", "ada (role user")
+        .await;
 
     company.set_claims("ada", json!({ "roles": [] })).await;
     assert_eq!(company.sign_in("ada").await, None);
@@ -161,8 +163,10 @@ async fn a_role_with_a_space_is_one_role() {
         .set_claims("eve", json!({ "roles": "Former Admins" }))
         .await;
     assert_eq!(company.sign_in("eve").await, None);
-    let audit = company.node.api.get("/api/v1/audit?action=session.open").await;
-    assert!(audit.text.contains("`oauth:eve` has no role"), "{}", audit.text);
+    company
+        .node
+        .wait_audited("action=session.open", "`oauth:eve` has no role")
+        .await;
 }
 
 #[tokio::test]

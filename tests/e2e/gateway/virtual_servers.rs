@@ -210,7 +210,7 @@ async fn virtual_servers_are_administered_by_administrators_and_everything_is_sa
     node.api.get("/api/v1/virtual/other").await.problem(404, "T2011");
     let gone = node.cli(&["virtual", "remove", "other"]).await.failed();
     assert!(gone.contains("T2011"), "{gone}");
-    let audit = node.api.get("/api/v1/audit?limit=20").await.ok().to_string();
+    let audit = node.wait_audited("limit=20", "virtual.remove").await.to_string();
     assert!(
         audit.contains("virtual.put") && audit.contains("virtual.remove"),
         "{audit}"

@@ -1,5 +1,7 @@
 //! Installations of snapshots that a kill interrupts, or whose sender is gone.
 
+use std::sync::mpsc::{SyncSender, sync_channel};
+
 use openraft::storage::RaftLogStorage;
 
 use super::super::entries::LogEntries;
@@ -110,7 +112,16 @@ fn leaders_vote(snapshot: &Snapshot) -> super::super::raft::Vote {
     super::super::raft::Vote::new_committed(leader.term, leader.node_id)
 }
 
-#[tokio::test(flavor = "multi_thread")]
+/// Blocks openraft and one thread, after the requests made so far, until the result is dropped.
+fn hold_raft(node: &LogHandle) -> SyncSender<()> {
+    let (hold, released) = sync_channel(0);
+    node.core.raft().external_request(move |_| {
+        let _ = released.recv();
+    });
+    hold
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_snapshot_is_installed_to_the_end_when_its_sender_is_gone() {
     let (mut world, snapshot) = world_with_a_snapshot().await;
     world.start(2).await;
@@ -119,17 +130,21 @@ async fn a_snapshot_is_installed_to_the_end_when_its_sender_is_gone() {
     let number = send(&node, receiver, &snapshot).await;
     let folder = world.folder(2).join("cluster").join("log");
     let meta = snapshot.meta.clone();
-    {
-        let end = receiver.end(&node.core, id(1), number, leaders_vote(&snapshot), meta);
-        tokio::pin!(end);
-        while !folder.join("installing").exists() {
-            assert!(
-                futures::poll!(end.as_mut()).is_pending(),
-                "it is installed before it is kept"
-            );
-            tokio::task::yield_now().await;
-        }
-    } // the sender is gone
+    let mut end = Box::pin(receiver.end(&node.core, id(1), number, leaders_vote(&snapshot), meta));
+    // The kept file is gone once it is installed. So openraft answers the question for its vote, and nothing after it.
+    let before_vote = hold_raft(&node);
+    assert!(futures::poll!(end.as_mut()).is_pending());
+    let before_installation = hold_raft(&node);
+    drop(before_vote);
+    while !folder.join("installing").exists() {
+        assert!(
+            futures::poll!(end.as_mut()).is_pending(),
+            "it is installed before it is kept"
+        );
+        tokio::task::yield_now().await;
+    }
+    drop(end); // the sender is gone
+    drop(before_installation);
     eventually("it is installed", || {
         node.core.machine.snapshots().current().is_some()
     })

@@ -179,8 +179,11 @@ async fn a_difference_that_no_log_shows_is_found_and_repaired() {
             .clone()
             .unwrap();
     }
+    // Cut off, it cannot be repaired before the difference is read.
+    world.cut(&[other], &Vec::from_iter(world.nodes.keys().copied()));
     world.start(other).await;
     assert_eq!(world.nodes[&other].get("key-1").as_deref(), Some("other"));
+    world.heal();
     eventually("the state is replaced", || {
         world.nodes[&other].get("key-1").as_deref() == Some("key")
     })

@@ -129,10 +129,16 @@ async fn a_deposed_leader_grants_no_vote_at_first() {
         world.nodes[&deposer].log.status().term > term
     })
     .await;
+    let known = world.nodes[&leader].log.leader();
+    let before = *known.borrow();
     let followed_at = Instant::now();
     world.heal();
     world.cut(&[follower], &[leader, deposer]);
-    eventually("the leader is deposed", || !world.nodes[&leader].leads()).await;
+    // It may be elected again before the test looks, but only for a later term.
+    eventually("the leader is deposed", || {
+        !world.nodes[&leader].leads() || *known.borrow() != before
+    })
+    .await;
     let vote = Vote::new(term + 9, RaftNode(id(deposer)));
     let question = encoding::encode(&LogRequest::Vote(VoteRequest::new(vote, last))).unwrap();
     let answer = world.nodes[&leader]

@@ -294,9 +294,17 @@ async fn progress_reaches_the_caller_with_its_token_byte_for_byte() {
 #[tokio::test]
 async fn a_call_that_times_out_during_the_start_reports_that() {
     let bed = Bed::with(impatient(60_000)).await;
-    bed.register_script("slow", "echo installing >&2; exec sleep 60");
-    let deadline = Deadline::within(Duration::from_millis(800));
-    let error = bed.call_until("slow", "x", deadline).await.unwrap_err();
+    bed.register_script("slow", r#"echo installing | tee "$LOG" >&2; exec sleep 60"#);
+    let within = Duration::from_secs(30);
+    // The deadline must not pass before the start has begun.
+    let passing = async {
+        bed.logged("installing").await;
+        tokio::time::pause();
+        tokio::time::advance(within).await;
+        tokio::time::resume();
+    };
+    let (late, ()) = tokio::join!(bed.call_until("slow", "x", Deadline::within(within)), passing);
+    let error = late.unwrap_err();
     assert!(error.to_string().contains("slow is still starting"), "{error}");
     assert!(error.is_retryable());
 }
