@@ -90,7 +90,12 @@ test("a person is added and invited, and signs in without the pages of administr
   await ada.getByLabel("Key").waitFor();
   await act(page, "ada", "Activate");
   await row(page, "ada").getByText("deactivated").waitFor({ state: "detached" });
+  // The session has ended for good.
   await ada.reload();
+  await ada.getByLabel("Key").waitFor();
+  await act(page, "ada", "Create invitation link");
+  await ada.goto("about:blank");
+  await ada.goto(await invitation.getByText(/#\/login\?code=/).innerText());
   await places.waitFor();
   assertNoComplaints(page, "managing users");
 });

@@ -81,6 +81,13 @@ impl Access {
             if loses_right && let Some(remaining) = access.state.admin_without(user.id)? {
                 access.require_key(batch, remaining)?;
             }
+            if user.is_deactivated {
+                // For good: an activation must not sign in a browser that is in other hands.
+                let (_, sessions, _) = access.state.belongings(user.id);
+                for hash in sessions {
+                    access.kept.remove_session(batch, hash);
+                }
+            }
             access.kept.directory.replace_user(batch, &user)?;
             Ok(user)
         })
