@@ -48,7 +48,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The cluster has used 80 % of its limit on {{ $labels.resource }}; raise the limit under [capacity] on all nodes"
+          summary: "Node {{ $labels.instance }} has used 80 % of the limit on {{ $labels.resource }}; troupe status names the setting"
       - alert: TroupeDiskAlmostFull
         expr: troupe_disk_free_bytes < clamp_max(troupe_disk_size_bytes / 10, 2e9)
         for: 5m

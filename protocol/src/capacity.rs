@@ -13,6 +13,12 @@ pub struct Capacity {
     pub browser_sessions_max: usize,
     /// With those of personal accounts.
     pub secrets_max: usize,
+    /// Rules that allow or deny calls, or require approvals.
+    pub access_rules_max: usize,
+    /// Registered servers.
+    pub servers_max: usize,
+    /// Tools in the index that the assistant searches.
+    pub tools_max: usize,
     /// Documents of all people, including attachments.
     pub documents_max: usize,
     /// The quota of each user, in documents.
@@ -29,6 +35,9 @@ impl Capacity {
         keys_max: 50_000,
         browser_sessions_max: 50_000,
         secrets_max: 100_000,
+        access_rules_max: 10_000,
+        servers_max: 20_000,
+        tools_max: 100_000,
         documents_max: 100_000,
         documents_per_user_max: 20_000,
         document_bytes_per_user_max: 20 * 1024 * 1024 * 1024,

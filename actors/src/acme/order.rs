@@ -169,7 +169,7 @@ impl Authority {
         let error = error.to_string();
         let noted = self.update(RecordBatch::default(), |record| {
             record.order = None;
-            record.retry_at = Some(retry_at(record.failures, requested, now()));
+            record.retry_at = Some(retry_at(record.failures, requested, now(), fastrand::f64()));
             record.error = Some(error);
         });
         if let Err(error) = noted.await {
@@ -186,7 +186,7 @@ impl Authority {
             }
             record.order = None;
             record.failures = record.failures.saturating_add(1);
-            record.retry_at = Some(retry_at(record.failures, None, now()));
+            record.retry_at = Some(retry_at(record.failures, None, now(), fastrand::f64()));
         });
         begun.await?;
         let account = self.account().await?;

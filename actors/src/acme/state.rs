@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use troupe_protocol::retry::Backoff;
 use troupe_protocol::time::Timestamp;
 
 use super::AcmeSettings;
@@ -9,10 +10,12 @@ use super::record::{AcmeRecord, IssuedCertificate};
 
 /// A renewal begins with this part of the validity left: 30 of 90 days.
 const RENEWAL_PART: i64 = 3;
-const FIRST_RETRY_MS: i64 = 10_000;
-/// Let's Encrypt allows one failure per host every 12 minutes, after five at once.
-const RETRY_MS_MIN: i64 = 12 * 60_000;
-const RETRY_MS_MAX: i64 = 60 * 60_000;
+const FIRST_RETRY: Duration = Duration::from_secs(10);
+/// At least 12 minutes: Let's Encrypt allows one failure per host in this time, after five at once.
+const BACKOFF: Backoff = Backoff {
+    first: Duration::from_mins(24),
+    max: Duration::from_hours(1),
+};
 /// How often an order is continued before another one is placed.
 const RESUMED_MAX: u32 = 3;
 
@@ -52,16 +55,15 @@ fn renewal_time(certificate: &IssuedCertificate) -> Timestamp {
     Timestamp::from_unix_ms(to - (to - from) / RENEWAL_PART)
 }
 
-/// The earliest time for another attempt. `requested`: the delay that the authority asked for.
-pub fn retry_at(failures: u32, requested: Option<Duration>, now: Timestamp) -> Timestamp {
-    let own = match failures {
-        0 | 1 => FIRST_RETRY_MS,
-        more => (RETRY_MS_MIN << (more - 2).min(8)).min(RETRY_MS_MAX),
-    };
-    let requested = requested.map_or(0, |requested| {
-        i64::try_from(requested.as_millis()).unwrap_or(i64::MAX)
-    });
-    Timestamp::from_unix_ms(now.unix_ms().saturating_add(own.max(requested)))
+/// The earliest time for another attempt. `requested`: the delay that the authority asked for. `chance`: a random number from 0
+/// to 1.
+pub fn retry_at(failures: u32, requested: Option<Duration>, now: Timestamp, chance: f64) -> Timestamp {
+    let own = failures
+        .checked_sub(2)
+        .map_or(FIRST_RETRY, |retries| BACKOFF.pause(retries, chance));
+    // Not `pause_at_least`, which observes an hour at most: the rate limits of authorities last for days.
+    let pause_ms = i64::try_from(own.max(requested.unwrap_or_default()).as_millis()).unwrap_or(i64::MAX);
+    Timestamp::from_unix_ms(now.unix_ms().saturating_add(pause_ms))
 }
 
 #[cfg(test)]
@@ -162,10 +164,11 @@ mod tests {
 
     #[test]
     fn retries_respect_the_limits_of_authorities() {
-        let seconds = |failures, requested| retry_at(failures, requested, day(0)).unix_ms() / 1_000;
-        let delays: Vec<i64> = (1..=6).map(|failures| seconds(failures, None)).collect();
-        assert_eq!(delays, [10, 720, 1_440, 2_880, 3_600, 3_600]);
-        assert_eq!(seconds(u32::MAX, None), 3_600);
-        assert_eq!(seconds(1, Some(Duration::from_secs(7_200))), 7_200);
+        let seconds = |failures, requested| {
+            [0.0, 1.0].map(|chance| retry_at(failures, requested, day(0), chance).unix_ms() / 1_000)
+        };
+        let delays = [1, 2, 3, u32::MAX].map(|failures| seconds(failures, None));
+        assert_eq!(delays, [[10, 10], [720, 1_440], [1_440, 2_880], [1_800, 3_600]]);
+        assert_eq!(seconds(1, Some(Duration::from_secs(7_200))), [7_200; 2]);
     }
 }

@@ -442,6 +442,8 @@ pub struct ConversationConfig {
     pub tokens_max: Bounded<1_000, 100_000_000>,
     /// Maximum size of a request to the model, in estimated tokens.
     pub context_tokens_max: Bounded<1_000, 10_000_000>,
+    /// Maximum number of conversations that this node answers at the same time.
+    pub active_max: Bounded<1, 1_000_000>,
     /// Maximum number of saved conversations per user.
     pub saved_max: Bounded<1, 100_000>,
     /// Retention of conversations after their last turn; 0: for ever.
@@ -462,6 +464,7 @@ impl Default for ConversationConfig {
             replies_max: const { Bounded::new(32) },
             tokens_max: const { Bounded::new(2_000_000) },
             context_tokens_max: const { Bounded::new(200_000) },
+            active_max: const { Bounded::new(2_048) },
             saved_max: const { Bounded::new(10_000) },
             age_ms_max: BoundedOrZero::default(),
             approval: Approval::Ask,

@@ -1,4 +1,4 @@
-//! How much of each limit of `[capacity]` is used.
+//! How much of each limit is used.
 
 use troupe_protocol::api::{Severity, Warning};
 
@@ -9,22 +9,34 @@ const WARNING_PERCENT: usize = 80;
 
 /// A limit and its use.
 pub struct Usage {
-    /// The name of the setting, without `_max`.
+    /// For a limit of `[capacity]`, the name of the setting without `_max`.
     pub resource: &'static str,
     pub used: usize,
     pub limit: usize,
 }
 
-/// The use of each limit that applies to the whole cluster.
-pub fn usage(state: &EdgeState) -> [Usage; 6] {
-    let (limits, access) = (state.config.capacity.limits(), state.access.counts());
+/// The use of each limit that applies to the whole cluster or to this node.
+pub fn usage(state: &EdgeState) -> [Usage; 11] {
+    let config = &state.config;
+    let (limits, access) = (config.capacity.limits(), state.access.counts());
+    let (tools, sessions) = (state.router.status().progress.tools, state.sessions.open_count());
+    let active = state.conversations.active_count();
     [
         ("users", access.users, limits.users_max),
         ("groups", access.groups, limits.groups_max),
         ("keys", access.keys, limits.keys_max),
         ("browser_sessions", access.sessions, limits.browser_sessions_max),
         ("secrets", state.vault.count(), limits.secrets_max),
+        ("access_rules", access.rules, limits.access_rules_max),
+        ("servers", state.registry.view().len(), limits.servers_max),
+        ("tools", tools as usize, limits.tools_max),
         ("documents", state.documents.count(), limits.documents_max),
+        (
+            "active_conversations",
+            active,
+            config.conversation.active_max.count(),
+        ),
+        ("mcp_sessions", sessions, config.mcp.sessions_max.count()),
     ]
     .map(|(resource, used, limit)| Usage {
         resource,
@@ -40,14 +52,25 @@ impl Usage {
             used,
             limit,
         } = self;
-        let things = resource.replace('_', " ");
+        let text = || match resource {
+            "active_conversations" => format!(
+                "this node has {used} of at most {limit} active conversations, and refuses more at the limit; raise \
+                 conversation.active_max, or add a node"
+            ),
+            "mcp_sessions" => format!(
+                "this node has {used} of at most {limit} MCP sessions, and ends some at the limit; raise \
+                 mcp.sessions_max, or add a node"
+            ),
+            _ => format!(
+                "the cluster has {used} of at most {limit} {}, and takes no more at the limit; raise \
+                 capacity.{resource}_max on all nodes",
+                resource.replace('_', " ")
+            ),
+        };
         (used * 100 >= limit * WARNING_PERCENT).then(|| Warning {
             code: Warning::CAPACITY_ALMOST_USED.to_owned(),
             severity: Severity::Warning,
-            text: format!(
-                "the cluster has {used} of at most {limit} {things}, and refuses more at the limit; raise \
-                 capacity.{resource}_max on all nodes"
-            ),
+            text: text(),
             subject: String::new(),
         })
     }

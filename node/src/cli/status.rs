@@ -141,7 +141,11 @@ fn certificate_in_words(certificate: &CertificateStatus) -> String {
 }
 
 fn index_in_words(index: IndexProgress) -> String {
-    let mut text = format!("{} from {}", index.tools, counted(index.servers.into(), "server"));
+    let mut text = format!(
+        "{} in the search index, from {}",
+        index.tools,
+        counted(index.servers.into(), "server")
+    );
     if index.servers_unread > 0 {
         let _ = write!(
             text,

@@ -88,7 +88,13 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             query.extend(search.map(|search| ("search", search)));
             query.extend(server.clone().map(|server| ("server", server)));
             let page = client.get(&["tools"], &query).await?;
+            let (is_cut, total) = (page["next_cursor"].is_string(), page["total"].clone());
             output.show(page, |page: Page<Value>| list_in_words(&page))?;
+            if is_cut {
+                output.note(&format!(
+                    "not all {total} tools are shown; raise --limit, or use --server"
+                ));
+            }
             held_tools::note(client, server.as_deref(), output).await;
         }
         ToolCommand::Find { query, limit } => {

@@ -55,6 +55,7 @@ pub fn build(
             upstreams: sources.upstreams.clone(),
             health: sources.health.clone(),
             kept: KeptTools::new(store),
+            capacity: config.capacity.limits(),
         }),
         kept: Some(RouterStorage::new(
             store,

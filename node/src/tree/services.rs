@@ -110,7 +110,7 @@ pub async fn build(
         vault: vault.clone(),
         cluster: cluster.clone(),
     });
-    let (registry_child, registry) = registry::child(system, store, sealer)?;
+    let (registry_child, registry) = registry::child(system, store, sealer, capacity)?;
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);
     let (limits, limits_child) = limits::actor(system, top.child("limits"), store, cluster.clone())?;

@@ -189,6 +189,7 @@ pub fn conversations(config: &Config, access: PolicyHandle) -> ConversationSetti
             access,
         },
         context_tokens_max: settings.context_tokens_max.count(),
+        active_max: settings.active_max.count(),
         saved_max: settings.saved_max.count(),
         retention: settings.age_ms_max.get().map(std::time::Duration::from_millis),
     }

@@ -1,8 +1,11 @@
 //! What a cluster holds, and what another node adds.
 
+use std::time::Duration;
+
 use reqwest::Method;
 use serde_json::{Value, json};
-use troupe_tests::{Answer, Api, Node, NodeOptions, binary};
+use troupe_tests::wire::Session;
+use troupe_tests::{Answer, Api, Node, NodeOptions, binary, eventually};
 
 #[tokio::test]
 async fn the_connections_of_personal_accounts_spread_over_the_nodes() {
@@ -64,4 +67,62 @@ async fn quotas_limit_each_user_and_the_status_warns_before_the_cluster_is_full(
     );
     add(&bob, "short".to_owned()).await.ok();
     assert!(refusal(add(&bob, "last".to_owned()).await).contains("capacity.documents_max"));
+}
+
+#[tokio::test]
+async fn servers_rules_and_keys_have_limits_that_name_their_remedies() {
+    let node = NodeOptions::default()
+        .environment("TROUPE_CAPACITY_SERVERS_MAX", "1")
+        .environment("TROUPE_CAPACITY_ACCESS_RULES_MAX", "1")
+        .environment("TROUPE_CAPACITY_KEYS_MAX", "1")
+        .environment("TROUPE_CAPACITY_TOOLS_MAX", "500")
+        .start()
+        .await;
+    let run = async |line: &str| node.cli(&line.split(' ').collect::<Vec<_>>()).await;
+    run("server add one --wait-ms 0 -- true").await.ok();
+    run("access deny everyone one").await.ok();
+    for (line, command, resource) in [
+        ("server add two --wait-ms 0 -- true", "server remove", "servers"),
+        ("access deny everyone troupe", "access remove", "access_rules"),
+        ("key add second", "key revoke", "keys"),
+    ] {
+        let (refusal, setting) = (run(line).await.failed(), format!("capacity.{resource}_max"));
+        assert!(
+            refusal.contains(command) && refusal.contains(&setting),
+            "{refusal}"
+        );
+        assert!(run("status").await.stdout.contains(&setting), "{setting}");
+    }
+    let limit = node.metric(r#"troupe_capacity_limit{resource="tools"}"#).await;
+    assert_eq!(limit, Some(500.0));
+}
+
+#[tokio::test]
+async fn a_session_that_ends_to_make_room_is_reported_to_its_client_and_the_operator() {
+    let options = NodeOptions::default().environment("TROUPE_MCP_SESSIONS_MAX", "1");
+    let node = options.start().await;
+    let first = Session::open(&node.api, "/mcp").await.unwrap();
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(status.contains("1 of at most 1 MCP sessions"), "{status}");
+    Session::open(&node.api, "/mcp").await.unwrap();
+    let ping = json!({ "jsonrpc": "2.0", "id": 1, "method": "ping" });
+    let answer = Answer::of(first.post(&node.api, &ping)).await;
+    assert!(
+        answer.status == 404 && answer.text.contains("limit of sessions"),
+        "{}",
+        answer.text
+    );
+    assert_eq!(node.metric("troupe_sessions_evicted_total").await, Some(1.0));
+    eventually("the warning in the log", Duration::from_secs(120), async || {
+        node.log().contains("ended to make room").then_some(())
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_list_of_tools_says_that_it_is_cut() {
+    let node = Node::start().await;
+    let notes = async |limit| node.cli(&["tool", "list", "--limit", limit]).await.stderr;
+    assert!(notes("1").await.contains("raise --limit"));
+    assert!(!notes("200").await.contains("raise --limit"));
 }

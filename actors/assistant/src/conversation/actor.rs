@@ -11,11 +11,11 @@ use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
 
 use super::awake::Activity;
-use super::messages::ConversationMessage;
+use super::messages::{Answer, ConversationMessage};
 use super::now;
 use super::shared::{ConversationContext, EventSender};
 use super::state::{ConversationState, Effect};
-use super::storage::contents::PreparedContent;
+use super::telling::holding::Held;
 use super::unwritten::UnwrittenEnd;
 use troupe_runtime::store::WriteError;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
@@ -34,6 +34,9 @@ pub(super) struct ConversationActor {
     pub is_overtaken: bool,
     /// The end of the last turn, if watchers have it but the store does not.
     pub unwritten: Option<UnwrittenEnd>,
+    pub held: Held,
+    /// Waits until the question of this turn is stored.
+    pub asker: Option<(Answer<TurnId>, TurnId)>,
     /// Why a new turn could not be stored.
     pub refusal: Option<WriteError>,
 }
@@ -47,8 +50,8 @@ pub(super) struct CurrentTurn {
     pub instructions: Option<String>,
     /// The language model that the person chose.
     pub model: Option<String>,
-    /// What is stored together with the next step.
-    pub content: Option<PreparedContent>,
+    /// Whether it may go on before its steps are stored.
+    pub may_hold: bool,
     /// The size of the results that are kept beside the steps.
     pub kept_bytes: Arc<AtomicUsize>,
     pub principal: Principal,
@@ -87,6 +90,8 @@ impl ConversationActor {
             resting: Vec::new(),
             is_overtaken: false,
             unwritten: None,
+            held: Held::default(),
+            asker: None,
             refusal: None,
         }
     }
@@ -101,7 +106,10 @@ impl ConversationActor {
                     while let Some(Effect::Write(_)) = effects.front() {
                         steps.extend(effects.pop_front().and_then(Effect::into_step));
                     }
-                    if let Err(error) = self.write(steps).await {
+                    let events: Vec<_> = steps.into_iter().filter_map(|step| self.event(step)).collect();
+                    if !self.hold(&events, ctx)
+                        && let Err(error) = self.write(events).await
+                    {
                         return self.not_written(error, ctx);
                     }
                 }
@@ -141,6 +149,7 @@ impl ConversationActor {
             model,
             principal,
             is_resumed,
+            may_hold,
         } = turn;
         let within = self.shared.services.settings.turn_within;
         self.current = Some(CurrentTurn {
@@ -149,7 +158,7 @@ impl ConversationActor {
             scope,
             instructions,
             model,
-            content: None,
+            may_hold,
             kept_bytes: Arc::default(),
             principal,
             work: Vec::new(),
@@ -209,6 +218,7 @@ pub(super) struct Assignment {
     pub model: Option<String>,
     pub principal: Principal,
     pub is_resumed: bool,
+    pub may_hold: bool,
 }
 
 impl Actor for ConversationActor {
@@ -243,8 +253,10 @@ impl Actor for ConversationActor {
 impl ConversationActor {
     /// Reads the conversation, and continues an interrupted turn.
     async fn begin(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
-        // The former owner may have written steps that this node has not applied yet.
-        self.shared.trees.linearize().await?;
+        if !self.shared.trees.is_unstored(self.id) {
+            // The former owner may have written steps that this node has not applied yet.
+            self.shared.trees.linearize().await?;
+        }
         let services = &self.shared.services;
         self.state = ConversationState::rebuild(self.shared.trees.steps(self.id)?).within(
             services.settings.limits,
@@ -272,6 +284,7 @@ impl ConversationActor {
             model: unfinished.model,
             principal: unfinished.principal,
             is_resumed: true,
+            may_hold: false,
         };
         self.take(turn, ctx);
         if let Some(current) = &self.current {

@@ -64,6 +64,8 @@ impl ConversationsHandle {
         if transcript.entries.is_empty() {
             return Ok(());
         }
+        // Without its record, the page would never expire.
+        self.shared.trees.ensure_stored(id).await?;
         // This page comes before those of all turns.
         let key = Contents::key(id, TurnId::from_ulid(Ulid::nil()), ContentName::Page(0));
         self.shared.trees.contents.put(key, &transcript.into_page()).await

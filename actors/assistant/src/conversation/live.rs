@@ -8,7 +8,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::ConversationId;
 
 use super::actor::ConversationActor;
-use super::awake::{AWAKE_MAX, Activity, AwakeActor, RequestInFlight, idle_time};
+use super::awake::{Activity, AwakeActor, RequestInFlight, idle_time};
 use super::error::ConversationError;
 use super::handle::{ANSWER_WITHIN, ConversationsHandle};
 use super::keeper::KeeperMessage;
@@ -25,6 +25,12 @@ pub(super) const MAILBOX_MESSAGES_MAX: u32 = 64;
 const IDLE_LOOK_EVERY: Duration = Duration::from_secs(1);
 
 impl ConversationsHandle {
+    /// The conversations of this node with an unfinished turn. Idle actors do not count, because they make room. Reads the disk.
+    pub fn active_count(&self) -> usize {
+        let unfinished = self.shared.trees.unfinished().unwrap_or_default();
+        unfinished.iter().filter(|(id, _)| self.is_here(*id)).count()
+    }
+
     /// Wakes the keeper when conversations have changed, until it ends.
     pub(super) async fn nudge_keeper(&self) {
         let feed = self.shared.trees.follow();
@@ -146,7 +152,7 @@ impl ConversationsHandle {
         if let Some(actor) = awake.get(id) {
             return Ok((actor.mailbox.clone(), actor.activity.request()));
         }
-        if awake.len() >= AWAKE_MAX {
+        if awake.len() >= self.shared.services.settings.active_max {
             match awake.take_longest_idle() {
                 Some(actor) => put_to_sleep(&actor),
                 // Interrupted turns continue in any case, since they were accepted before.

@@ -14,7 +14,7 @@ use crate::calls::CallFailure;
 use crate::responder::Response;
 use troupe_runtime::{Message, Reply};
 
-type Answer<T> = Reply<Result<T, ConversationError>>;
+pub(super) type Answer<T> = Reply<Result<T, ConversationError>>;
 
 /// The parts of a message beside its text. Sent between nodes as JSON, so that later releases can add members.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -96,6 +96,8 @@ pub enum ConversationMessage {
         pinned: Option<bool>,
         reply: Answer<ConversationSummary>,
     },
+    /// Store the steps that wait for the next ones.
+    StepsDue,
     /// Store the end of a turn, which failed before.
     EndDue,
     /// Stop: the actor is idle, and no request can reach it.

@@ -1,8 +1,8 @@
 //! Conversations: one actor each, under one supervisor, from the question to the answer.
 //!
-//! State is **owned** and replicated: each step of a turn is on the disk of a majority before the next begins. If the actor or
-//! the node stops in the middle of a turn, the next actor continues where it stopped. A tool call that may have had effects is
-//! reported instead of repeated, unless the tool says that a repeated call is harmless.
+//! State is **owned** and replicated: a step is on the disk of a majority before anyone hears of it, and before a call that may change
+//! something follows. If the actor or the node stops in the middle of a turn, the next actor continues after the last stored step. A tool
+//! call that may have had effects is reported instead of repeated, unless the tool says that a repeated call is harmless.
 //!
 //! # Layout
 //! - [`handle`]: the API for the rest of the node; `asking`: a question and its answer in one call; `choosing`: a conversation's tools

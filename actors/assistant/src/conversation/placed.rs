@@ -134,7 +134,11 @@ impl ConversationsHandle {
         let within = cluster.with_failover(super::handle::ANSWER_WITHIN);
         let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(within));
         loop {
-            let error = match cluster.locate(&address_of(id)) {
+            let location = cluster.locate(&address_of(id));
+            if matches!(location, ActorLocation::At(..)) {
+                self.shared.trees.ensure_stored(id).await?;
+            }
+            let error = match location {
                 ActorLocation::Here(_) => return self.answer_here(id, question).await,
                 ActorLocation::At(..) => match self.ask_elsewhere(id, &question).await {
                     Err(error)

@@ -6,6 +6,7 @@ use super::messages::{ConversationMessage, MessageDetails};
 use super::state::ConversationState;
 use super::unwritten::WRITE_AGAIN_AFTER;
 use super::{now, replacing};
+use crate::responder::Response;
 use troupe_runtime::{ActorError, Context};
 
 impl ConversationActor {
@@ -14,6 +15,16 @@ impl ConversationActor {
         message: ConversationMessage,
         ctx: &Context<Self>,
     ) -> Result<(), ActorError> {
+        // These would reveal steps that are not stored.
+        if matches!(
+            message,
+            ConversationMessage::UserInput { .. }
+                | ConversationMessage::Read(_)
+                | ConversationMessage::CallProgressed { .. }
+        ) {
+            self.store_held(ctx).await;
+            self.end_if_overtaken()?;
+        }
         match message {
             ConversationMessage::UserInput { turn_id, reply, .. } if self.has_turn(turn_id) => {
                 // A repeated request, whose first answer was lost.
@@ -57,6 +68,8 @@ impl ConversationActor {
                         return Ok(());
                     }
                 };
+                let has_model = self.shared.services.router.language_models().is_any();
+                self.state.lead_by_model(has_model);
                 let turn = Assignment {
                     turn_id,
                     correlation_id,
@@ -65,21 +78,17 @@ impl ConversationActor {
                     model,
                     principal,
                     is_resumed: false,
+                    // A model streams its answer, which watchers can place only after the steps before it.
+                    may_hold: !has_model && replaced.is_none() && !self.state.has_waiting_calls(),
                 };
                 self.take(turn, ctx);
-                let models = self.shared.services.router.language_models();
-                self.state.lead_by_model(models.is_any());
+                self.asker = Some((reply, turn_id));
                 let effects = self.state.said(&text, attachments, now());
                 let effects = replacing::noted(effects, replaces);
                 self.perform(effects, ctx).await;
-                let refusal = self.refusal.take();
                 if let Some(replaced) = replaced {
-                    self.settle_replaced(replaced, refusal.is_none()).await;
+                    self.settle_replaced(replaced, self.refusal.is_none()).await;
                 }
-                reply.send(match refusal {
-                    Some(error) => Err(error.into()),
-                    None => Ok(turn_id),
-                });
             }
             ConversationMessage::Seen { turn_id, seen } if self.is_current(turn_id) => {
                 let effects = self.state.seen(*seen);
@@ -91,6 +100,9 @@ impl ConversationActor {
                 model,
                 kept,
             } if self.is_current(turn_id) => {
+                if let (Response::Calls { planned, .. }, Some(current)) = (&*response, &mut self.current) {
+                    current.may_hold &= planned.iter().all(|call| call.safe_to_repeat && !call.may_change);
+                }
                 self.store_with_next_step(kept);
                 let effects = self.state.responded(*response, model, now());
                 self.perform(effects, ctx).await;
@@ -151,6 +163,7 @@ impl ConversationActor {
                 };
                 reply.send(outcome);
             }
+            ConversationMessage::StepsDue => self.store_held(ctx).await,
             ConversationMessage::EndDue => {
                 if self.write_end().await.is_err() {
                     ctx.send_after(WRITE_AGAIN_AFTER, ConversationMessage::EndDue);
@@ -164,6 +177,7 @@ impl ConversationActor {
             ConversationMessage::Rest(reply) => self.resting.push(reply),
             ConversationMessage::Sleep => ctx.stop(),
         }
+        self.acknowledge();
         self.end_if_overtaken()
     }
 }

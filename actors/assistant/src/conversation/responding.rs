@@ -70,6 +70,7 @@ impl ConversationActor {
             .thinks()
             .then(|| self.thinking(current, Arc::clone(&turns)));
         let (steps, has_looked) = (self.state.steps_written(), self.state.has_looked());
+        let held_memo = self.held.content.clone();
         let work = async move {
             if is_resumed {
                 wait_for_servers(&shared.services.router).await;
@@ -81,8 +82,9 @@ impl ConversationActor {
             let step = match &task {
                 Task::Respond { may_call } => {
                     let mut recent = turns.iter().rev().take(MEMO_TURNS).filter(|_| model.is_none());
-                    let memo: Option<Value> =
-                        recent.find_map(|turn| contents.get(&Contents::key(id, turn.id, ContentName::Memo)));
+                    let memo: Option<Value> = recent.find_map(|turn| {
+                        contents.get_or(&Contents::key(id, turn.id, ContentName::Memo), held_memo.as_ref())
+                    });
                     let request = Request {
                         turns: &turns,
                         memo: memo.as_ref(),

@@ -16,15 +16,15 @@ use super::ephemeral::expiry;
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, valid_title};
 use super::shared::SAVING_LOCKS;
+use super::storage::ToSave;
 use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner};
-use troupe_runtime::store::replicated::{RecordVersion, Versioned};
+use troupe_runtime::store::replicated::Versioned;
 use troupe_runtime::store::{StoreError, WriteError};
-
-/// A record, and the version that it takes the place of.
-type ToSave = (ConversationRecord, Option<RecordVersion>);
 
 /// Attempts to save a conversation while other nodes save conversations of the same owner.
 const SAVE_TRIES: u32 = 16;
+/// Ids that are drawn to find one which is placed on this node; enough for some dozen nodes.
+const ID_DRAWS_MAX: usize = 256;
 
 impl ConversationsHandle {
     /// Opens a conversation that is saved. Its first question becomes its title.
@@ -70,7 +70,8 @@ impl ConversationsHandle {
         Ok(record.summary)
     }
 
-    /// Opens a conversation that expires. The owner's oldest of this kind are deleted if there are too many.
+    /// Opens a conversation that expires, for a question that follows at once. It runs on this node if possible, which saves the way to
+    /// another and a write. The owner's oldest of this kind are deleted if there are too many.
     ///
     /// # Errors
     /// When it cannot be stored.
@@ -80,15 +81,21 @@ impl ConversationsHandle {
         principal: &Principal,
     ) -> Result<ConversationId, ConversationError> {
         self.shared.load_reranker(principal);
-        let record = new_record(principal, Some(passing));
+        let mut record = new_record(principal, Some(passing));
         for id in self.surplus(&record.owner, record.kind())? {
             // The question is answered nevertheless; the next one tries again.
             if let Err(error) = self.remove(id).await {
                 tracing::debug!(conversation = %id, %error, "cannot delete an old conversation with a single question; retrying when the next question arrives");
             }
         }
-        self.shared.trees.put(&record).await?;
-        Ok(record.summary.id)
+        let mut ids = std::iter::repeat_with(new_id).take(ID_DRAWS_MAX);
+        let Some(id) = ids.find(|id| self.is_here(*id)) else {
+            self.shared.trees.put(&record).await?;
+            return Ok(record.summary.id);
+        };
+        record.summary.id = id;
+        self.shared.trees.open_unstored(record);
+        Ok(id)
     }
 
     /// Saves the conversation if a single question has opened it; all others stay what they are.
@@ -155,10 +162,14 @@ impl ConversationsHandle {
     }
 }
 
+fn new_id() -> ConversationId {
+    ConversationId::from_ulid(Ulid::generate())
+}
+
 fn new_record(principal: &Principal, passing: Option<EphemeralConversation>) -> ConversationRecord {
     let now = Timestamp::from(jiff::Timestamp::now());
     let summary = ConversationSummary {
-        id: ConversationId::from_ulid(Ulid::generate()),
+        id: new_id(),
         title: String::new(),
         pinned: false,
         created_at: now,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::awake::AWAKE_MAX;
 use super::calling::approval::ApprovalPolicy;
 use super::state::TurnLimits;
 
@@ -16,6 +17,8 @@ pub struct ConversationSettings {
     pub approval: ApprovalPolicy,
     /// Most tokens that a language model is sent of a conversation, estimated.
     pub context_tokens_max: usize,
+    /// Most conversation actors of this node, over all users.
+    pub active_max: usize,
     /// Most saved conversations of one user.
     pub saved_max: usize,
     /// How long any conversation stays after its last turn; without it, saved ones stay for ever.
@@ -29,6 +32,7 @@ impl Default for ConversationSettings {
             limits: TurnLimits::default(),
             approval: ApprovalPolicy::default(),
             context_tokens_max: 200_000,
+            active_max: AWAKE_MAX,
             saved_max: 10_000,
             retention: None,
         }

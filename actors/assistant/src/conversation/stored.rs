@@ -144,6 +144,7 @@ impl ConversationsHandle {
             return Err(ConversationError::TurnInProgress(at.conversation_id));
         }
         let id = self.open_expiring(new.clone(), principal).await?;
+        trees.ensure_stored(id).await?;
         self.copy_transcript(at, id).await?;
         let first = turns.len().saturating_sub(COPIED_TURNS_MAX);
         for (count, turn) in (1..).zip(&turns[first..]) {

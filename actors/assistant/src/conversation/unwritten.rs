@@ -19,17 +19,19 @@ pub(super) const WRITE_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
 /// The end of a turn that is not stored yet.
 pub(super) struct UnwrittenEnd {
-    /// Which step of the turn it is.
+    /// Which step of the turn the first is.
     number: usize,
-    event: FlowEvent,
+    steps: Vec<FlowEvent>,
 }
 
 impl ConversationActor {
     /// The next steps could not be stored.
     pub(super) fn not_written(&mut self, error: WriteError, ctx: &Context<Self>) {
         tracing::error!(conversation = %self.id, %error, "cannot store a step of the conversation");
-        let turn_id = self.current.as_ref().map(|current| current.turn_id);
-        let has_begun = self.state.last_turn().map(|turn| turn.id) == turn_id;
+        let Some(turn_id) = self.current.as_ref().map(|current| current.turn_id) else {
+            return;
+        };
+        let has_begun = self.steps_stored() > 0;
         match error {
             WriteError::Conflict(_) => self.is_overtaken = true,
             WriteError::OutcomeUnknown => {
@@ -38,11 +40,12 @@ impl ConversationActor {
             }
             error if has_begun => self.give_up(&error, ctx),
             error => {
-                self.state.unsaid();
+                self.state.unsaid(turn_id);
                 self.end_current();
                 self.refusal = Some(error);
             }
         }
+        self.held.release();
     }
 
     fn give_up(&mut self, error: &WriteError, ctx: &Context<Self>) {
@@ -50,17 +53,16 @@ impl ConversationActor {
             self.state.heard(current.streamed.lock().clone());
         }
         let step = self.state.given_up(Problem::from(error));
-        let number = self.state.steps_written();
         let Some(event) = step.and_then(|step| self.event(step)) else {
             return;
         };
-        self.state.apply(event.clone());
+        let held = self.held.steps.iter().map(|(event, _)| event);
         self.unwritten = Some(UnwrittenEnd {
-            number,
-            event: event.clone(),
+            number: self.steps_stored(),
+            steps: held.chain([&event]).cloned().collect(),
         });
         ctx.send_after(WRITE_AGAIN_AFTER, ConversationMessage::EndDue);
-        self.announce(event);
+        self.publish(vec![event]);
     }
 
     /// Stores the end of a turn that could not be stored before.
@@ -68,10 +70,9 @@ impl ConversationActor {
     /// # Errors
     /// When it still cannot be stored, or another node has continued the turn.
     pub(super) async fn write_end(&mut self) -> Result<(), WriteError> {
-        let Some(UnwrittenEnd { number, event }) = &self.unwritten else {
+        let Some(UnwrittenEnd { number, steps }) = &self.unwritten else {
             return Ok(());
         };
-        let steps = std::slice::from_ref(event);
         let summarise = self.summarise(&[]);
         let written = self.shared.trees.put_steps(*number, steps, None, summarise);
         match written.await {

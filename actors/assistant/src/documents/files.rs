@@ -26,7 +26,7 @@ use troupe_protocol::id::NodeId;
 use super::error::DocumentError;
 use crate::screen::frames::Frames;
 use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::{BlobId, Blobs, Store, StoreError, TypedTree};
 
@@ -191,6 +191,15 @@ impl Files {
         tokio::time::sleep(EXPECTED_WITHIN).await;
     }
 
+    /// Has another node fetch a blob from this one, unless it has the blob.
+    ///
+    /// # Errors
+    /// When that node has not stored it in time.
+    pub async fn copy_to(&self, node: NodeId, id: &BlobId) -> Result<(), ClusterError> {
+        let (question, deadline) = (id.as_str(), Deadline::within(COPY_WITHIN));
+        self.0.cluster.ask_node(node, TOPIC, &question, deadline).await
+    }
+
     async fn spread(&self, id: &BlobId) -> Result<(), DocumentError> {
         let cluster = &self.0.cluster;
         let membership = cluster.membership();
@@ -199,11 +208,9 @@ impl Files {
             .values()
             .filter(|member| member.id != cluster.node_id());
         let needed = membership.members.len() / 2;
-        let deadline = Deadline::within(COPY_WITHIN);
-        let question = id.as_str().to_owned();
         let mut asked: FuturesUnordered<_> = others
             .filter(|member| member.state == MemberState::Up)
-            .map(|member| cluster.ask_node::<_, ()>(member.id, TOPIC, &question, deadline))
+            .map(|member| self.copy_to(member.id, id))
             .collect();
         let (mut have_it, mut failure) = (
             0,

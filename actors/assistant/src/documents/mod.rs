@@ -14,7 +14,7 @@
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the blobs, and their way between nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
-//! - `backup`: documents in backups
+//! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
 //! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
 //! - here: the actor, which keeps the node's blobs and segments in line with the records
 
@@ -37,6 +37,7 @@ mod querying;
 pub mod quoting;
 mod record;
 mod rerank;
+mod stand_in;
 mod table_list;
 mod upload;
 mod vector_upkeep;
@@ -99,6 +100,8 @@ pub enum DocumentsMessage {
     Settled(Settled),
     /// The work on a document has ended, and whether it is to be retried.
     WorkEnded(DocumentId, bool),
+    /// The documents that this node reads in place of others.
+    StandIn(HashSet<DocumentId>),
     /// Time to retry what failed.
     Again,
     /// Time to remove expired documents.
@@ -126,6 +129,8 @@ struct Documents {
     feed: TreeFeed,
     segments: Segments,
     at_work: HashSet<DocumentId>,
+    /// Documents whose files the assigned nodes cannot store.
+    stood_in: HashSet<DocumentId>,
     /// The blobs that were needed in the last pass.
     settled: HashSet<BlobId>,
     is_settling: bool,
@@ -142,6 +147,7 @@ impl Documents {
             shared,
             segments: Segments::new(),
             at_work: HashSet::new(),
+            stood_in: HashSet::new(),
             settled: HashSet::new(),
             is_settling: false,
             settle_again: false,
@@ -230,7 +236,7 @@ impl Documents {
             .map(|entry| &entry.record)
             .filter(|record| is_unfinished(record, kind) || (is_upgraded && record.is_outdated()))
             .filter(|record| !self.at_work.contains(&record.id))
-            .filter(|record| is_here(&self.shared.cluster, record.id))
+            .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
             // The same file is read once; later documents take what was made of it.
             .filter(|record| {
                 let first = first.get(&(&record.file, record.media_type.as_str()));
@@ -332,10 +338,13 @@ fn is_unfinished(record: &DocumentRecord, kind: Option<&str>) -> bool {
     record.is_awaited() || record.derived().zip(kind).is_some_and(lacks_vectors)
 }
 
+fn address_of(id: DocumentId) -> Address {
+    Address::new(EntityKind::Document, id.to_string())
+}
+
 /// Whether the document is assigned to this node.
 fn is_here(cluster: &ClusterHandle, id: DocumentId) -> bool {
-    let address = Address::new(EntityKind::Document, id.to_string());
-    matches!(cluster.locate(&address), ActorLocation::Here(_))
+    matches!(cluster.locate(&address_of(id)), ActorLocation::Here(_))
 }
 
 /// The first document with each file that is being read.
@@ -380,6 +389,8 @@ impl Actor for Documents {
                 let _ = mailbox.tell(DocumentsMessage::Again);
             }
         });
+        let watch = stand_in::watch(Arc::clone(&self.shared), ctx.mailbox().clone());
+        ctx.spawn("stand in for full disks", watch);
         if let Some(server) = Arc::clone(&self.shared.passages).server() {
             ctx.spawn(
                 "keep passages",
@@ -401,6 +412,7 @@ impl Actor for Documents {
                 self.catch_up()?;
                 self.settle(false, ctx);
             }
+            DocumentsMessage::StandIn(documents) => self.stood_in = documents,
             DocumentsMessage::Again => self.settle(true, ctx),
             DocumentsMessage::RemovePassed => {
                 let shared = Arc::clone(&self.shared);

@@ -4,6 +4,7 @@
 
 mod attachments;
 mod earlier_releases;
+mod full_disk;
 mod kinds;
 
 use bytes::Bytes;
@@ -48,6 +49,10 @@ async fn bed_with(store: &Store, reranker: Reranker) -> Bed {
 }
 
 async fn bed_of(store: &Store, reranker: Reranker, read_picture: ReadPicture) -> Bed {
+    bed_in(alone(), store, reranker, read_picture).await
+}
+
+async fn bed_in(cluster: ClusterHandle, store: &Store, reranker: Reranker, read_picture: ReadPicture) -> Bed {
     let system = System::new(SystemConfig::default());
     let services = DocumentServices {
         store: store.clone(),
@@ -56,7 +61,7 @@ async fn bed_of(store: &Store, reranker: Reranker, read_picture: ReadPicture) ->
         embedder: Embedder::start(OwnModel::English, Vec::new()),
         passages: PassageSearch::here(),
         reranker,
-        cluster: alone(),
+        cluster,
         capacity: troupe_protocol::capacity::Capacity::DEFAULT,
     };
     let (documents, child) =

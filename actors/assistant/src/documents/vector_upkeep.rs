@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 use qdrant_client::QdrantError;
 use troupe_protocol::cluster::{Address, EntityKind};
 
+use super::DocumentError;
 use super::handle::{DocumentsContext, FETCH_WITHIN};
 use super::index::Segment;
-use super::meaning::qdrant::{CollectionError, QdrantIndex, SegmentKey, in_words};
+use super::meaning::qdrant::{BACKOFF, CollectionError, QdrantIndex, SegmentKey, in_words, requested_pause};
 use super::record::DocumentRecord;
-use super::{AGAIN_AFTER, DocumentError};
 use troupe_cluster::ActorLocation;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::BlobId;
@@ -37,10 +37,20 @@ enum KeepError {
     Documents(#[from] DocumentError),
 }
 
+impl KeepError {
+    fn requested_pause(&self) -> Option<Duration> {
+        match self {
+            Self::Server(error) | Self::Collection(CollectionError::Server(error)) => requested_pause(error),
+            _ => None,
+        }
+    }
+}
+
 /// Keeps the server in line with the documents until the future is dropped.
 pub(super) async fn keep(index: Arc<QdrantIndex>, documents: Arc<DocumentsContext>) {
     let mut changes = documents.changes();
     let mut kept: Option<(Needed, Instant)> = None;
+    let mut retries = 0_u32;
     loop {
         changes.mark_unchanged();
         let view = documents.view.load_full();
@@ -49,28 +59,21 @@ pub(super) async fn keep(index: Arc<QdrantIndex>, documents: Arc<DocumentsContex
         let is_in_line = kept
             .as_ref()
             .is_some_and(|(before, looked)| *before == needed && looked.elapsed() < LOOK_EVERY);
-        let mut look_again = LOOK_EVERY;
         if !is_in_line
             && is_here(&documents)
             && let Some(cluster) = documents.cluster.fingerprint()
         {
-            kept = match bring_in_line(&index, &needed, &documents, &cluster).await {
-                Ok(()) => Some((needed, Instant::now())),
-                Err(reason) => {
-                    tracing::warn!(%reason, "Qdrant does not have all passages yet; only keyword search finds the missing passages");
-                    look_again = AGAIN_AFTER;
-                    None
-                }
-            };
-        }
-        let changed = async {
-            match look_again == LOOK_EVERY {
-                true => drop(changes.changed().await),
-                // Waits: each change would otherwise repeat a request that has just failed.
-                false => std::future::pending().await,
+            if let Err(reason) = bring_in_line(&index, &needed, &documents, &cluster).await {
+                tracing::warn!(%reason, "Qdrant does not have all passages yet; only keyword search finds the missing passages");
+                let pause = BACKOFF.pause_at_least(reason.requested_pause(), retries, fastrand::f64());
+                (kept, retries) = (None, retries.saturating_add(1));
+                // No change ends the pause: each would repeat a request that has just failed.
+                tokio::time::sleep(pause).await;
+                continue;
             }
-        };
-        let _ = tokio::time::timeout(look_again, changed).await;
+            (kept, retries) = (Some((needed, Instant::now())), 0);
+        }
+        let _ = tokio::time::timeout(LOOK_EVERY, changes.changed()).await;
     }
 }
 

@@ -11,7 +11,7 @@ use tokio::time::timeout_at;
 use troupe_protocol::access::Principal;
 
 use super::index::dense::QuantizedVector;
-use super::index::{TOOLS_MAX, ToolIndex, Vectors};
+use super::index::{ToolIndex, Vectors};
 use super::messages::{RouterContext, RouterHandle, RouterMessage};
 use super::sources::AccountTools;
 use super::state::document;
@@ -23,8 +23,6 @@ const LISTED_WITHIN: Duration = Duration::from_secs(5);
 /// Time for computing vectors. Keyword search finds the remaining tools, until a later request has computed theirs.
 const EMBEDDED_WITHIN: Duration = Duration::from_secs(2);
 const TEXTS_TOGETHER_MAX: usize = 16;
-/// Maximum number of tools in the indexes of all people; the least recently used index is removed first.
-const CACHED_TOOLS_MAX: usize = TOOLS_MAX;
 
 /// The indexes by the identity of their owner, the most recently used last.
 #[derive(Default)]
@@ -48,12 +46,13 @@ impl PersonalIndexes {
         Some(Arc::clone(index))
     }
 
-    fn put(&self, identity: String, index: Arc<PersonalIndex>) {
+    /// Removes the least recently used indexes while all together have more than `tools_max` tools.
+    fn put(&self, identity: String, index: Arc<PersonalIndex>, tools_max: usize) {
         let mut indexes = self.0.lock();
         indexes.retain(|(owner, _)| *owner != identity);
         indexes.push_back((identity, index));
         let tools_count = |(_, own): &(String, Arc<PersonalIndex>)| own.index.counts().1;
-        while indexes.iter().map(tools_count).sum::<usize>() > CACHED_TOOLS_MAX {
+        while indexes.iter().map(tools_count).sum::<usize>() > tools_max {
             indexes.pop_front();
         }
     }
@@ -79,7 +78,9 @@ impl RouterHandle {
             known => Box::pin(PersonalIndex::build(shared, servers, known.as_deref())).await,
         };
         if let Some(own) = &own {
-            shared.personal.put(identity, Arc::clone(own));
+            shared
+                .personal
+                .put(identity, Arc::clone(own), shared.servers.capacity().tools_max);
         }
         Self {
             personal: own.map(|own| Arc::clone(&own.index)),

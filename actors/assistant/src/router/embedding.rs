@@ -36,7 +36,7 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
     /// found by their words.
     pub async fn run(mut self, catalog: Catalog, vectors: Arc<Vectors>) {
         let share = self.kept.as_ref().map_or(WorkShare::WHOLE, |kept| (kept.share)());
-        let of_lookup = self.kept.clone();
+        let (of_lookup, vectors_max) = (self.kept.clone(), catalog.vectors_max());
         // Thousands of records and texts: not on the threads that everything else runs on.
         let looked_up = tokio::task::spawn_blocking(move || look_up(&catalog, &vectors, of_lookup.as_ref()));
         let Ok(LookedUp {
@@ -61,7 +61,7 @@ impl<HandOver: FnMut(Embedded) -> BoxFuture<'static, ()>> Embedding<HandOver> {
             tracing::warn!(%error, "cannot compute the vectors of tools");
         }
         if let Some(kept) = &self.kept
-            && let Err(error) = kept.vectors.forget_others(wanted).await
+            && let Err(error) = kept.vectors.forget_others(wanted, vectors_max).await
         {
             tracing::info!(%error, "cannot delete unneeded vectors");
         }

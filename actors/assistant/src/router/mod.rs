@@ -42,6 +42,7 @@ use futures::{FutureExt, StreamExt};
 use serde_json::json;
 use tokio::sync::Semaphore;
 use troupe_protocol::id::ActorPath;
+use troupe_protocol::retry::Backoff;
 use troupe_protocol::server::ServerName;
 
 pub use messages::{RouterHandle, RouterMessage, ToolLens, ToolPolicy, ToolPriorFn};
@@ -70,6 +71,11 @@ pub fn open_trees(store: &Store) {
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 /// How long reading one server's tools may take, its start included.
 const READ_TOOLS_WITHIN: Duration = Duration::from_secs(30);
+/// Pauses after failures to read them.
+const READ_BACKOFF: Backoff = Backoff {
+    first: Duration::from_secs(2),
+    max: Duration::from_secs(120),
+};
 /// Changes that come within this time are published together.
 const PUBLISH_AFTER: Duration = Duration::from_millis(50);
 /// Changes of servers that come within this time are looked at together: after a start they come by the thousand.
@@ -100,8 +106,9 @@ impl RouterHandle {
     /// The router at `path`, and its handle, before the start.
     pub fn build(system: &System, path: ActorPath, services: RouterServices) -> (Self, ChildSpec) {
         let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
+        let state = RouterState::new([crate::tools::builtin::document()], services.servers.capacity());
         let shared = Arc::new(RouterContext {
-            index: ArcSwap::from_pointee(RouterState::new([crate::tools::builtin::document()]).build()),
+            index: ArcSwap::from_pointee(state.build()),
             embedder: services.embedder.clone(),
             language_models: Arc::clone(&services.language_models),
             policy: Arc::clone(&services.policy),
@@ -150,7 +157,7 @@ struct Router {
 
 impl Router {
     fn new(services: RouterServices, shared: Arc<RouterContext>) -> Self {
-        let state = RouterState::new([crate::tools::builtin::document()]);
+        let state = RouterState::new([crate::tools::builtin::document()], services.servers.capacity());
         Self {
             services,
             shared,
@@ -224,10 +231,12 @@ impl Router {
                         ctx.send_after(PUBLISH_AFTER, RouterMessage::PublishDue);
                     }
                 }
-                Effect::ReadTools { server, after } => {
+                Effect::ReadTools { server, failures } => {
                     let (servers, reads) = (Arc::clone(&self.services.servers), Arc::clone(&self.reads));
                     work(ctx, "read tools", async move {
-                        tokio::time::sleep(after).await;
+                        if let Some(retries) = failures.checked_sub(1) {
+                            tokio::time::sleep(READ_BACKOFF.pause(retries, fastrand::f64())).await;
+                        }
                         let _turn = reads.acquire_owned().await; // never closed
                         let outcome = servers.tools(&server, Deadline::within(READ_TOOLS_WITHIN)).await;
                         move || RouterMessage::ToolsRead(server.clone(), outcome.clone())

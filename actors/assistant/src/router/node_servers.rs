@@ -7,6 +7,7 @@ use futures::future::{BoxFuture, join_all};
 use futures::stream::{BoxStream, StreamExt, select_all};
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_protocol::access::Principal;
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::mcp::{ListKind, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, Transport};
@@ -35,9 +36,14 @@ pub struct NodeServers {
     pub health: HealthHandle,
     /// Where their instructions are kept.
     pub kept: KeptTools,
+    pub capacity: Capacity,
 }
 
 impl ToolSource for NodeServers {
+    fn capacity(&self) -> Capacity {
+        self.capacity
+    }
+
     fn live(&self) -> Vec<LiveServer> {
         let registered = self.registry.view();
         let is_down = |name: &ServerName| {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use troupe_protocol::access::Principal;
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
 
@@ -55,6 +56,11 @@ pub trait ToolSource: Send + Sync + 'static {
         server: &'a ServerName,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Arc<Vec<ToolDescriptor>>, String>>;
+
+    /// Limits the tools that are indexed.
+    fn capacity(&self) -> Capacity {
+        Capacity::DEFAULT
+    }
 
     /// Whether each person uses a separate account at a server.
     fn has_personal_accounts(&self, _server: &ServerName) -> bool {

@@ -5,22 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use troupe_protocol::access::ToolAnnotations;
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
 
 use super::index::dense::QuantizedVector;
-use super::index::{Catalog, TOOLS_MAX, ToolIndex, Vectors};
+use super::index::{Catalog, ToolIndex, Vectors};
 use super::sources::LiveServer;
 use crate::tools::document::{ContentHash, ServerDocument, ToolDocument, ToolHints};
-
-/// The pause after the first failure to read a server's tools; doubles with each further one.
-const RETRY_FIRST: Duration = Duration::from_secs(2);
-const RETRY_LONGEST: Duration = Duration::from_secs(120);
-/// Vectors that are held of tools that are gone, so that a server that comes back is found at once.
-const VECTORS_MAX: usize = TOOLS_MAX * 2;
 
 /// Servers whose kept tools are wanted, with their descriptions.
 pub type Recall = BTreeMap<ServerName, String>;
@@ -28,8 +22,8 @@ pub type Recall = BTreeMap<ServerName, String>;
 /// What is to be done.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
-    /// Read a server's tools, after a pause if there is one.
-    ReadTools { server: ServerName, after: Duration },
+    /// Read a server's tools, after a pause if the last attempts have failed.
+    ReadTools { server: ServerName, failures: u32 },
     /// Look up what is kept of the tools of these.
     Recall(Recall),
     /// Keep a server's tools, which this node has read.
@@ -68,8 +62,11 @@ pub struct RouterState {
 
 impl RouterState {
     /// A state that knows these documents from the beginning.
-    pub fn new(built_in: impl IntoIterator<Item = ServerDocument>) -> Self {
-        let mut state = Self::default();
+    pub fn new(built_in: impl IntoIterator<Item = ServerDocument>, capacity: Capacity) -> Self {
+        let mut state = Self {
+            catalog: Catalog::new(capacity),
+            ..Self::default()
+        };
         for document in built_in {
             // A handful of built-in tools never fills the catalog.
             let _ = state.catalog.upsert(document);
@@ -170,10 +167,9 @@ impl RouterState {
                 followed.failures += 1;
                 followed.last_error = Some(reason);
                 followed.is_being_read = true;
-                let after = RETRY_FIRST * 2u32.saturating_pow(followed.failures.min(10) - 1);
                 return vec![Effect::ReadTools {
                     server: server.clone(),
-                    after: after.min(RETRY_LONGEST),
+                    failures: followed.failures,
                 }];
             }
         };
@@ -192,6 +188,7 @@ impl RouterState {
             }
             Ok(false) => {}
             Err(full) => {
+                tracing::warn!(%full, "the tools of a server are missing in the search index");
                 if let Some(followed) = self.servers.get_mut(server) {
                     followed.last_error = Some(full.to_string());
                 }
@@ -253,7 +250,7 @@ impl RouterState {
         if vectors.is_empty() {
             return Vec::new();
         }
-        if self.vectors.len() + vectors.len() > VECTORS_MAX {
+        if self.vectors.len() + vectors.len() > self.catalog.vectors_max() {
             let wanted: HashSet<&ContentHash> = self.catalog.hashes().collect();
             Arc::make_mut(&mut self.vectors).retain(|hash, _| wanted.contains(hash));
         }
@@ -270,7 +267,7 @@ impl RouterState {
         followed.is_being_read = true;
         Some(Effect::ReadTools {
             server: server.clone(),
-            after: Duration::ZERO,
+            failures: 0,
         })
     }
 

@@ -40,11 +40,14 @@ pub enum AccessError {
     OwnKey(String),
     /// No room for another.
     #[error(
-        "the limit of {max} {entries} is reached; remove unused {entries}, or raise capacity.{entries}_max"
+        "the limit of {max} {entries} is reached; remove unused {entries} with `troupe {command}`, or raise capacity.{}_max",
+        entries.replace(' ', "_")
     )]
     Full {
-        /// `users`, `groups` or `keys`.
+        /// Such as `access rules`.
         entries: &'static str,
+        /// The command that removes one.
+        command: &'static str,
         max: usize,
     },
     /// No session ends to make room for another.
@@ -107,9 +110,6 @@ pub enum AccessError {
     /// The definition of a rule or group is invalid.
     #[error("{0}")]
     Rule(String),
-    /// No room for another rule.
-    #[error("the limit of {max} {entries} is reached; remove unused {entries} first")]
-    DirectoryFull { entries: &'static str, max: usize },
     /// Only a key can open a session.
     #[error("this request requires an API key, but the caller `{name}` has none. Sign in with an API key")]
     NoKey { name: String },
@@ -182,7 +182,6 @@ impl Coded for AccessError {
             Self::ScopedAdmin | Self::Rule(_) | Self::Deactivated { .. } | Self::Expired { .. } => {
                 Code::InvalidField
             }
-            Self::DirectoryFull { .. } => Code::RecordTooLarge,
             Self::NoKey { .. } | Self::OwnKey(_) => Code::Forbidden,
             Self::KeyFile { .. } => Code::StoreUnavailable,
             Self::Random { .. } => Code::Internal,

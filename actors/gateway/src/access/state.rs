@@ -291,9 +291,13 @@ impl AccessState {
                 name: new.name.clone(),
             });
         }
-        let (entries, max) = ("keys", self.directory.capacity.keys_max);
+        let max = self.directory.capacity.keys_max;
         if self.keys.len() >= max {
-            return Err(AccessError::Full { entries, max });
+            return Err(AccessError::Full {
+                entries: "keys",
+                command: "key revoke KEY",
+                max,
+            });
         }
         let user = new.user.as_ref().map(|name| self.directory.user_named(name));
         let user = user.transpose()?.map(|user| user.id);

@@ -31,6 +31,7 @@ pub struct AccessView {
     pub(super) sponsors: HashMap<KeyId, UserId>,
     users: usize,
     groups: usize,
+    rules: usize,
 }
 
 /// What counts towards the limits of `[capacity]`.
@@ -38,6 +39,7 @@ pub struct AccessView {
 pub struct AccessCounts {
     pub users: usize,
     pub groups: usize,
+    pub rules: usize,
     pub keys: usize,
     pub sessions: usize,
 }
@@ -136,6 +138,7 @@ impl AccessView {
             sessions: sessions.map(session).collect(),
             users: directory.users.len(),
             groups: directory.groups.len(),
+            rules: directory.rules.len(),
         }
     }
 
@@ -143,6 +146,7 @@ impl AccessView {
         AccessCounts {
             users: self.users,
             groups: self.groups,
+            rules: self.rules,
             keys: self.keys.len(),
             sessions: self.sessions.len(),
         }

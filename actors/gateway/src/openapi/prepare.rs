@@ -223,8 +223,8 @@ async fn fetch_document(address: &str, deadline: Deadline) -> Result<(String, Ur
         return Err(unreachable("the URL must begin with http or https".to_owned()));
     }
     fetch(url, deadline).await.map_err(|error| match error {
-        NotFetched::Unreachable(reason) => unreachable(reason),
         NotFetched::TooLarge { bytes, .. } => DocumentError::TooLarge(bytes),
+        error => unreachable(error.to_string()),
     })
 }
 

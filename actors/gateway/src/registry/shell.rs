@@ -7,6 +7,7 @@ use std::time::Duration;
 use secrecy::SecretString;
 use serde_json::json;
 use troupe_protocol::access::SecretName;
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::{
     ClearText, ImportReport, ImportSource, NewServer, Operation, ServerEntry, ServerName, ServerPatch,
@@ -44,6 +45,7 @@ pub fn child(
     system: &System,
     store: &Store,
     sealer: Arc<dyn SecretSealer>,
+    capacity: Capacity,
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
     let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone());
@@ -54,6 +56,7 @@ pub fn child(
         documents: Documents::new(&store),
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
+        capacity,
     });
     Ok((spec, handle))
 }
@@ -65,6 +68,7 @@ pub struct RegistryActor {
     documents: Documents,
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
+    capacity: Capacity,
 }
 
 impl Actor for RegistryActor {
@@ -77,6 +81,7 @@ impl Actor for RegistryActor {
         });
         ctx.spawn("follow the replicated servers", nudges);
         self.state = self.kept.read().await?;
+        self.state.capacity = self.capacity;
         // Readers of the view before it was filled read again.
         let count = u32::try_from(self.state.servers().len()).unwrap_or(u32::MAX);
         self.publish((count > 0).then_some(RegistryEvent::Imported { count }));

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_protocol::access::SecretName;
+use troupe_protocol::capacity::Capacity;
 use troupe_protocol::server::validate::breaks_line;
 use troupe_protocol::server::{Operation, ServerJson, ServerName, ServerPatch, Transport};
 use troupe_protocol::time::Timestamp;
@@ -21,8 +22,6 @@ use super::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord};
 use super::seal;
 use super::version;
 
-/// The most servers of a registry.
-pub(crate) const SERVERS_MAX: usize = 20_000;
 /// Removed servers that are remembered for clients that follow the registry.
 pub(crate) const DELETED_MAX: usize = 1_000;
 
@@ -73,6 +72,8 @@ pub(crate) struct RegistryState {
     servers: BTreeMap<ServerName, Arc<ServerRecord>>,
     by_manifest: BTreeMap<String, ServerName>,
     deleted: BTreeMap<String, Arc<DeletedServer>>,
+    /// The settings of this node.
+    pub capacity: Capacity,
 }
 
 impl RegistryState {
@@ -126,10 +127,11 @@ impl RegistryState {
                 name: owner.clone(),
             });
         }
-        if self.servers.len() >= SERVERS_MAX {
+        let max = self.capacity.servers_max;
+        if self.servers.len() >= max {
             return Err(RegistryError::Limit(format!(
-                "the limit of {SERVERS_MAX} servers is reached; remove unused servers with `troupe server \
-                 remove NAME`"
+                "the limit of {max} servers is reached; remove unused servers with `troupe server \
+                 remove NAME`, or raise capacity.servers_max"
             )));
         }
         Ok(())

@@ -233,6 +233,11 @@ impl SessionsHandle {
         self.shared.table.read().len()
     }
 
+    /// How many sessions have ended to make room.
+    pub fn evicted_count(&self) -> u64 {
+        self.shared.table.read().counts().evicted
+    }
+
     pub(super) fn snapshot(&self) -> Value {
         let table = self.shared.table.read();
         serde_json::json!({ "open": table.len(), "counts": table.counts() })

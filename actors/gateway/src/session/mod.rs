@@ -104,6 +104,8 @@ pub fn open_trees(store: &Store) {
 struct SessionsActor {
     handle: SessionsHandle,
     sweep_interval: Duration,
+    /// Evictions that are in the log. They are logged with each sweep, so that a client cannot flood the log.
+    evicted_logged: u64,
 }
 
 /// The session table under this path, and the handle to it.
@@ -131,6 +133,7 @@ pub fn sessions(
     let spec = ChildSpec::actor(mailbox, move || SessionsActor {
         handle: for_actor.clone(),
         sweep_interval,
+        evicted_logged: for_actor.evicted_count(),
     });
     (spec, handle)
 }
@@ -196,6 +199,14 @@ impl Actor for SessionsActor {
             }
             SessionMessage::Sweep => {
                 shared.table.write().expire(now_ms);
+                let evicted = self.handle.evicted_count();
+                let sessions = evicted - std::mem::replace(&mut self.evicted_logged, evicted);
+                if sessions > 0 {
+                    tracing::warn!(
+                        sessions,
+                        "MCP sessions ended to make room for new ones; raise mcp.sessions_max, or add a node"
+                    );
+                }
                 let (handle, ended) = (self.handle.clone(), self.ended());
                 if !ended.is_empty() {
                     ctx.spawn("forget ended sessions", async move { handle.forget(ended).await });

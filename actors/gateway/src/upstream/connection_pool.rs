@@ -1,7 +1,7 @@
 //! The state that all handles and actors of upstream servers share: the connections of this node, and the status of
 //! other nodes.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
@@ -82,7 +82,7 @@ impl UpstreamConnectionPool {
         self.shared.load().get(name).cloned()
     }
 
-    pub fn update_shared(&self, change: impl Fn(&mut HashMap<ServerName, Arc<PooledServer>>)) {
+    fn update_shared(&self, change: impl Fn(&mut HashMap<ServerName, Arc<PooledServer>>)) {
         self.shared.rcu(|shared| {
             let mut shared = HashMap::clone(shared);
             change(&mut shared);
@@ -102,6 +102,13 @@ impl UpstreamConnectionPool {
                 dedicated.insert((name.clone(), connection_key.clone()), Arc::clone(pooled_server));
             });
         }
+    }
+
+    /// Removes these connections, but none that has replaced one of them.
+    pub fn remove(&self, connections: &[Arc<PooledServer>]) {
+        let gone: HashSet<_> = connections.iter().map(Arc::as_ptr).collect();
+        self.update_shared(|shared| shared.retain(|_, known| !gone.contains(&Arc::as_ptr(known))));
+        self.update_dedicated(|dedicated| dedicated.retain(|_, known| !gone.contains(&Arc::as_ptr(known))));
     }
 
     /// The connection with this key, if there is one.

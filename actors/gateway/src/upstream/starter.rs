@@ -252,19 +252,14 @@ impl Starter {
                 Ok(transport) => self.update(pooled_server, &transport),
                 Err(why) => {
                     reason = why.to_string();
-                    ended.push(pooled_server);
+                    ended.push(Arc::clone(pooled_server));
                 }
             }
         }
         if ended.is_empty() {
             return;
         }
-        let stays =
-            |pooled_server: &Arc<PooledServer>| !ended.iter().any(|gone| Arc::ptr_eq(gone, pooled_server));
-        self.connection_pool
-            .update_shared(|shared| shared.retain(|_, pooled_server| stays(pooled_server)));
-        self.connection_pool
-            .update_dedicated(|dedicated| dedicated.retain(|_, pooled_server| stays(pooled_server)));
+        self.connection_pool.remove(&ended);
         // At the same time, because the handover waits for all of them to end.
         join_all(
             ended

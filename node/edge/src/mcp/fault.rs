@@ -123,8 +123,8 @@ impl Fault {
 
     /// 404: the session does not exist, has ended, or belongs to another owner.
     pub fn unknown_session() -> Self {
-        let message =
-            "session not found. If the session has expired, send `initialize` without Mcp-Session-Id";
+        let message = "session not found. If the session has expired, or has ended at the node's limit of sessions, send \
+                       `initialize` without Mcp-Session-Id";
         Self::new(StatusCode::NOT_FOUND, jsonrpc_code::INVALID_REQUEST, message)
     }
 

@@ -92,7 +92,7 @@ fn capacity(figures: &mut Figures, state: &EdgeState) {
     let used = figures.family(
         MetricKind::Gauge,
         "troupe_capacity_used",
-        "What the cluster stores of each limited resource",
+        "What the cluster or this node uses of each limited resource",
     );
     for usage in &usage {
         used.add(label("resource", usage.resource), usage.used as u64);
@@ -135,6 +135,11 @@ fn node(figures: &mut Figures, state: &EdgeState, status: &NodeStatus) {
         "troupe_sessions_open",
         "Open sessions of legacy MCP clients",
         state.sessions.open_count() as u64,
+    );
+    figures.counter(
+        "troupe_sessions_evicted",
+        "Sessions of legacy MCP clients that ended to make room for new ones",
+        state.sessions.evicted_count(),
     );
     figures.gauge(
         "troupe_tools",

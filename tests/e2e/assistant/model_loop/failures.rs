@@ -3,7 +3,7 @@
 use serde_json::json;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::conversation::{ended_turn, open_at};
-use troupe_tests::{ClusterOptions, eventually};
+use troupe_tests::{ClusterOptions, NodeOptions, eventually};
 
 use super::script::{Script, Step, assert_grow, calls, follow_up, rows, texts, wait_found};
 
@@ -63,6 +63,38 @@ async fn a_cancelled_request_counts_for_limits() {
         (node.ask("Go on.").await["problem"]["code"] == "T4013").then_some(())
     })
     .await;
+}
+
+#[tokio::test]
+async fn only_conversations_with_a_running_turn_count_as_active() {
+    let script = Script::start(200_000, 0).await;
+    let options = NodeOptions::default().environment("TROUPE_CONVERSATION_ACTIVE_MAX", "1");
+    let node = script.node_with(options).await;
+    let active = async || {
+        node.metric(r#"troupe_capacity_used{resource="active_conversations"}"#)
+            .await
+    };
+    let mut paths = Vec::new();
+    for _ in 0..2 {
+        let opened = node.api.post("/api/v1/conversations", &json!({})).await.ok();
+        paths.push(format!(
+            "/api/v1/conversations/{}/messages",
+            opened["id"].as_str().unwrap()
+        ));
+    }
+    assert_eq!(active().await, Some(0.0));
+    script.then([Step::Hangs]);
+    let said = json!({ "text": "Write a book." });
+    node.api.post(&paths[0], &said).await.ok();
+    eventually("the request", SETTLED_WITHIN, async || script.requests().pop()).await;
+    assert_eq!(active().await, Some(1.0));
+    assert!(
+        node.cli(&["status"])
+            .await
+            .stdout
+            .contains("conversation.active_max")
+    );
+    node.api.post(&paths[1], &said).await.problem(429, "T1009");
 }
 
 #[tokio::test]

@@ -98,6 +98,11 @@ impl ConversationState {
         }
     }
 
+    /// Whether the next message may approve calls.
+    pub fn has_waiting_calls(&self) -> bool {
+        self.waiting.is_some()
+    }
+
     /// Whether the next message may approve what this turn has asked for.
     pub fn waits_for_approval(&self, turn_id: TurnId) -> bool {
         let asks = |turn: &Turn| turn.id == turn_id && turn.status == TurnStatus::ApprovalNeeded;

@@ -3,6 +3,7 @@
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
+use troupe_protocol::id::TurnId;
 
 use super::{ConversationState, Effect, Running};
 use crate::responder::Ending;
@@ -98,8 +99,9 @@ impl ConversationState {
     }
 
     /// The message could not be stored, so it does not count.
-    pub fn unsaid(&mut self) {
+    pub fn unsaid(&mut self, turn_id: TurnId) {
         self.running = None;
+        self.turns.retain(|turn| turn.id != turn_id);
     }
 
     /// The end of a turn of which a step could not be written down. What tools have done by then is done, and not all of it

@@ -34,7 +34,7 @@ impl ConversationState {
         state
     }
 
-    /// A step is on the disk: what it changes.
+    /// What a step changes.
     pub fn apply(&mut self, event: FlowEvent) {
         if let Some(running) = self.running.as_mut() {
             running.steps += 1;

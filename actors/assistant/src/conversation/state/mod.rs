@@ -3,7 +3,7 @@
 //! The seven steps: `UserInput` → `UserQueryReceived` → (`GlazyrContextRequested` → `ContextReady` or `ContextFailed`) →
 //! `RouteChosen` → `McpCallStarted` → `McpResponseReady` or `McpCallFailed` → `AnswerReady`. Several calls may run at the
 //! same time, and a language model may request further ones after it has read the results. Each [`Effect::Write`] must be on the
-//! disk before the next effect is performed. Turns are the fold of their steps, so reading the steps gives the same state as
+//! disk before a later effect changes anything. Turns are the fold of their steps, so reading the steps gives the same state as
 //! performing them.
 //!
 //! # Layout

@@ -116,7 +116,15 @@ impl Contents {
 
     /// Nothing if there is no such value, or if it is damaged: what a model reads can be made again from the steps.
     pub fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
-        let record = |key: &str| self.tree.get(key).ok().flatten();
+        self.get_or(key, None)
+    }
+
+    /// As [`get`](Self::get), as if `unstored` were written.
+    pub fn get_or<T: DeserializeOwned>(&self, key: &str, unstored: Option<&PreparedContent>) -> Option<T> {
+        let record = |key: &str| match unstored {
+            Some(unstored) if unstored.key == key => Some(unstored.content.clone()),
+            _ => self.tree.get(key).ok().flatten(),
+        };
         let text = match record(key)? {
             Content::Text(text) => text,
             Content::Parts { prefix, count } => {

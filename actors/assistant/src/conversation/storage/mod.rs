@@ -1,18 +1,18 @@
 //! Conversations on the disk, the same on all nodes: one record for each, and one for each step of each turn.
 //!
-//! A step is written before the next one begins, so that a node that continues the turn after a crash knows how far it came. A
-//! step is written only where there is none of its number: if a former owner is still at work, one of the two gets a conflict.
-//! State is **owned** by the conversation's actor, which rebuilds it from here.
+//! The steps tell a node that continues a turn after a crash how far it came. A step is written only where there is none of its number: if a
+//! former owner is still at work, one of the two gets a conflict. State is **owned** by the conversation's actor, which rebuilds it
+//! from here.
 
 pub(super) mod contents;
 mod index;
 pub mod record;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use parking_lot::Mutex;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{ConversationId, TurnId};
 
@@ -21,7 +21,7 @@ use index::ConversationIndex;
 use record::{ConversationRecord, LastSaved, Owner, Unfinished};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
-use troupe_runtime::store::{Change, RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
+use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 const CONVERSATIONS_TREE: &str = "conversations";
 const STEPS_TREE: &str = "conversation.steps";
@@ -34,13 +34,20 @@ pub const TREES: &[&str] = &[CONVERSATIONS_TREE, STEPS_TREE, UNFINISHED_TREE];
 const CHANGE_TRIES: u32 = 3;
 /// How long a majority may take to confirm what was acknowledged.
 const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
-/// Steps removed with one write.
+/// Steps removed with one write, and as many contents.
 const REMOVED_AT_ONCE: usize = 512;
+/// How long a new conversation waits for its first question; the request that opened it has ended by then.
+const UNSTORED_MS_MAX: i64 = 60_000;
+
+/// A record, and the version that it takes the place of.
+pub(super) type ToSave = (ConversationRecord, Option<RecordVersion>);
 
 /// The trees of this family.
 #[derive(Clone)]
 pub struct ConversationTrees {
     store: Store,
+    /// New conversations of this node. Their first change stores them.
+    unstored: Arc<Mutex<HashMap<ConversationId, ConversationRecord>>>,
     last_saved: ReplicatedTree<LastSaved>,
     conversations: ReplicatedTree<ConversationRecord>,
     steps: ReplicatedTree<FlowEvent>,
@@ -55,6 +62,7 @@ impl ConversationTrees {
         let conversations = store.replicated(CONVERSATIONS_TREE, SCHEMA_VERSION);
         Ok(Self {
             store: store.clone(),
+            unstored: Arc::default(),
             contents: Contents::open(store),
             index: ConversationIndex::open(&conversations)?,
             conversations,
@@ -70,7 +78,37 @@ impl ConversationTrees {
     }
 
     pub fn conversation(&self, id: ConversationId) -> Result<Option<ConversationRecord>, StoreError> {
-        self.conversations.get(&id.to_string())
+        Ok(self.known(id)?.map(|(record, _)| record))
+    }
+
+    /// A conversation with the version of its record, which an unstored one lacks.
+    fn known(&self, id: ConversationId) -> Result<Option<ToSave>, StoreError> {
+        // In this order, because a record leaves the memory after it has reached the disk.
+        let unstored = self.unstored.lock().get(&id).cloned();
+        Ok(match self.versioned(id)? {
+            Some(Versioned { value, version }) => Some((value, Some(version))),
+            None => unstored.map(|record| (record, None)),
+        })
+    }
+
+    /// Opens a conversation without a write of its own. Only this node knows it until its first change.
+    pub fn open_unstored(&self, record: ConversationRecord) {
+        let oldest_ms = record.summary.created_at.unix_ms() - UNSTORED_MS_MAX;
+        let mut unstored = self.unstored.lock();
+        unstored.retain(|_, record| record.summary.created_at.unix_ms() > oldest_ms);
+        unstored.insert(record.summary.id, record);
+    }
+
+    pub fn is_unstored(&self, id: ConversationId) -> bool {
+        self.unstored.lock().contains_key(&id)
+    }
+
+    /// Stores the conversation if it is unstored.
+    pub async fn ensure_stored(&self, id: ConversationId) -> Result<(), WriteError> {
+        if self.is_unstored(id) {
+            self.change(id, |_| ()).await?;
+        }
+        Ok(())
     }
 
     /// Changes a conversation, if it exists. A late write of a former owner neither restores a deleted conversation nor overwrites
@@ -80,23 +118,43 @@ impl ConversationTrees {
         id: ConversationId,
         change: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
+        self.change_with(id, change, RecordBatch::default()).await
+    }
+
+    /// As [`change`](Self::change), in one write with other records.
+    async fn change_with(
+        &self,
+        id: ConversationId,
+        change: impl Fn(&mut ConversationRecord),
+        others: RecordBatch,
+    ) -> Result<Option<ConversationRecord>, WriteError> {
         let key = id.to_string();
         let mut tries = CHANGE_TRIES;
         loop {
-            let Some(mut known) = self.conversations.get_versioned(&key)? else {
+            let (mut batch, mut known) = (others.clone(), self.known(id)?);
+            if let Some((record, version)) = &mut known {
+                change(record);
+                self.conversations.guard_into(&mut batch, &key, *version);
+                self.conversations.put_into(&mut batch, &key, record)?;
+            } else if batch.is_empty() {
                 return Ok(None);
-            };
-            change(&mut known.value);
-            let mut batch = RecordBatch::default();
-            self.conversations
-                .guard_into(&mut batch, &key, Some(known.version));
-            self.conversations.put_into(&mut batch, &key, &known.value)?;
-            let deadline = Deadline::within(WRITE_WITHIN);
-            match self.store.write_records(batch, deadline).await {
-                Err(WriteError::Conflict(_)) if tries > 1 => tries -= 1,
-                written => return written.map(|()| Some(known.value)),
+            }
+            let written = self.write(batch).await;
+            self.unstored.lock().remove(&id);
+            match written {
+                // Another writer changed the record, such as its title.
+                Err(WriteError::Conflict(conflict)) if conflict.tree == CONVERSATIONS_TREE && tries > 1 => {
+                    tries -= 1
+                }
+                written => return written.map(|()| known.map(|(record, _)| record)),
             }
         }
+    }
+
+    async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
+        self.store
+            .write_records(batch, Deadline::within(WRITE_WITHIN))
+            .await
     }
 
     /// The conversation that this owner saved last.
@@ -121,9 +179,7 @@ impl ConversationTrees {
         self.last_saved.put_into(&mut batch, &owner, &LastSaved { id })?;
         self.conversations.guard_into(&mut batch, &key, before);
         self.conversations.put_into(&mut batch, &key, record)?;
-        self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
-            .await
+        self.write(batch).await
     }
 
     /// A conversation with the version of its record.
@@ -165,7 +221,7 @@ impl ConversationTrees {
 
     /// Whether there is a record of this conversation, readable or not.
     pub fn has(&self, id: ConversationId) -> Result<bool, StoreError> {
-        self.conversations.contains(&id.to_string())
+        Ok(self.is_unstored(id) || self.conversations.contains(&id.to_string())?)
     }
 
     /// The steps of a conversation, oldest first. A turn with an unreadable step is left out: going on from the others
@@ -218,38 +274,13 @@ impl ConversationTrees {
         content: Option<PreparedContent>,
         summarise: impl Fn(&mut ConversationRecord),
     ) -> Result<Option<ConversationRecord>, WriteError> {
-        let mut steps_batch = self.steps_batch(number, steps, begun)?;
+        let mut batch = self.steps_batch(number, steps, begun)?;
         if let Some(content) = &content {
-            self.contents.put_into(&mut steps_batch, content)?;
+            self.contents.put_into(&mut batch, content)?;
         }
-        let edge = steps.iter().find(|step| is_begin(step) || is_end(step));
-        let mut tries = CHANGE_TRIES;
-        loop {
-            let mut batch = steps_batch.clone();
-            let known = match edge {
-                Some(step) => self.versioned(step.conversation_id)?,
-                None => None,
-            };
-            let changed = match known {
-                Some(mut known) => {
-                    summarise(&mut known.value);
-                    let key = known.value.summary.id.to_string();
-                    self.conversations
-                        .guard_into(&mut batch, &key, Some(known.version));
-                    self.conversations.put_into(&mut batch, &key, &known.value)?;
-                    Some(known.value)
-                }
-                // A deleted conversation stays deleted.
-                None => None,
-            };
-            let deadline = Deadline::within(WRITE_WITHIN);
-            match self.store.write_records(batch, deadline).await {
-                // Another writer changed the record, such as its title, but not the steps.
-                Err(WriteError::Conflict(conflict)) if conflict.tree == CONVERSATIONS_TREE && tries > 1 => {
-                    tries -= 1
-                }
-                written => return written.map(|()| changed),
-            }
+        match steps.iter().find(|step| is_begin(step) || is_end(step)) {
+            Some(step) => self.change_with(step.conversation_id, summarise, batch).await,
+            None => self.write(batch).await.map(|()| None),
         }
     }
 
@@ -268,8 +299,8 @@ impl ConversationTrees {
         let conversation = steps.last().map(|last| last.conversation_id.to_string());
         let is_over = steps.last().is_some_and(is_end);
         match (conversation, begun) {
-            (Some(key), _) if is_over => self.unfinished.remove_into(&mut batch, &key),
-            (Some(key), Some(begun)) => self.unfinished.put_into(&mut batch, &key, begun)?,
+            (Some(key), None) if is_over => self.unfinished.remove_into(&mut batch, &key),
+            (Some(key), Some(begun)) if !is_over => self.unfinished.put_into(&mut batch, &key, begun)?,
             _ => {}
         }
         Ok(batch)
@@ -277,19 +308,17 @@ impl ConversationTrees {
 
     /// Removes the steps of a turn.
     pub async fn remove_turn(&self, id: ConversationId, turn_id: TurnId) -> Result<(), WriteError> {
-        self.remove_steps(&format!("{id}/{turn_id}/")).await
+        self.remove_steps(&format!("{id}/{turn_id}/"), RecordBatch::default())
+            .await
     }
 
     /// Removes a conversation with all its steps.
     pub async fn remove(&self, id: ConversationId) -> Result<(), WriteError> {
-        // The record first: without it the steps are unreachable, and a crash in between shows nothing half deleted.
+        // The record with the first write: without it the steps are unreachable, and a crash in between shows nothing half deleted.
         let mut batch = RecordBatch::default();
         self.conversations.remove_into(&mut batch, &id.to_string());
         self.unfinished.remove_into(&mut batch, &id.to_string());
-        self.store
-            .write_records(batch, Deadline::within(WRITE_WITHIN))
-            .await?;
-        self.remove_steps(&format!("{id}/")).await
+        self.remove_steps(&format!("{id}/"), batch).await
     }
 
     /// The conversations with an unfinished turn.
@@ -312,22 +341,21 @@ impl ConversationTrees {
         self.unfinished.remove(&id.to_string()).await
     }
 
-    async fn remove_steps(&self, prefix: &str) -> Result<(), WriteError> {
-        remove_prefix(&self.contents.tree, prefix).await?;
-        remove_prefix(&self.steps, prefix).await
+    /// Removes steps and their contents, the first of them in one write with `batch`.
+    async fn remove_steps(&self, prefix: &str, mut batch: RecordBatch) -> Result<(), WriteError> {
+        loop {
+            for key in self.contents.tree.keys_with_prefix(prefix).take(REMOVED_AT_ONCE) {
+                self.contents.tree.remove_into(&mut batch, &key?);
+            }
+            for key in self.steps.keys_with_prefix(prefix).take(REMOVED_AT_ONCE) {
+                self.steps.remove_into(&mut batch, &key?);
+            }
+            if batch.is_empty() {
+                return Ok(());
+            }
+            self.write(std::mem::take(&mut batch)).await?;
+        }
     }
-}
-
-async fn remove_prefix<V>(tree: &ReplicatedTree<V>, prefix: &str) -> Result<(), WriteError>
-where
-    V: Serialize + DeserializeOwned + Send + Sync + 'static,
-{
-    let keys: Result<Vec<String>, StoreError> = tree.keys_with_prefix(prefix).collect();
-    for some in keys?.chunks(REMOVED_AT_ONCE) {
-        tree.batch(some.iter().cloned().map(Change::Remove).collect())
-            .await?;
-    }
-    Ok(())
 }
 
 /// The part of a step's key that all steps of its turn have.

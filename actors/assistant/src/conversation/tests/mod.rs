@@ -33,6 +33,7 @@ use troupe_runtime::testkit::{self, Crash, PATIENCE, eventually, soon};
 use troupe_runtime::{Deadline, Root, System, SystemConfig};
 
 mod ephemeral;
+mod holding;
 mod interruptions;
 mod nodes;
 mod phrases;
@@ -202,6 +203,12 @@ fn store() -> (tempfile::TempDir, Store) {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     (folder, store)
+}
+
+fn no_quorum() -> WriteError {
+    WriteError::NoQuorum {
+        reason: "the others are away".to_owned(),
+    }
 }
 
 fn ada() -> Principal {

@@ -163,6 +163,8 @@ async fn a_turn_continued_by_another_node_shows_its_result() {
     };
     node.conversations.say(id, question, &ada()).await.unwrap();
     script.called.notified().await;
+    // Stores the steps that are held.
+    node.conversations.get(id, &ada()).await.unwrap();
     let trees = storage::ConversationTrees::open(&store).unwrap();
     let steps = trees.steps(id).unwrap();
     let answered = FlowStep::AnswerReady {

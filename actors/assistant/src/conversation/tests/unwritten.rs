@@ -10,12 +10,6 @@ use troupe_runtime::store::replicated::testkit::{Together, join, part};
 
 const QUESTION: &str = "what time is it in Tokyo?";
 
-fn no_quorum() -> WriteError {
-    WriteError::NoQuorum {
-        reason: "the others are away".to_owned(),
-    }
-}
-
 fn nothing_heard() -> WriteError {
     WriteError::OutcomeUnknown
 }
@@ -32,7 +26,8 @@ fn says(text: &str) -> UserInput {
 async fn a_message_that_cannot_be_stored_can_be_sent_again() {
     let (_folder, store) = store();
     let log = joined(&store);
-    let script = scripted(vec![Ok(text("half past nine"))]);
+    // A call that only reads may run before the message is refused.
+    let script = scripted((0..3).map(|_| Ok(text("half past nine"))).collect());
     let node = node(&store, &script).await;
     let id = node.conversations.open(&ada()).await.unwrap().id;
     let refusals: [(fn() -> WriteError, Code); 2] = [

@@ -10,9 +10,10 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use qdrant_client::qdrant::point_id::PointIdOptions;
 use qdrant_client::qdrant::vectors_config::Config;
 use qdrant_client::qdrant::{
@@ -22,6 +23,7 @@ use qdrant_client::qdrant::{
 };
 use qdrant_client::{Payload, Qdrant, QdrantError};
 use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::retry::Backoff;
 use url::Url;
 use uuid::Uuid;
 
@@ -31,6 +33,11 @@ use troupe_runtime::store::BlobId;
 
 /// Longest time for anything but a search.
 const REQUEST_WITHIN: Duration = Duration::from_secs(30);
+/// Pauses after failed requests.
+pub(in crate::documents) const BACKOFF: Backoff = Backoff {
+    first: Duration::from_secs(5),
+    max: Duration::from_secs(30),
+};
 /// Passages that are written at once.
 const WRITTEN_TOGETHER: usize = 256;
 /// Ids that are read at once.
@@ -77,6 +84,8 @@ pub(in crate::documents) struct QdrantIndex {
     client: Qdrant,
     collection: String,
     timeout: Duration,
+    /// The end of the pause that the server has requested of searches.
+    searches_from: Mutex<Instant>,
 }
 
 /// What stands for a segment there: the first 14 bytes of its SHA-256, and two that are zero.
@@ -133,6 +142,7 @@ impl QdrantIndex {
             client,
             collection: settings.collection,
             timeout: settings.timeout,
+            searches_from: Mutex::new(Instant::now()),
         })
     }
 
@@ -313,17 +323,26 @@ impl QdrantIndex {
         Ok(near.flatten().collect())
     }
 
-    /// The same, or nothing if the server fails or times out.
+    /// The same, or nothing if the server fails, times out or has requested a pause. No search is repeated, because a person waits.
     async fn near_in_time(
         &self,
         asked: Option<Vec<f32>>,
         searched: &[Searched],
         worded: &Worded,
     ) -> Option<Vec<Near>> {
+        if Instant::now() < *self.searches_from.lock() {
+            return None;
+        }
         let near = tokio::time::timeout(self.timeout, self.near(asked?, searched, worded)).await;
         let reason = match near {
             Ok(Ok(near)) => return Some(near),
-            Ok(Err(error)) => in_words(&error),
+            Ok(Err(error)) => {
+                if let requested @ Some(_) = requested_pause(&error) {
+                    *self.searches_from.lock() =
+                        Instant::now() + BACKOFF.pause_at_least(requested, 0, fastrand::f64());
+                }
+                in_words(&error)
+            }
             Err(_) => format!("no response within {} ms", self.timeout.as_millis()),
         };
         tracing::warn!(%reason, "Qdrant search failed; using keyword search only");
@@ -366,6 +385,16 @@ fn of_segments(keys: impl Iterator<Item = SegmentKey>) -> Filter {
     Filter::must([Condition::matches(SEGMENT, segments)])
 }
 
+/// The pause that the server requests when a rate limit is reached.
+pub(in crate::documents) fn requested_pause(error: &QdrantError) -> Option<Duration> {
+    match error {
+        QdrantError::ResourceExhaustedError {
+            retry_after_seconds, ..
+        } => Some(Duration::from_secs(*retry_after_seconds)),
+        _ => None,
+    }
+}
+
 /// The server's error message, without response headers.
 pub(in crate::documents) fn in_words(error: &QdrantError) -> String {
     match error {
@@ -378,6 +407,36 @@ pub(in crate::documents) fn in_words(error: &QdrantError) -> String {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+
+    #[tokio::test]
+    #[expect(clippy::disallowed_methods, reason = "the server ends with the test")]
+    async fn no_search_reaches_the_server_during_a_requested_pause() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let requests = Arc::new(Mutex::new(0));
+        let counted = Arc::clone(&requests);
+        let router = axum::Router::new().fallback(async move |_: bytes::Bytes| {
+            *counted.lock() += 1;
+            [
+                ("content-type", "application/grpc"),
+                ("grpc-status", "8"),
+                ("retry-after", "3600"),
+            ]
+        });
+        tokio::spawn(async move { axum::serve(listener, router).await });
+        let index = QdrantIndex::new(QdrantSettings {
+            url: url.parse().unwrap(),
+            collection: "passages".to_owned(),
+            api_key: None,
+            timeout: REQUEST_WITHIN,
+        })
+        .unwrap();
+        let worded = Worded::of(&[], &SearchQuery::new("harbour", None));
+        for _ in 0..2 {
+            assert!(index.near_in_time(Some(vec![1.0]), &[], &worded).await.is_none());
+        }
+        assert_eq!(*requests.lock(), 1);
+    }
 
     #[test]
     fn point_id_identifies_its_passage() {

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use troupe_protocol::capacity::Capacity;
+
 use super::lexical::{FieldTerms, FieldWeight, LexicalIndex};
 use super::vocabulary::{TermNumber, Vocabulary};
 use super::words::{IndexedTools, WordIndex};
@@ -11,8 +13,6 @@ use crate::tools::document::{ContentHash, ServerDocument, ToolDocument};
 use crate::tools::statements;
 use crate::words::analysis::RepeatedWords;
 
-/// Most tools that are indexed; a server that would go beyond is left out and reported.
-pub const TOOLS_MAX: usize = 100_000;
 /// Tools that may go or change before terms that only they had are forgotten.
 const GONE_TOOLS_MAX: usize = 20_000;
 
@@ -83,19 +83,37 @@ pub struct Catalog {
     tools_count: usize,
     /// Tools that have gone or changed since the vocabulary held no other terms than those of the servers.
     gone_tools: usize,
+    /// A server whose tools would exceed `tools_max` is left out and reported.
+    capacity: Capacity,
 }
 
 /// The catalog is full.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("server {server} has {tools} tools, which would exceed the limit of {TOOLS_MAX} tools in the index")]
+#[error(
+    "server {server} has {tools} tools, which would exceed the limit of {tools_max} tools in the index; raise capacity.tools_max"
+)]
 pub struct CatalogFull {
     /// The server that was left out.
     pub server: String,
     /// How many tools it has.
     pub tools: usize,
+    pub tools_max: usize,
 }
 
 impl Catalog {
+    /// An empty catalog.
+    pub fn new(capacity: Capacity) -> Self {
+        Self {
+            capacity,
+            ..Self::default()
+        }
+    }
+
+    /// Most vectors that are kept. Half of them may be of tools that are gone, so that a server that comes back is found at once.
+    pub fn vectors_max(&self) -> usize {
+        self.capacity.tools_max * 2
+    }
+
     /// Adds a server or replaces what is known of it. Answers whether anything changed.
     ///
     /// # Errors
@@ -107,10 +125,12 @@ impl Catalog {
         }
         let known_tools = known.map_or(0, |known| known.document.tools.len());
         let tools_count = self.tools_count - known_tools + document.tools.len();
-        if tools_count > TOOLS_MAX {
+        let tools_max = self.capacity.tools_max;
+        if tools_count > tools_max {
             return Err(CatalogFull {
                 server: document.name.to_string(),
                 tools: document.tools.len(),
+                tools_max,
             });
         }
         self.tools_count = tools_count;

@@ -26,7 +26,7 @@ mod words;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-pub use catalog::{Catalog, CatalogFull, TOOLS_MAX};
+pub use catalog::{Catalog, CatalogFull};
 
 use crate::tools::document::{ContentHash, ToolDocument};
 use dense::{DenseIndex, QuantizedVector};

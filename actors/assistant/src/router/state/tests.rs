@@ -31,7 +31,7 @@ fn tools(names: &[&str]) -> Vec<ToolDescriptor> {
 fn read(server: &str) -> Effect {
     Effect::ReadTools {
         server: name(server),
-        after: Duration::ZERO,
+        failures: 0,
     }
 }
 
@@ -140,20 +140,18 @@ fn a_change_during_a_read_leads_to_one_more() {
 }
 
 #[test]
-fn a_failure_is_retried_after_a_growing_pause() {
+fn a_failure_is_retried_with_the_number_of_failures() {
     let mut state = RouterState::default();
     state.live(live(&["a"], true));
-    let pauses: Vec<Duration> = (0..8)
+    let failures: Vec<u32> = (0..3)
         .map(
             |_| match state.tools_read(&name("a"), Err("gone".to_owned())).pop() {
-                Some(Effect::ReadTools { after, .. }) => after,
+                Some(Effect::ReadTools { failures, .. }) => failures,
                 other => panic!("{other:?}"),
             },
         )
         .collect();
-    assert_eq!(pauses[0], Duration::from_secs(2));
-    assert_eq!(pauses[1], Duration::from_secs(4));
-    assert_eq!(pauses[7], RETRY_LONGEST);
+    assert_eq!(failures, [1, 2, 3]);
     assert_eq!(state.unreadable().count(), 1);
 }
 
@@ -181,5 +179,25 @@ fn texts_are_embedded_once_the_model_is_ready_and_once_only() {
         state.tools_read(&name("a"), Ok(&tools(&["x"]))),
         [Effect::Publish, keep("a", &["x"])],
         "its vectors are still there"
+    );
+}
+
+#[test]
+fn a_server_beyond_the_limit_of_tools_is_left_out_and_reported() {
+    let built_in = crate::tools::builtin::document();
+    let capacity = Capacity {
+        tools_max: built_in.tools.len() + 1,
+        ..Capacity::DEFAULT
+    };
+    let mut state = RouterState::new([built_in], capacity);
+    state.live(live(&["a", "b"], true));
+    for server in ["a", "b"] {
+        state.tools_read(&name(server), Ok(&tools(&["read"])));
+    }
+    assert_eq!(state.tools_count(), capacity.tools_max);
+    let (server, reason) = state.unreadable().next().unwrap();
+    assert!(
+        *server == name("b") && reason.contains("capacity.tools_max"),
+        "{reason}"
     );
 }

@@ -9,7 +9,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 
-use crate::router::index::TOOLS_MAX;
 use crate::router::index::dense::QuantizedVector;
 use crate::tools::document::ContentHash;
 use troupe_runtime::Deadline;
@@ -18,8 +17,6 @@ use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError, Tree
 
 const TREE: &str = "router_vectors";
 const SCHEMA_VERSION: u16 = 1;
-/// Vectors that are kept, those of tools that are gone included.
-const VECTORS_MAX: usize = TOOLS_MAX * 2;
 /// Vectors that are removed with one write.
 const REMOVED_TOGETHER_MAX: usize = 1_000;
 
@@ -96,13 +93,17 @@ impl KeptVectors {
         self.write(batch).await
     }
 
-    /// When there are too many, forgets those that are not `wanted`.
+    /// When there are more than `vectors_max`, forgets those that are not `wanted`.
     ///
     /// # Errors
     /// As [`put`](Self::put).
-    pub async fn forget_others(&self, wanted: HashSet<ContentHash>) -> Result<(), WriteError> {
+    pub async fn forget_others(
+        &self,
+        wanted: HashSet<ContentHash>,
+        vectors_max: usize,
+    ) -> Result<(), WriteError> {
         let kept = self.clone();
-        let others = tokio::task::spawn_blocking(move || kept.too_many(&wanted)).await;
+        let others = tokio::task::spawn_blocking(move || kept.too_many(&wanted, vectors_max)).await;
         let others = others.unwrap_or_else(|_| Ok(Vec::new()))?;
         for together in others.chunks(REMOVED_TOGETHER_MAX) {
             let mut batch = RecordBatch::default();
@@ -115,9 +116,9 @@ impl KeptVectors {
     }
 
     /// The keys of vectors that are not wanted, if there are too many.
-    fn too_many(&self, wanted: &HashSet<ContentHash>) -> Result<Vec<String>, StoreError> {
+    fn too_many(&self, wanted: &HashSet<ContentHash>, vectors_max: usize) -> Result<Vec<String>, StoreError> {
         let mut keys: Vec<String> = self.tree.keys().collect::<Result<_, _>>()?;
-        if keys.len() <= VECTORS_MAX {
+        if keys.len() <= vectors_max {
             return Ok(Vec::new());
         }
         let wanted: HashSet<String> = wanted.iter().map(key).collect();

@@ -17,8 +17,6 @@ use crate::access::AccessError;
 use crate::access::state::check_name;
 use crate::access::token::TokenHash;
 
-/// The most access rules.
-pub const RULES_MAX: usize = 2_000;
 /// How long an invitation can be used.
 pub const INVITATION_TTL: Duration = Duration::from_secs(7 * 24 * 3600);
 /// The most callers, servers or tools of one rule, and claims of one group.
@@ -155,6 +153,7 @@ impl Directory {
         if self.users.len() >= self.capacity.users_max {
             return Err(AccessError::Full {
                 entries: "users",
+                command: "user remove NAME",
                 max: self.capacity.users_max,
             });
         }
@@ -194,6 +193,7 @@ impl Directory {
         if known.is_none() && self.groups.len() >= self.capacity.groups_max {
             return Err(AccessError::Full {
                 entries: "groups",
+                command: "group remove NAME",
                 max: self.capacity.groups_max,
             });
         }
@@ -278,10 +278,11 @@ impl Directory {
             }
             return Ok(known);
         }
-        if self.rules.len() >= RULES_MAX {
-            return Err(AccessError::DirectoryFull {
+        if self.rules.len() >= self.capacity.access_rules_max {
+            return Err(AccessError::Full {
                 entries: "access rules",
-                max: RULES_MAX,
+                command: "access remove ID",
+                max: self.capacity.access_rules_max,
             });
         }
         Ok(AccessRule {

@@ -11,6 +11,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::sync::watch;
+use troupe_protocol::retry::Backoff;
 use url::Url;
 
 use super::claims::is_same_issuer;
@@ -23,7 +24,10 @@ const FETCHED_WITHIN: Duration = Duration::from_secs(10);
 const DOCUMENT_BYTES_MAX: usize = 256 * 1024;
 /// Interval of fetches. A key that the server withdraws is accepted for at most this long.
 const RENEWED_EVERY: Duration = Duration::from_secs(300);
-const TRIED_AGAIN_AFTER: Duration = Duration::from_secs(10);
+const BACKOFF: Backoff = Backoff {
+    first: Duration::from_secs(10),
+    max: RENEWED_EVERY,
+};
 /// Shortest pause between two fetches: tokens with unknown keys cause fetches, and anyone can send such tokens.
 const PAUSE: Duration = Duration::from_secs(2);
 /// The longest wait for keys that are being fetched, the pause before included.
@@ -70,6 +74,24 @@ pub(super) struct FetchedKeys {
     pub(super) keys: Option<Arc<Keys>>,
     /// Why the last one failed, if it did.
     failure: Option<String>,
+    /// The server has requested a pause, so no request waits for the next fetch.
+    is_held_back: bool,
+}
+
+/// Why a fetch failed.
+pub(super) struct Failure {
+    reason: String,
+    /// The pause that the server requested.
+    requested: Option<Duration>,
+}
+
+impl From<String> for Failure {
+    fn from(reason: String) -> Self {
+        Self {
+            reason,
+            requested: None,
+        }
+    }
 }
 
 /// Messages to the actor.
@@ -78,7 +100,7 @@ pub(super) enum KeysMessage {
     /// Fetch the keys, once the pause is over.
     Renew,
     /// They were fetched, or not.
-    Fetched(Result<Box<Keys>, String>),
+    Fetched(Result<Box<Keys>, Failure>),
     /// The pause after a fetch is over.
     Rested,
 }
@@ -116,7 +138,7 @@ impl KeysHandle {
         let fetches = known.borrow().fetches;
         // A full mailbox has such a message already.
         let _ = self.mailbox.tell(KeysMessage::Renew);
-        let fetched = known.wait_for(|known| known.fetches > fetches);
+        let fetched = known.wait_for(|known| known.fetches > fetches || known.is_held_back);
         // After a timeout, the known keys count.
         let _ = tokio::time::timeout(WAIT_MAX, fetched).await;
         let known = self.known.borrow().clone();
@@ -142,6 +164,8 @@ pub(super) struct IssuerKeys {
     phase: Phase,
     /// New keys were requested since the last fetch began.
     is_wanted: bool,
+    /// Failed fetches in a row.
+    failures: u32,
 }
 
 impl IssuerKeys {
@@ -152,6 +176,7 @@ impl IssuerKeys {
             known,
             phase: Phase::Resting,
             is_wanted: false,
+            failures: 0,
         }
     }
 
@@ -160,22 +185,29 @@ impl IssuerKeys {
             timer.cancel();
         }
         (self.phase, self.is_wanted) = (Phase::Fetching, false);
+        self.known.send_modify(|known| known.is_held_back = false);
         let (issuer, provider) = (self.issuer.clone(), self.provider.clone());
         ctx.spawn_to_self("fetch the keys", async move {
             // The actor waits for the message, also after a panic.
             let fetching = AssertUnwindSafe(fetch(&issuer, &provider)).catch_unwind();
             let fetched = match tokio::time::timeout(FETCHED_WITHIN, fetching).await {
                 Ok(fetched) => fetched.unwrap_or_else(|_| {
-                    Err("an internal error occurred while the keys were read; report this error".to_owned())
+                    Err(
+                        "an internal error occurred while the keys were read; report this error"
+                            .to_owned()
+                            .into(),
+                    )
                 }),
-                Err(_) => Err("the authorization server did not respond in time".to_owned()),
+                Err(_) => Err("the authorization server did not respond in time"
+                    .to_owned()
+                    .into()),
             };
             KeysMessage::Fetched(fetched.map(Box::new))
         });
     }
 
-    fn publish(&self, fetched: Result<Keys, String>) {
-        if let Err(error) = &fetched {
+    fn publish(&self, fetched: Result<Keys, Failure>) {
+        if let Err(Failure { reason: error, .. }) = &fetched {
             tracing::warn!(
                 issuer = self.issuer,
                 error,
@@ -184,7 +216,8 @@ impl IssuerKeys {
         }
         self.known.send_modify(|known| {
             known.fetches += 1;
-            known.failure = fetched.as_ref().err().cloned();
+            known.failure = fetched.as_ref().err().map(|failure| failure.reason.clone());
+            known.is_held_back = fetched.as_ref().is_err_and(|failure| failure.requested.is_some());
             if let Ok(keys) = fetched {
                 known.keys = Some(Arc::new(keys));
             }
@@ -206,18 +239,25 @@ impl Actor for IssuerKeys {
             KeysMessage::Renew if matches!(self.phase, Phase::Idle(_)) => self.fetch(ctx),
             KeysMessage::Renew => self.is_wanted = true,
             KeysMessage::Fetched(fetched) => {
+                let requested = fetched.as_ref().err().and_then(|failure| failure.requested);
+                // Tokens with unknown keys shorten the backoff, but not a requested pause.
+                let rest = requested.map_or(PAUSE, |_| {
+                    BACKOFF.pause_at_least(requested, self.failures, fastrand::f64())
+                });
+                self.is_wanted |= requested.is_some();
+                self.failures = if fetched.is_ok() {
+                    0
+                } else {
+                    self.failures.saturating_add(1)
+                };
                 self.publish(fetched.map(|keys| *keys));
                 self.phase = Phase::Resting;
-                let _timer = ctx.send_after(PAUSE, KeysMessage::Rested);
+                let _timer = ctx.send_after(rest, KeysMessage::Rested);
             }
             KeysMessage::Rested if self.is_wanted => self.fetch(ctx),
             KeysMessage::Rested => {
-                let has_failed = self.known.borrow().failure.is_some();
-                let pause = if has_failed {
-                    TRIED_AGAIN_AFTER
-                } else {
-                    RENEWED_EVERY
-                };
+                let retries = self.failures.checked_sub(1);
+                let pause = retries.map_or(RENEWED_EVERY, |retries| BACKOFF.pause(retries, fastrand::f64()));
                 self.phase = Phase::Idle(ctx.send_after(pause, KeysMessage::Renew));
             }
         }
@@ -301,7 +341,7 @@ fn of_github(issuer: &Url) -> Keys {
 }
 
 /// Fetches the metadata of the server, and the keys from the address in the metadata.
-async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, String> {
+async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, Failure> {
     let address = Url::parse(issuer)
         .map_err(|error| format!("oauth.issuer is {issuer:?}, which is not a valid URL ({error})"))?;
     if matches!(provider, Provider::GitHub { .. }) {
@@ -317,7 +357,8 @@ async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, String> {
                     return Err(format!(
                         "the metadata of the authorization server contains the unencrypted URL {open}; \
                          configure the server to publish https:// URLs"
-                    ));
+                    )
+                    .into());
                 }
                 let set: JwkSet = match &metadata.jwks_uri {
                     Some(jwks_uri) => get(jwks_uri).await?,
@@ -338,26 +379,34 @@ async fn fetch(issuer: &str, provider: &Provider) -> Result<Keys, String> {
                      set oauth.issuer to {right}"
                 ));
             }
-            Err(error) => why.push(error),
+            Err(failure) if failure.requested.is_some() => return Err(failure),
+            Err(failure) => why.push(failure.reason),
         }
     }
-    Err(other_name.unwrap_or_else(|| {
-        format!(
-            "{}. Check oauth.issuer and the connection from this node to the authorization server",
-            why.join("; ")
-        )
-    }))
+    Err(other_name
+        .unwrap_or_else(|| {
+            format!(
+                "{}. Check oauth.issuer and the connection from this node to the authorization server",
+                why.join("; ")
+            )
+        })
+        .into())
 }
 
-async fn get<T: DeserializeOwned>(address: &Url) -> Result<T, String> {
+async fn get<T: DeserializeOwned>(address: &Url) -> Result<T, Failure> {
     let fetched = http_client::fetch(address.clone(), ANSWERED_WITHIN, DOCUMENT_BYTES_MAX).await;
     let (body, _) = fetched.map_err(|error| match error {
-        NotFetched::Unreachable(reason) => format!("the request to {address} failed ({reason})"),
+        NotFetched::Unreachable(reason) => format!("the request to {address} failed ({reason})").into(),
+        NotFetched::Status(_, requested) => Failure {
+            reason: format!("the request to {address} failed ({error})"),
+            requested,
+        },
         NotFetched::TooLarge { .. } => {
-            format!("the response from {address} exceeds {DOCUMENT_BYTES_MAX} bytes")
+            format!("the response from {address} exceeds {DOCUMENT_BYTES_MAX} bytes").into()
         }
     })?;
-    serde_json::from_slice(&body).map_err(|error| format!("the response from {address} is invalid ({error})"))
+    serde_json::from_slice(&body)
+        .map_err(|error| format!("the response from {address} is invalid ({error})").into())
 }
 
 /// Where an authorization server may describe itself. MCP's clients look there in another order (specification 2026-07-28,

@@ -397,3 +397,31 @@ fn a_token_without_an_issuer_is_told_the_expected_one() {
         "access token rejected: the token has no issuer; expected https://login.example"
     );
 }
+
+#[tokio::test]
+async fn tokens_cause_no_fetch_during_a_pause_that_the_server_has_requested() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let issuer = format!("http://{}", listener.local_addr().unwrap());
+    let requests = Arc::new(Mutex::new(0));
+    let counted = Arc::clone(&requests);
+    let router = Router::new().fallback(async move || {
+        *counted.lock() += 1;
+        (
+            axum::http::StatusCode::TOO_MANY_REQUESTS,
+            [("retry-after", "3600")],
+        )
+    });
+    let task = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
+    let server = Server {
+        issuer,
+        keys: Arc::default(),
+        task,
+    };
+    let issuer = known_to(server.settings()).await;
+    let token = Signer::new("one").sign(&server.claims());
+    for _ in 0..2 {
+        let error = issuer.authenticate(&token, "/mcp").await.unwrap_err();
+        assert!(error.to_string().contains("429"), "{error}");
+    }
+    assert_eq!(*requests.lock(), 1);
+}

@@ -89,7 +89,7 @@ impl Bed {
         let store = Store::open(folder.path()).unwrap();
         *sealer.tree.lock() = Some(store.replicated("secrets", 1));
         let system = System::new(SystemConfig::default());
-        let (spec, registry) = child(&system, &store, Arc::clone(&sealer) as _).unwrap();
+        let (spec, registry) = child(&system, &store, Arc::clone(&sealer) as _, Capacity::DEFAULT).unwrap();
         let root = testkit::start(&system, vec![spec]).await.unwrap();
         testkit::eventually(testkit::PATIENCE, || system.directory().all_started())
             .await
@@ -405,7 +405,8 @@ impl TwoNodes {
         let mut nodes = Vec::new();
         for store in &stores {
             let system = System::new(SystemConfig::default());
-            let (spec, registry) = child(&system, store, Arc::clone(&sealer) as _).unwrap();
+            let (spec, registry) =
+                child(&system, store, Arc::clone(&sealer) as _, Capacity::DEFAULT).unwrap();
             let root = testkit::start(&system, vec![spec]).await.unwrap();
             testkit::eventually(testkit::PATIENCE, || system.directory().all_started())
                 .await

@@ -167,7 +167,8 @@ impl Bed {
         let system = System::new(SystemConfig::default());
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
-        let (registry_child, registry) = registry::child(&system, &store, Arc::new(NoSecrets)).unwrap();
+        let (registry_child, registry) =
+            registry::child(&system, &store, Arc::new(NoSecrets), Default::default()).unwrap();
         let (upstreams, upstreams_child) = UpstreamsHandle::build(
             &system,
             ActorPath::new("node/upstreams"),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::sync::OnceLock;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use reqwest::Client;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
@@ -11,6 +11,7 @@ use reqwest::redirect;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::error::innermost;
+use troupe_protocol::retry::retry_after;
 use url::Url;
 
 /// The `User-Agent` header of Troupe.
@@ -81,6 +82,9 @@ pub enum NotFetched {
     /// The request failed.
     #[error("{0}")]
     Unreachable(String),
+    /// The server answered with an error, and may have requested a pause.
+    #[error("HTTP {0}")]
+    Status(reqwest::StatusCode, Option<Duration>),
     /// The response exceeds the size limit.
     #[error("the response exceeds {bytes_max} bytes")]
     TooLarge {
@@ -97,7 +101,8 @@ pub async fn fetch(url: Url, within: Duration, bytes_max: usize) -> Result<(Vec<
     let response = client.get(url).timeout(within).send().await;
     let response = response.map_err(|error| NotFetched::Unreachable(in_words(&error)))?;
     if !response.status().is_success() {
-        return Err(NotFetched::Unreachable(format!("HTTP {}", response.status())));
+        let requested = retry_after(response.headers(), SystemTime::now());
+        return Err(NotFetched::Status(response.status(), requested));
     }
     let from = response.url().clone();
     Ok((body_of(response, bytes_max).await?, from))

@@ -359,14 +359,14 @@ impl Bearer {
                     AuthError::AuthorizationRequired | AuthError::TokenRefreshRejected(_) => {
                         self.history.lock().refused();
                     }
-                    _ => self.history.lock().failed(now),
+                    _ => self.history.lock().failed(now, fastrand::f64()),
                 }
                 // Another node may have renewed the token meanwhile, which invalidates this refresh token.
                 self.read_vault().await;
             }
             Err(_) => {
                 tracing::warn!(server = %self.server, "cannot renew the login: timeout");
-                self.history.lock().failed(now);
+                self.history.lock().failed(now, fastrand::f64());
             }
         }
     }

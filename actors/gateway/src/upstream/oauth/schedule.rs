@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
+use troupe_protocol::retry::Backoff;
 
 /// Maximum time before its expiry at which a token is renewed. A short-lived token is renewed after three quarters of
 /// its lifetime.
@@ -10,9 +11,11 @@ const RENEW_BEFORE_MAX: Duration = Duration::from_secs(60);
 /// Minimum time between two renewals, for tokens with a lifetime of seconds and for calls that were rejected with the
 /// previous token.
 const BETWEEN_RENEWALS_MIN: Duration = Duration::from_secs(10);
-/// Minimum and maximum delay after a failed renewal.
-const AGAIN_AFTER_MIN: Duration = Duration::from_secs(15);
-const AGAIN_AFTER_MAX: Duration = Duration::from_secs(300);
+/// Pauses after failed renewals. rmcp does not pass on the headers of a refusal, so `Retry-After` is unknown.
+const BACKOFF: Backoff = Backoff {
+    first: Duration::from_secs(15),
+    max: Duration::from_secs(300),
+};
 /// Interval at which the vault is checked for another login when this one cannot be renewed.
 const LOOK_EVERY: Duration = Duration::from_secs(30);
 /// Assumed lifetime of a token without an expiry: it is valid until the server rejects it.
@@ -45,6 +48,7 @@ pub(super) struct History {
     /// The login and token that the attempts are about.
     pub login: LoginId,
     renewed_at: Option<Instant>,
+    /// The end of the pause after the last failure, and the number of failures.
     failed: Option<(Instant, u32)>,
     /// The authorization server refuses further renewals.
     is_refused: bool,
@@ -75,9 +79,10 @@ impl History {
         };
     }
 
-    pub fn failed(&mut self, now: Instant) {
+    /// `chance` is a random number from 0 to 1.
+    pub fn failed(&mut self, now: Instant, chance: f64) {
         let failures = self.failed.map_or(0, |(_, failures)| failures);
-        self.failed = Some((now, failures.saturating_add(1)));
+        self.failed = Some((now + BACKOFF.pause(failures, chance), failures.saturating_add(1)));
     }
 
     /// Records that the login cannot be renewed.
@@ -96,10 +101,7 @@ impl History {
             return None;
         }
         let after_renewal = self.renewed_at.map(|at| at + BETWEEN_RENEWALS_MIN);
-        let after_failure = self.failed.map(|(at, failures)| {
-            let doubled = 1_u32 << (failures - 1).min(8);
-            at + (AGAIN_AFTER_MIN * doubled).min(AGAIN_AFTER_MAX)
-        });
+        let after_failure = self.failed.map(|(until, _)| until);
         let earliest = after_renewal.max(after_failure);
         Some(earliest.map_or(Duration::ZERO, |at| at.saturating_duration_since(now)))
     }
@@ -170,11 +172,13 @@ mod tests {
         let mut history = History::default();
         let mut pauses = Vec::new();
         for _ in 0..40 {
-            history.failed(now);
+            history.failed(now, 1.0);
             pauses.push(history.pause(fresh(0), 0, now).as_secs());
         }
         assert_eq!(pauses[..6], [15, 30, 60, 120, 240, 300]);
         assert_eq!(pauses.last(), Some(&300));
+        history.failed(now, 0.0);
+        assert_eq!(history.until_allowed(now), Some(s(150)), "jitter");
         history.renewed(LoginId::default(), now);
         assert!(!history.has_failed());
     }
@@ -183,7 +187,7 @@ mod tests {
     fn what_can_never_succeed_is_not_tried() {
         let now = Instant::now();
         let mut history = History::default();
-        history.failed(now);
+        history.failed(now, 1.0);
         history.refused();
         assert_eq!(history.until_allowed(now + s(100_000)), None);
         assert!(!history.has_failed());

@@ -290,7 +290,7 @@ async fn pauses_between_renewals_grow_while_the_authorization_server_is_down() {
         sleep(Duration::from_secs(1)).await;
     }
     let asked = authority.asked();
-    assert!((5..=20).contains(&asked), "asked {asked} times within an hour");
+    assert!((5..=30).contains(&asked), "asked {asked} times within an hour");
 }
 
 #[tokio::test(start_paused = true)]

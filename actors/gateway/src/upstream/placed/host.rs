@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_protocol::cluster::{EntityKind, Epoch};
+use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind, Epoch};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::ClientCapabilities;
@@ -101,7 +101,8 @@ impl EntityHost for UpstreamsHost {
         let (uploads, asked) = (Arc::clone(&self.uploads), Arc::clone(&self.asked));
         Box::pin(async move {
             let connection_pool = connection_pool.ok_or_else(ServiceError::stopping)?;
-            let server = ServerName::new(key.split_once('/').map_or(key.as_str(), |(server, _)| server))
+            // In format 2, the key is the name of the server alone.
+            let server = ServerName::new(Address::new(EntityKind::Upstream, key).key_in(ClusterFormat::V2))
                 .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
             let question = decode(&question)?;
             let host_state = HostState {
@@ -357,10 +358,7 @@ async fn release_foreign(connection_pool: &OpaqueArc<UpstreamConnectionPool>, ow
     if foreign.is_empty() {
         return;
     }
-    let stays =
-        |pooled_server: &Arc<PooledServer>| !foreign.iter().any(|gone| Arc::ptr_eq(gone, pooled_server));
-    connection_pool.update_shared(|shared| shared.retain(|_, pooled_server| stays(pooled_server)));
-    connection_pool.update_dedicated(|dedicated| dedicated.retain(|_, pooled_server| stays(pooled_server)));
+    connection_pool.remove(&foreign);
     join_all(
         foreign
             .iter()

@@ -7,8 +7,8 @@
 //! process.
 //!
 //! Each server has an owner, the node that its address `upstream/NAME` belongs to. The connection of one principal or session has
-//! an address of its own, `upstream/NAME/DIGEST`, so that all nodes share them. Every other node forwards calls to the owner over the link, byte for byte. Other servers reached over
-//! HTTP are not part of this module: each node has its own connections to them.
+//! an address of its own, `upstream/NAME/DIGEST`, so that all nodes share them. Every other node forwards calls to the
+//! owner, byte for byte. Other HTTP servers are not placed: each node has its own connections to them.
 //!
 //! # Layout
 //! - `server`: [`PlacedServer`], a server on any node: finds its owner, and follows it when it moves

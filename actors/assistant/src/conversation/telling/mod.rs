@@ -1,5 +1,7 @@
 //! The steps of a conversation: stored, applied, published to watchers, and added to the request's trace.
 
+pub(super) mod holding;
+
 use std::sync::Arc;
 
 use troupe_protocol::conversation::{Conversation, ConversationEvent, ConversationSummary, Turn};
@@ -15,13 +17,13 @@ use troupe_runtime::Actor;
 use troupe_runtime::store::WriteError;
 
 impl ConversationActor {
-    /// Stores steps, applies them, and publishes them to watchers.
-    pub(super) async fn write(&mut self, steps: Vec<FlowStep>) -> Result<(), WriteError> {
-        let content = self.current.as_mut().and_then(|current| current.content.take());
+    /// Stores these steps after those that are held, applies them, and publishes all to watchers.
+    pub(super) async fn write(&mut self, new: Vec<FlowEvent>) -> Result<(), WriteError> {
         let Some(current) = &self.current else {
             return Ok(());
         };
-        let events: Vec<FlowEvent> = steps.into_iter().filter_map(|step| self.event(step)).collect();
+        let held = self.held.steps.iter().map(|(event, _)| event);
+        let events: Vec<FlowEvent> = held.chain(&new).cloned().collect();
         let first = events
             .first()
             .filter(|event| matches!(event.step, FlowStep::UserQueryReceived { .. }));
@@ -33,29 +35,47 @@ impl ConversationActor {
             instructions: current.instructions.clone(),
             model: current.model.clone(),
         });
-        let number = self.state.steps_written();
-        let summarise = self.summarise(&events);
+        let (number, content) = (self.steps_stored(), self.held.content.take());
+        let summarise = self.summarise(&new);
         let trees = &self.shared.trees;
-        let mut summarised = trees
+        let summarised = trees
             .put_steps_with(number, &events, begun.as_ref(), content, summarise)
             .await?;
-        for event in events {
-            self.state.apply(event.clone());
-            if self.state.running_turn().is_none() {
-                self.tell_rest_of_answer();
-            }
-            // Before the step is published, so that a client that reads the list then finds it up to date.
-            if let Some(record) = summarised.take() {
-                self.tell_summary(record);
-            }
-            self.announce(event);
+        // Before the steps are published, so that a client that reads the list then finds it up to date.
+        if let Some(record) = summarised {
+            self.tell_summary(record);
         }
+        self.publish(new);
         Ok(())
     }
 
+    /// The number of the running turn's next step on the disk.
+    pub(super) fn steps_stored(&self) -> usize {
+        self.state.steps_written() - self.held.steps.len()
+    }
+
+    /// Publishes the held steps; then applies and publishes these.
+    pub(super) fn publish(&mut self, new: Vec<FlowEvent>) {
+        for (event, turn) in self.held.release() {
+            self.announce(event, turn);
+        }
+        for event in new {
+            if let Some(turn) = self.apply(&event) {
+                self.announce(event, turn);
+            }
+        }
+    }
+
+    /// Returns the turn as it stands after the step.
+    pub(super) fn apply(&mut self, event: &FlowEvent) -> Option<Turn> {
+        self.state.apply(event.clone());
+        self.note(event);
+        self.state.last_turn().cloned()
+    }
+
     pub(super) fn store_with_next_step(&mut self, content: Option<PreparedContent>) {
-        if let Some(current) = self.current.as_mut() {
-            current.content = content;
+        if content.is_some() || self.held.steps.is_empty() {
+            self.held.content = content;
         }
     }
 
@@ -70,15 +90,11 @@ impl ConversationActor {
         })
     }
 
-    /// Publishes an applied step.
-    pub(super) fn announce(&mut self, event: FlowEvent) {
-        let Some(turn) = self.state.last_turn().cloned() else {
-            return;
-        };
-        self.note(&event);
+    fn announce(&mut self, event: FlowEvent, turn: Turn) {
         match &event.step {
             FlowStep::UserQueryReceived { .. } => self.tell(ConversationEvent::TurnStarted { turn }),
             FlowStep::AnswerReady { .. } => {
+                self.tell_rest_of_answer();
                 self.end_current();
                 self.tell(ConversationEvent::TurnEnded { turn });
             }
@@ -97,6 +113,7 @@ impl ConversationActor {
 
     pub(super) fn end_current(&mut self) {
         self.current = None;
+        self.held.release();
         self.resting.drain(..).for_each(|waiting| waiting.send(()));
     }
 
@@ -147,7 +164,7 @@ impl ConversationActor {
         }
     }
 
-    /// The change that brings the conversation's summary up to date once these steps are written.
+    /// The change that brings the conversation's summary up to date once these steps, which are not applied yet, are written.
     pub(super) fn summarise(&self, steps: &[FlowEvent]) -> impl Fn(&mut ConversationRecord) + use<> {
         let begun = steps.iter().find_map(|event| match &event.step {
             FlowStep::UserQueryReceived { text, .. } => Some(text),
