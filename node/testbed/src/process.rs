@@ -1,6 +1,6 @@
 //! CPU time, memory and state of processes, as `/proc` reports them (Linux only); signals.
 
-use std::{fs, io, process::ExitStatus, time::Duration};
+use std::{fs, io, path::Path, process::ExitStatus, time::Duration};
 
 use rustix::{
     process::{Pid, kill_process},
@@ -63,16 +63,18 @@ pub fn allow_open_files() -> io::Result<()> {
     Ok(setrlimit(Resource::Nofile, limit)?)
 }
 
-/// Bytes that a process has caused to be written to disks; a file system in memory does not count.
+/// Bytes that the disk of a folder has taken from all processes, after a sync; nothing if the folder is not on one block device.
 ///
-/// # Errors
-/// As [`cpu_time`].
-pub fn written_bytes(pid: u32) -> io::Result<u64> {
-    let counters = std::fs::read_to_string(format!("/proc/{pid}/io"))?;
-    let bytes = counters
-        .lines()
-        .find_map(|line| line.strip_prefix("write_bytes: ")?.parse().ok());
-    bytes.ok_or_else(|| io::Error::other("the system does not count written bytes"))
+/// A process's own counter is no measure: for a small write, it counts a whole folio of the page cache, which may be a megabyte.
+pub fn disk_written_bytes(folder: &Path) -> Option<u64> {
+    use rustix::fs::{major, minor, stat, sync};
+    const SECTOR_BYTES: u64 = 512;
+    sync();
+    let device = stat(folder).ok()?.st_dev;
+    let counters =
+        fs::read_to_string(format!("/sys/dev/block/{}:{}/stat", major(device), minor(device))).ok()?;
+    let sectors: u64 = counters.split_whitespace().nth(6)?.parse().ok()?;
+    Some(sectors * SECTOR_BYTES)
 }
 
 /// Resident memory of a process and its descendants, in bytes.

@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Nodes of one cluster. A killed node is `None`.
 pub struct BenchCluster {
     nodes: Vec<Option<BenchNode>>,
-    folder: PathBuf,
+    pub folder: PathBuf,
 }
 
 impl BenchCluster {

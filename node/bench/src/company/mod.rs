@@ -15,7 +15,7 @@ use reqwest::Method;
 use serde::Serialize;
 use serde_json::json;
 use troupe_protocol::mcp::Era;
-use troupe_testbed::process::{allow_open_files, cpu_time, descendants, resident_bytes, written_bytes};
+use troupe_testbed::process::{allow_open_files, cpu_time, descendants, disk_written_bytes, resident_bytes};
 
 use self::population::{PERSONAL_SERVER, Population};
 use crate::{
@@ -26,9 +26,8 @@ use crate::{
     report::{Limit, Report, Table, limits_table},
 };
 
-/// How many lists are read, and how many questions are asked, at each size.
+/// How many lists are read at each size.
 const LISTS: usize = 500;
-const QUESTIONS: usize = 120;
 /// People who ask their questions at the same time.
 const ASKING_AT_ONCE: usize = 12;
 /// Copying the data to a new node takes minutes.
@@ -46,7 +45,7 @@ pub struct CompanyArgs {
     /// Number of stored conversations of all people.
     #[arg(long, default_value_t = 1_000_000, value_name = "NUMBER")]
     conversations: usize,
-    /// Number of people who call a server with personal accounts at the same time.
+    /// Number of people who call a server with personal accounts at the same time; about as many questions follow.
     #[arg(long, default_value_t = 1_000, value_name = "NUMBER")]
     at_once: usize,
     /// Cluster sizes to measure, in nodes, ascending and comma-separated.
@@ -63,6 +62,7 @@ struct Row {
     placed_actors: u64,
     processes: usize,
     list_cpu_ms: f64,
+    /// The mean of the nodes, which share the disk.
     question_written_kb: f64,
     resident_mb: f64,
 }
@@ -168,15 +168,13 @@ async fn measure(
     }
     let list_cpu = cpu_time(first.pid)?.saturating_sub(before);
 
-    let written = || {
-        nodes
-            .iter()
-            .map(|node| written_bytes(node.pid))
-            .collect::<Result<Vec<u64>, _>>()
-    };
-    let (before, question) = (written()?, json!({ "text": "what is 2 + 3?" }));
+    let (before, question) = (
+        disk_written_bytes(&cluster.folder),
+        json!({ "text": "what is 2 + 3?" }),
+    );
+    let questions_each = at_once.div_ceil(ASKING_AT_ONCE);
     let asking = keys().take(ASKING_AT_ONCE).map(async |(number, key)| {
-        for _ in 0..QUESTIONS / ASKING_AT_ONCE {
+        for _ in 0..questions_each {
             at(number)
                 .send_as(key, Method::POST, "/api/v1/ask", Some(&question))
                 .await?;
@@ -184,10 +182,8 @@ async fn measure(
         Ok::<_, BenchError>(())
     });
     join_all(asking).await.into_iter().collect::<Result<(), _>>()?;
-    let grown = written()?
-        .into_iter()
-        .zip(before)
-        .map(|(after, before)| after - before);
+    let written = before.zip(disk_written_bytes(&cluster.folder));
+    let written_kb = written.map_or(f64::NAN, |(before, after)| (after - before) as f64 / 1e3);
 
     let resident = nodes.iter().filter_map(|node| resident_bytes(node.pid).ok());
     let processes = nodes
@@ -199,7 +195,7 @@ async fn measure(
         placed_actors: placed.max().unwrap_or_default(),
         processes: processes.max().unwrap_or_default(),
         list_cpu_ms: list_cpu.as_secs_f64() * 1e3 / LISTS as f64,
-        question_written_kb: grown.max().unwrap_or_default() as f64 / 1e3 / QUESTIONS as f64,
+        question_written_kb: written_kb / (questions_each * ASKING_AT_ONCE * nodes.len()) as f64,
         resident_mb: resident.max().unwrap_or_default() as f64 / 1e6,
     })
 }
