@@ -27,7 +27,7 @@ async fn a_message_that_cannot_be_stored_can_be_sent_again() {
     let (_folder, store) = store();
     let log = joined(&store);
     // A call that only reads may run before the message is refused.
-    let script = scripted((0..3).map(|_| Ok(text("half past nine"))).collect());
+    let script = scripted(["half past nine"; 3].map(text).map(Ok).into());
     let node = node(&store, &script).await;
     let id = node.conversations.open(&ada()).await.unwrap().id;
     let refusals: [(fn() -> WriteError, Code); 2] = [
