@@ -167,8 +167,11 @@ mod tests {
         let seconds = |failures, requested| {
             [0.0, 1.0].map(|chance| retry_at(failures, requested, day(0), chance).unix_ms() / 1_000)
         };
-        let delays = [1, 2, 3, u32::MAX].map(|failures| seconds(failures, None));
-        assert_eq!(delays, [[10, 10], [720, 1_440], [1_440, 2_880], [1_800, 3_600]]);
+        let delays = [1, 2, 3].map(|failures| seconds(failures, None));
+        assert_eq!(delays, [[10, 10], [720, 1_440], [1_440, 2_880]]);
+        for failures in [4, 5, 6, u32::MAX] {
+            assert_eq!(seconds(failures, None), [1_800, 3_600]);
+        }
         assert_eq!(seconds(1, Some(Duration::from_secs(7_200))), [7_200; 2]);
     }
 }

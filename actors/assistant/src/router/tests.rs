@@ -181,3 +181,9 @@ async fn stored_tools_of_a_server_with_personal_accounts_are_not_shown() {
     recalled.await.unwrap();
     assert!(!router.has_tool("idle-personal", "search"));
 }
+
+#[test]
+fn pauses_after_failures_to_read_tools_grow_to_two_minutes() {
+    let seconds = |retries| [0.0, 1.0].map(|chance| READ_BACKOFF.pause(retries, chance).as_secs());
+    assert_eq!([0, 1, 7].map(seconds), [[1, 2], [2, 4], [60, 120]]);
+}
