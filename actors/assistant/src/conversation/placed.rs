@@ -134,21 +134,21 @@ impl ConversationsHandle {
         let within = cluster.with_failover(super::handle::ANSWER_WITHIN);
         let mut retry_budget = RetryBudget::begin(cluster, Deadline::within(within));
         loop {
-            let location = cluster.locate(&address_of(id));
-            if matches!(location, ActorLocation::At(..)) {
-                self.shared.trees.ensure_stored(id).await?;
-            }
-            let error = match location {
+            let error = match cluster.locate(&address_of(id)) {
                 ActorLocation::Here(_) => return self.answer_here(id, question).await,
-                ActorLocation::At(..) => match self.ask_elsewhere(id, &question).await {
-                    Err(error)
-                        if error.is_harmless_to_repeat() || matches!(error, ClusterError::Lost { .. }) =>
-                    {
-                        error
+                ActorLocation::At(..) => {
+                    self.shared.trees.ensure_stored(id).await?;
+                    match self.ask_elsewhere(id, &question).await {
+                        Err(error)
+                            if error.is_harmless_to_repeat()
+                                || matches!(error, ClusterError::Lost { .. }) =>
+                        {
+                            error
+                        }
+                        Err(error) => return Err(error.into()),
+                        Ok(answered) => return answered.map_err(|(code, detail)| elsewhere(code, detail)),
                     }
-                    Err(error) => return Err(error.into()),
-                    Ok(answered) => return answered.map_err(|(code, detail)| elsewhere(code, detail)),
-                },
+                }
                 ActorLocation::Nowhere(Nowhere::NoLease) => ClusterError::NoQuorum {
                     address: address_of(id),
                 },
