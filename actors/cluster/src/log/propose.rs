@@ -3,10 +3,10 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
-use tokio::sync::{Mutex, mpsc, oneshot};
+use futures::{StreamExt, stream};
+use tokio::sync::{Mutex, Semaphore, SemaphorePermit, mpsc, oneshot};
 
 use super::command::{Command, Entry, Outcome, Request};
 use super::core::Core;
@@ -17,8 +17,12 @@ use super::machine::number;
 pub(super) const WAITING_MAX: usize = 4_096;
 /// Requests that share an entry.
 pub(super) const ENTRY_REQUESTS_MAX: usize = 256;
-/// Entries on their way: one that is written while the one before goes round. More would leave less to share.
-const ENTRIES_IN_FLIGHT_MAX: usize = 2;
+/// Entries that hold back the next one: one is written while the one before goes round. More would leave less to share.
+const HOLDING_ENTRIES_MAX: usize = 2;
+/// How long an entry on the leader's disk holds back the next one. Waiting for distant voters would cost a request two round trips.
+const HOLDING_TIME_MAX: Duration = Duration::from_millis(50);
+/// Entries that wait for a majority.
+const ENTRIES_IN_FLIGHT_MAX: usize = 32;
 /// What naming a request takes, about.
 const REQUEST_BYTES: usize = 64;
 
@@ -77,26 +81,34 @@ impl Proposals {
 
 /// Makes entries of requests, until cancelled.
 pub(super) async fn run(core: &Core) {
-    let mut waiting = core.proposals.waiting.lock().await;
+    let waiting = core.proposals.waiting.lock().await;
     core.proposals.count.store(0, Ordering::Relaxed); // entries of an earlier run were given up with it
-    let mut in_flight = FuturesUnordered::new();
-    let mut next = VecDeque::new();
-    loop {
-        let may_begin = in_flight.len() < ENTRIES_IN_FLIGHT_MAX;
-        tokio::select! {
-            Some(()) = in_flight.next(), if !in_flight.is_empty() => {}
-            received = waiting.recv(), if next.is_empty() && may_begin => match received {
-                Some(request) => next.push_back(request),
-                None => return,
-            },
-            () = std::future::ready(()), if !next.is_empty() && may_begin => {
-                fill(&mut next, &mut waiting);
-                let group = take_group(&mut next);
-                core.proposals.count.fetch_add(group.len(), Ordering::Relaxed);
-                in_flight.push(write(core, group));
-            }
+    let places = &Semaphore::new(HOLDING_ENTRIES_MAX);
+    let groups = stream::unfold((waiting, VecDeque::new()), |(mut waiting, mut next)| async move {
+        let place = places.acquire().await.ok()?;
+        if next.is_empty() {
+            next.push_back(waiting.recv().await?);
         }
-    }
+        fill(&mut next, &mut waiting);
+        Some(((take_group(&mut next), place), (waiting, next)))
+    });
+    let written = groups.for_each_concurrent(ENTRIES_IN_FLIGHT_MAX, |(group, place)| async move {
+        tokio::select! {
+            biased;
+            () = write(core, group) => {}
+            () = hold_back(core, place) => {}
+        }
+    });
+    written.await;
+}
+
+/// Keeps an entry's place until only other voters delay it. Never returns.
+async fn hold_back(core: &Core, place: SemaphorePermit<'_>) {
+    tokio::time::sleep(HOLDING_TIME_MAX).await;
+    // openraft answers once the entries before are on the disk, so a slow disk still gets few and large ones.
+    let _ = core.raft().with_raft_state(|_| ()).await;
+    drop(place);
+    std::future::pending().await
 }
 
 fn fill(next: &mut VecDeque<Waiting>, waiting: &mut mpsc::Receiver<Waiting>) {
@@ -136,6 +148,7 @@ async fn write(core: &Core, group: Vec<Waiting>) {
         .map(|waiting| (waiting.request, waiting.reply))
         .unzip();
     let count = requests.len();
+    core.proposals.count.fetch_add(count, Ordering::Relaxed);
     let proposed = write_entry(core, Entry { requests }).await;
     core.proposals.count.fetch_sub(count, Ordering::Relaxed);
     for (reply, proposed) in replies.into_iter().zip(proposed) {
