@@ -18,6 +18,7 @@ use super::files::{Carrier, Files};
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
 use super::record::{CollectionRecord, DocumentRecord, DocumentTrees};
+use super::upload::Uploads;
 use super::view::{Entry, Segments, View};
 use super::work::{ReadPicture, Tools};
 use troupe_cluster::ClusterHandle;
@@ -55,6 +56,7 @@ pub(super) struct DocumentsContext {
     pub reranker: Reranker,
     pub cluster: ClusterHandle,
     pub capacity: Capacity,
+    pub uploads: Uploads,
     pub databases: Databases,
     pub view: ArcSwap<View>,
     /// Notified with each new view.
@@ -140,6 +142,7 @@ impl DocumentsHandle {
             reranker,
             cluster,
             capacity,
+            uploads: Uploads::default(),
             databases: Databases::default(),
             view: ArcSwap::from_pointee(view),
             changes: watch::Sender::new(()),

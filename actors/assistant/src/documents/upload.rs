@@ -1,9 +1,10 @@
 //! Adding files as documents.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, DocumentId};
 use troupe_protocol::text::is_direction_mark;
@@ -14,13 +15,16 @@ use super::error::{DocumentError, NameFault};
 use super::files;
 use super::handle::DocumentsHandle;
 use super::record::{CHARSET, CollectionRecord, DocumentRecord, Giver, Stage};
-use super::view::{Entry, View};
+use super::view::Entry;
 use troupe_reading::{Kind, charset_of, encoding_named};
 
 /// Longest name of a file, in bytes.
 pub const NAME_BYTES_MAX: usize = 255;
 /// How long the attachment of a question stays after the last question.
 const PASSING_FOR: Duration = Duration::from_hours(24);
+
+/// The documents that this node is storing now.
+pub(super) type Uploads = Mutex<Vec<Weak<DocumentRecord>>>;
 
 /// A file to add.
 #[derive(Debug, Clone)]
@@ -83,14 +87,11 @@ impl DocumentsHandle {
                 return Ok(renewed);
             }
         }
-        let size_bytes = new.file.len() as u64;
-        self.check_room(&view, size_bytes, principal)?;
-        self.shared.tools.files.keep_as(&id, new.file).await?;
         let record = DocumentRecord {
             id: DocumentId::from_ulid(Ulid::generate()),
             name,
             media_type,
-            size_bytes,
+            size_bytes: new.file.len() as u64,
             collection: new.collection,
             giver: Giver::of(principal),
             created_at: now.into(),
@@ -98,6 +99,8 @@ impl DocumentsHandle {
             stage: Stage::Reading { progress: 0.0 },
             passing_until,
         };
+        let record = self.reserve_room(record, principal)?;
+        self.shared.tools.files.keep_as(&record.file, new.file).await?;
         self.shared
             .tools
             .trees
@@ -107,25 +110,36 @@ impl DocumentsHandle {
         Ok(record.shown(false))
     }
 
-    /// Uploads at the same time do not see each other, so they can exceed a limit by their own number and size.
-    fn check_room(&self, view: &View, size_bytes: u64, principal: &Principal) -> Result<(), DocumentError> {
+    /// Counts a new document against the limits for as long as the result is held. Other nodes see it only once it is stored.
+    fn reserve_room(
+        &self,
+        new: DocumentRecord,
+        principal: &Principal,
+    ) -> Result<Arc<DocumentRecord>, DocumentError> {
         let capacity = &self.shared.capacity;
-        let own = view
-            .documents
-            .values()
-            .filter(|entry| entry.record.giver.is(principal));
-        let (count, bytes) = own.fold((0, size_bytes), |(count, bytes), entry| {
-            (count + 1, bytes + entry.record.size_bytes)
+        let mut uploads = self.shared.uploads.lock();
+        uploads.retain(|upload| upload.strong_count() > 0);
+        // Before the view, which gets a document before its upload ends.
+        let mut pending: Vec<_> = uploads.iter().filter_map(Weak::upgrade).collect();
+        let view = self.view();
+        pending.retain(|record| !view.documents.contains_key(&record.id));
+        let stored = view.documents.values().map(|entry| &entry.record);
+        let all = stored.chain(pending.iter().map(Arc::as_ref));
+        let own = all.filter(|record| record.giver.is(principal));
+        let (count, bytes) = own.fold((0, new.size_bytes), |(count, bytes), record| {
+            (count + 1, bytes + record.size_bytes)
         });
         let bytes_max = capacity.document_bytes_per_user_max;
         if count >= capacity.documents_per_user_max {
             Err(DocumentError::CountQuota(capacity.documents_per_user_max))
         } else if bytes > bytes_max {
             Err(DocumentError::SizeQuota { bytes, bytes_max })
-        } else if view.documents.len() >= capacity.documents_max {
+        } else if view.documents.len() + pending.len() >= capacity.documents_max {
             Err(DocumentError::Full(capacity.documents_max))
         } else {
-            Ok(())
+            let new = Arc::new(new);
+            uploads.push(Arc::downgrade(&new));
+            Ok(new)
         }
     }
 
