@@ -13,14 +13,25 @@ pub struct Usage {
     pub resource: &'static str,
     pub used: usize,
     pub limit: usize,
+    /// The name of the server, if the limit applies to each.
+    server: String,
 }
 
 /// The use of each limit that applies to the whole cluster or to this node.
-pub fn usage(state: &EdgeState) -> [Usage; 11] {
+pub fn usage(state: &EdgeState) -> Vec<Usage> {
     let config = &state.config;
     let (limits, access) = (config.capacity.limits(), state.access.counts());
     let (tools, sessions) = (state.router.status().progress.tools, state.sessions.open_count());
     let active = state.conversations.active_count();
+    let connections = state
+        .upstreams
+        .connection_usage()
+        .map(|(server, used, limit)| Usage {
+            resource: "server_connections",
+            used,
+            limit,
+            server: server.to_string(),
+        });
     [
         ("users", access.users, limits.users_max),
         ("groups", access.groups, limits.groups_max),
@@ -38,11 +49,15 @@ pub fn usage(state: &EdgeState) -> [Usage; 11] {
         ),
         ("mcp_sessions", sessions, config.mcp.sessions_max.count()),
     ]
+    .into_iter()
     .map(|(resource, used, limit)| Usage {
         resource,
         used,
         limit,
+        server: String::new(),
     })
+    .chain(connections)
+    .collect()
 }
 
 impl Usage {
@@ -51,6 +66,7 @@ impl Usage {
             resource,
             used,
             limit,
+            server,
         } = self;
         let text = || match resource {
             "active_conversations" => format!(
@@ -60,6 +76,10 @@ impl Usage {
             "mcp_sessions" => format!(
                 "this node has {used} of at most {limit} MCP sessions, and ends some at the limit; raise \
                  mcp.sessions_max, or add a node"
+            ),
+            "server_connections" => format!(
+                "this node has {used} of at most {limit} connections to server {server}, and closes idle ones \
+                 or refuses calls at the limit; raise upstream.connections_per_server_max"
             ),
             _ => format!(
                 "the cluster has {used} of at most {limit} {}, and takes no more at the limit; raise \

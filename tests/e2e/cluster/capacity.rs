@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures::future::join_all;
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_tests::wire::Session;
@@ -53,9 +54,9 @@ async fn quotas_limit_each_user_and_the_status_warns_before_the_cluster_is_full(
     };
     let refusal = |answer: Answer| answer.problem(409, "T6104")["detail"].to_string();
     let status = async || node.cli(&["status"]).await.stdout;
-    for number in 0..3 {
-        add(&ada, format!("note {number}")).await.ok();
-    }
+    let at_once = join_all((0..8).map(|number| add(&ada, format!("note {number}")))).await;
+    let refused = at_once.iter().filter(|answer| answer.text.contains("T6104"));
+    assert_eq!(refused.count(), 5);
     assert!(refusal(add(&ada, "one more".to_owned()).await).contains("quota of 3 documents"));
     assert!(!status().await.contains("capacity."));
     add(&bob, "word ".repeat(300)).await.ok();
@@ -95,6 +96,29 @@ async fn servers_rules_and_keys_have_limits_that_name_their_remedies() {
     }
     let limit = node.metric(r#"troupe_capacity_limit{resource="tools"}"#).await;
     assert_eq!(limit, Some(500.0));
+}
+
+#[tokio::test]
+async fn the_operator_sees_which_server_runs_out_of_connections() {
+    let options = NodeOptions::default().environment("TROUPE_UPSTREAM_CONNECTIONS_PER_SERVER_MAX", "1");
+    let node = options.start().await;
+    let server = json!({
+        "name": "own", "sharing": "per_principal", "command": binary::path(),
+        "args": ["bench", "fixture", "--wire", "stdio", "--era", "legacy"],
+    });
+    node.api.post("/api/v1/servers", &server).await.ok();
+    let call = json!({ "arguments": {} });
+    node.api
+        .post("/api/v1/servers/own/tools/fast/call", &call)
+        .await
+        .ok();
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(
+        status.contains("1 of at most 1 connections to server own"),
+        "{status}"
+    );
+    let used = node.metric(r#"troupe_capacity_used{resource="server_connections"}"#);
+    assert_eq!(used.await, Some(1.0));
 }
 
 #[tokio::test]

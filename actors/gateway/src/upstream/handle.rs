@@ -158,6 +158,21 @@ impl UpstreamsHandle {
         )
     }
 
+    /// This node's connections for single principals or sessions, and their limit, at the server that is closest to it.
+    pub fn connection_usage(&self) -> Option<(ServerName, usize, usize)> {
+        let pool = &self.connection_pool;
+        let dedicated = pool.dedicated.load();
+        let mut counts: HashMap<&ServerName, usize> = HashMap::new();
+        for (name, _) in dedicated.keys().filter(|(_, key)| !key.identity.is_shared()) {
+            *counts.entry(name).or_default() += 1;
+        }
+        let usages = counts.into_iter().filter_map(|(name, used)| {
+            let transport = pool.servers.find(name)?.transport?;
+            Some((name.clone(), used, pool.settings.connections_max(&transport)))
+        });
+        usages.max_by_key(|(_, used, limit)| ((used * 100).checked_div(*limit), *used))
+    }
+
     /// This node's shared connection to a server.
     #[cfg(test)]
     pub(super) fn pooled_server(&self, name: &ServerName) -> Option<Arc<super::pooled_server::PooledServer>> {

@@ -136,6 +136,13 @@ impl Starter {
                 }
             });
         };
+        if !is_shared && longest_idle.is_used_by(&open_sessions) {
+            tracing::warn!(
+                server = %name,
+                "the idle connection of an open MCP session was closed to make room; raise \
+                 upstream.connections_per_server_max"
+            );
+        }
         self.stop_dedicated(longest_idle, ctx);
         Ok(())
     }

@@ -251,7 +251,9 @@ async fn the_longest_idle_process_is_replaced_and_busy_ones_stay() {
     bed.register_script("shell", LEGACY);
     bed.share("shell", Sharing::PerPrincipal);
     let [ann, bob, cid] = ["ann", "bob", "cid"].map(principal);
+    assert_eq!(bed.upstreams.connection_usage(), None);
     let of_ann = pid(&bed, &ann, None).await;
+    assert_eq!(bed.upstreams.connection_usage(), Some((name("shell"), 1, 2)));
     pid(&bed, &bob, None).await;
     pid(&bed, &cid, None).await;
     bed.logged(&format!("end {of_ann}\n")).await;
