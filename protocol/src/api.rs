@@ -263,6 +263,8 @@ impl Warning {
     pub const DISK_ALMOST_FULL: &'static str = "disk_almost_full";
     /// The code for a node that is too far away for the timings of the cluster.
     pub const DISTANT_NODE: &'static str = "distant_node";
+    /// The code for a node whose timings differ, so that it cannot be linked.
+    pub const TIMINGS_DIFFER: &'static str = "timings_differ";
     /// The code for a limit of `[capacity]` that is almost reached.
     pub const CAPACITY_ALMOST_USED: &'static str = "capacity_almost_used";
 }

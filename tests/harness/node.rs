@@ -150,6 +150,11 @@ impl Node {
         self.api = self.api.with_key(Some(key));
     }
 
+    /// Sets an environment variable from the next start on.
+    pub fn set_environment(&mut self, name: &str, value: &str) {
+        self.options.environment.push((name.to_owned(), value.to_owned()));
+    }
+
     /// From the next start on, runs this program; `None` is the one that is tested.
     pub fn use_program(&mut self, program: Option<PathBuf>) {
         assert!(self.child.is_none(), "kill or stop the node first");

@@ -79,6 +79,21 @@ async fn a_follower_that_was_declared_down_returns_without_an_election() {
 }
 
 #[tokio::test]
+async fn status_and_doctor_name_a_node_with_another_tolerance() {
+    let mut cluster = ClusterOptions::default().start(2).await;
+    cluster.kill(1).await;
+    cluster.nodes[1].set_environment("TROUPE_CLUSTER_STALL_TOLERANCE_MS", "10000");
+    cluster.nodes[1].launch();
+    for command in ["status", "doctor"] {
+        eventually(command, SETTLED_WITHIN, async || {
+            let printed = cluster.nodes[0].cli(&[command]).await.stdout;
+            printed.contains("node node-1 has other timings").then_some(())
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
 async fn a_single_node_keeps_its_lease_through_any_stall() {
     let node = Node::start().await;
     node.pause();

@@ -10,7 +10,8 @@ use troupe_actors::{
 };
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Severity, Warning},
-    cluster::ClusterStatus,
+    cluster::{ClusterStatus, LinkState},
+    error::Code,
     observe::{ActorReport, ActorStatus},
     record::UnreadableRecord,
     server::ServerName,
@@ -65,6 +66,7 @@ pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
     servers.add(builtin::STATUS);
     let mut warnings = warnings(&reports, &index.model);
     warnings.extend(crate::withdrawals::warning(state));
+    warnings.extend(timings_warning(cluster));
     warnings.extend(warnings_of(cluster));
     warnings.extend(distance_warning(state, cluster));
     warnings.extend(of_offline_servers(&registry.offline(&health)));
@@ -126,6 +128,24 @@ fn distance_warning(state: &EdgeState, cluster: &ClusterStatus) -> Option<Warnin
             advised.election_timeout_ms, advised.stall_tolerance_ms
         ),
         subject: String::new(),
+    })
+}
+
+/// Nodes with different timings refuse their link, which otherwise looks like a fault of the network.
+fn timings_warning(cluster: &ClusterStatus) -> Option<Warning> {
+    let code = Code::ClusterSettingsDiffer.to_string();
+    cluster.members.iter().find_map(|known| {
+        let link = known.link.as_ref().filter(|link| link.state != LinkState::Up)?;
+        let reason = link.last_error.as_ref().filter(|error| error.contains(&code))?;
+        Some(Warning {
+            code: Warning::TIMINGS_DIFFER.to_owned(),
+            severity: Severity::Error,
+            text: format!(
+                "node {} has other timings than this node: {reason}",
+                known.member.name
+            ),
+            subject: String::new(),
+        })
     })
 }
 

@@ -6,9 +6,10 @@ use super::{Check, Verdict};
 use crate::cli::{Target, client::Client};
 
 /// The codes of such warnings in the status, and the names of their checks.
-const CHECKS: [(&str, &str); 2] = [
+const CHECKS: [(&str, &str); 3] = [
     (Warning::DISK_ALMOST_FULL, "disk space"),
     (Warning::DISTANT_NODE, "distance of nodes"),
+    (Warning::TIMINGS_DIFFER, "timings of nodes"),
 ];
 
 /// A check for each such warning; none if the node does not show its status.
