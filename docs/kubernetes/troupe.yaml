@@ -145,7 +145,7 @@ spec:
       enableServiceLinks: false
       # Processes that MCP servers leave behind need a parent that reaps them.
       shareProcessNamespace: true
-      # endpointRemovalSeconds, then up to 45 s to leave the cluster, and 40 s to hand over and finish calls
+      # endpointRemovalSeconds, then up to 50 s to leave the cluster, and stopSeconds
       terminationGracePeriodSeconds: 95
       securityContext:
         runAsNonRoot: true

@@ -91,6 +91,8 @@ userId: 10001
 
 # Time for load balancers to stop sending requests to a pod that stops.
 endpointRemovalSeconds: 5
+# Time for a node to hand over and finish calls: cluster.drain_timeout_ms + node.shutdown_timeout_ms + 20 s.
+stopSeconds: 40
 
 nodeSelector: {}
 tolerations: []

@@ -43,8 +43,8 @@ spec:
       enableServiceLinks: false
       # Processes that MCP servers leave behind need a parent that reaps them.
       shareProcessNamespace: true
-      # endpointRemovalSeconds, then up to 45 s to leave the cluster, and 40 s to hand over and finish calls
-      terminationGracePeriodSeconds: {{ add 90 (int .Values.endpointRemovalSeconds) }}
+      # endpointRemovalSeconds, then up to 50 s to leave the cluster, and stopSeconds
+      terminationGracePeriodSeconds: {{ add (int .Values.endpointRemovalSeconds) 50 (int (.Values.stopSeconds | default 40)) }}
       securityContext:
         runAsNonRoot: true
         runAsUser: {{ .Values.userId }}
