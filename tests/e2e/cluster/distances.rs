@@ -53,8 +53,11 @@ async fn a_hundred_questions_are_answered_between_regions() {
         let askers = (0..10).map(|asker| ask(&cluster.nodes[asker % 3], 10));
         let mut times = join_all(askers).await.concat();
         times.sort();
-        let round_trips = times[times.len() / 2].div_duration_f64(round_trip);
-        println!("{round_trip_ms} ms: the median question takes {round_trips:.1} round trips");
+        let [median, slowest] =
+            [times.len() / 2, times.len() - 1].map(|rank| times[rank].div_duration_f64(round_trip));
+        println!(
+            "{round_trip_ms} ms: a question takes {median:.1} round trips (median), the slowest {slowest:.1}"
+        );
         let leader = cluster.leader().await;
         cluster.kill(leader).await;
         cluster

@@ -1,6 +1,6 @@
 //! Steps that wait to share a write with the next ones.
 //!
-//! A write takes up to three round trips between nodes and a sync on each. While the phrasebook leads a turn and its calls only read,
+//! A write takes about three round trips between nodes and a sync on each. While the phrasebook leads a turn and its calls only read,
 //! nothing is lost if the turn is run again, so it goes on before its steps are stored. Neither the person who asked nor a watcher
 //! hears of a step before it is stored.
 
@@ -12,10 +12,13 @@ use troupe_protocol::event::{FlowEvent, FlowStep};
 use crate::conversation::ConversationMessage;
 use crate::conversation::actor::ConversationActor;
 use crate::conversation::storage::contents::PreparedContent;
+use troupe_cluster::ClusterHandle;
 use troupe_runtime::{Context, TimerHandle};
 
-/// The longest that a step waits: people hardly notice it.
-const HELD_TIME_MAX: Duration = Duration::from_millis(100);
+/// How long a step waits among nearby nodes: people hardly notice it.
+const HELD_TIME_MIN: Duration = Duration::from_millis(100);
+/// What distant nodes add: more than a call to a server on another node takes, and no more than the write that is saved.
+const HELD_ROUND_TRIPS: u32 = 3;
 /// Leaves room in the write for the steps that end the wait.
 const HELD_BYTES_MAX: usize = 32 * 1024;
 
@@ -47,6 +50,15 @@ impl Held {
     }
 }
 
+fn held_time(cluster: &ClusterHandle) -> Duration {
+    let membership = cluster.membership();
+    let distances = membership
+        .members
+        .keys()
+        .filter_map(|node| cluster.distance(*node));
+    HELD_TIME_MIN + distances.max().unwrap_or_default() * HELD_ROUND_TRIPS
+}
+
 impl ConversationActor {
     /// Applies steps without storing them, if the turn allows that. Returns whether it did.
     pub(in crate::conversation) fn hold(&mut self, events: &[FlowEvent], ctx: &Context<Self>) -> bool {
@@ -62,7 +74,8 @@ impl ConversationActor {
             let turn = self.apply(event);
             self.held.steps.extend(turn.map(|turn| (event.clone(), turn)));
         }
-        let due = || ctx.send_after(HELD_TIME_MAX, ConversationMessage::StepsDue);
+        let cluster = &self.shared.services.cluster;
+        let due = || ctx.send_after(held_time(cluster), ConversationMessage::StepsDue);
         self.held.timer.get_or_insert_with(due);
         true
     }
