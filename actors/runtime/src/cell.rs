@@ -152,7 +152,8 @@ impl<A: Actor> Cell<A> {
         let began = Instant::now();
         let waited = began - queued_at;
         channel.record.begin_message(name, began);
-        let handling = caught(life.actor.handle(message, &life.ctx));
+        // Boxed, because every idle actor would otherwise keep room for several copies of this future.
+        let handling = caught(Box::pin(life.actor.handle(message, &life.ctx)));
         let handled = match trace {
             None => handling.await,
             Some(cause) => {
