@@ -119,8 +119,9 @@ async fn grow(
     cluster.restart(0, setup).await?;
     let mut rows = Vec::new();
     for &nodes in &args.nodes {
-        progress(&format!("cluster size {nodes}"));
+        progress(&format!("growing to cluster size {nodes}"));
         cluster.grow(nodes, READY_TIMEOUT).await?;
+        progress("measuring");
         rows.push(measure(cluster, &population, args.at_once, progress).await?);
     }
     Ok(rows)
