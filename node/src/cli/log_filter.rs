@@ -9,6 +9,9 @@ use tracing_subscriber::EnvFilter;
 const LIBRARIES_FILTER: &str =
     "openraft=off,ractor=warn,ractor_cluster=error,rmcp=info,rustls_platform_verifier=off,genai=off";
 
+/// Overrides the settings: this module logs whole messages between nodes, with the arguments and results of calls.
+const PRIVACY_FILTER: &str = "ractor_cluster::net::session=error";
+
 /// The crate that contained all actors in version 0.1. Filters may still name its modules.
 const FORMER_CRATE: &str = "troupe_actors";
 
@@ -37,7 +40,7 @@ const PRESENT_MODULES: [(&str, &str); 17] = [
 pub fn parse(settings: &str) -> EnvFilter {
     // The later of two directives for one module counts.
     let settings: Vec<String> = settings.split(',').flat_map(present_directives).collect();
-    let filter = format!("{LIBRARIES_FILTER},{}", settings.join(","));
+    let filter = format!("{LIBRARIES_FILTER},{},{PRIVACY_FILTER}", settings.join(","));
     EnvFilter::try_new(filter).unwrap_or_else(|_| EnvFilter::new("info"))
 }
 
@@ -88,6 +91,17 @@ mod tests {
             "openraft::replication",
             Level::ERROR
         ));
+    }
+
+    #[test]
+    fn messages_between_nodes_are_never_logged() {
+        for filter in [
+            "trace",
+            "ractor_cluster=trace",
+            "ractor_cluster::net::session=debug",
+        ] {
+            assert!(!is_logged!(filter, "ractor_cluster::net::session", Level::DEBUG));
+        }
     }
 
     #[test]

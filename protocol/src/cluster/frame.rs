@@ -137,18 +137,6 @@ impl BatchHead {
         varint::put(u64::from(self.bulk_bytes_taken), out);
     }
 
-    /// Writes the head directly before the frames of a batch, which must begin with [`BATCH_HEAD_BYTES_MAX`] free
-    /// bytes. Returns the position of the head.
-    pub fn put_before(&self, batch: &mut [u8]) -> usize {
-        let mut head = Vec::with_capacity(BATCH_HEAD_BYTES_MAX);
-        self.put(&mut head);
-        let begin = BATCH_HEAD_BYTES_MAX - head.len();
-        if let Some(place) = batch.get_mut(begin..BATCH_HEAD_BYTES_MAX) {
-            place.copy_from_slice(&head);
-        }
-        begin
-    }
-
     /// Splits a batch into its head and frames.
     ///
     /// # Errors

@@ -26,15 +26,11 @@ use super::outbox::Outbox;
 use super::pulse::Pulse;
 use super::service::Service;
 use super::serving::Serving;
-use super::settings::{LinkSettings, PIECE_BYTES_MAX, SMALL_BYTES_MAX};
+use super::settings::{LinkSettings, SMALL_BYTES_MAX};
 use super::shared::Services;
-use super::transport;
 use super::waiting::Waiting;
 use super::window::Window;
 use troupe_runtime::trace;
-
-/// What a session says that waits to be written, in bytes: far more than it ever has to say.
-const SESSION_BYTES_MAX: usize = 1024 * 1024;
 
 /// The node at the other end.
 #[derive(Debug, Clone, Copy)]
@@ -84,13 +80,11 @@ impl Traffic {
 pub(super) struct Connection {
     agreement: Agreement,
     opened_at: Instant,
-    /// The number of the peer's dispatcher; set when the session has begun.
-    dispatcher: OnceLock<u64>,
     outbox: Mutex<Outbox>,
-    /// Messages of the session that wait to be written.
-    session_bytes: Mutex<Vec<u8>>,
-    /// Something waits to be written.
+    /// The outbox may have a batch.
     outgoing: Notify,
+    /// The session has written to the socket.
+    pub(super) flushed: Notify,
     small_window: Window,
     bulk_window: Window,
     waiting: Waiting,
@@ -119,10 +113,9 @@ impl Connection {
         Arc::new(Self {
             agreement,
             opened_at: Instant::now(),
-            dispatcher: OnceLock::new(),
             outbox: Mutex::new(Outbox::new(agreement.peer_key)),
-            session_bytes: Mutex::default(),
             outgoing: Notify::new(),
+            flushed: Notify::new(),
             small_window: Window::new(small_window_bytes.max(2 * SMALL_BYTES_MAX)),
             bulk_window: Window::new(bulk_window_bytes),
             waiting: Waiting::new(),
@@ -136,12 +129,6 @@ impl Connection {
             ended: CancellationToken::new(),
             end_reason: OnceLock::new(),
         })
-    }
-
-    /// The peer's session knows this dispatcher: batches can go to it from now on.
-    pub(super) fn begin(&self, dispatcher: u64) {
-        let _ = self.dispatcher.set(dispatcher); // a session begins once
-        self.pump();
     }
 
     pub(super) fn peer(&self) -> NodeId {
@@ -272,33 +259,12 @@ impl Connection {
         self.outgoing.notify_one();
     }
 
-    /// Whole messages of the session. False when it sends more than is sensible.
-    pub(super) fn session_says(&self, messages: &[u8]) -> bool {
-        let mut waiting = self.session_bytes.lock();
-        waiting.extend_from_slice(messages);
-        let is_sensible = waiting.len() <= SESSION_BYTES_MAX;
-        drop(waiting);
-        self.pump();
-        is_sensible
-    }
-
-    /// Waits until there is something to write, and puts it here: not much more than a piece of a large frame, so that
-    /// what comes meanwhile does not wait long.
-    pub(super) async fn next_outgoing(&self, buffer: &mut Vec<u8>) {
+    /// Waits for the next batch that may be sent.
+    pub(super) async fn next_batch(&self) -> Vec<u8> {
         loop {
-            buffer.append(&mut self.session_bytes.lock());
-            if let Some(dispatcher) = self.dispatcher.get() {
-                let flight_max = self.pulse.bulk_flight_bytes_max();
-                let mut outbox = self.outbox.lock();
-                while buffer.len() < PIECE_BYTES_MAX {
-                    let Some(batch) = outbox.next_batch(flight_max) else {
-                        break;
-                    };
-                    transport::put_cast(*dispatcher, &batch, buffer);
-                }
-            }
-            if !buffer.is_empty() {
-                return;
+            let flight_bytes_max = self.pulse.bulk_flight_bytes_max();
+            if let Some(batch) = self.outbox.lock().next_batch(flight_bytes_max) {
+                return batch;
             }
             self.outgoing.notified().await;
         }

@@ -21,7 +21,6 @@ use super::session::{self, SessionStart};
 use super::settings::HANDSHAKE_WITHIN;
 use super::shared::{LinkManagerState, SessionParent};
 use super::state::{compare_timing, negotiate};
-use super::transport;
 use crate::identity::{
     EnrolError, Protocol, answer_applicant, answer_meeting_as_member, node_of, server_name,
 };
@@ -265,10 +264,8 @@ async fn begin(
     // Ends the connection if this future is dropped: the time is over, or the actor has ended.
     let unopened = EndOnDrop(Some(Arc::clone(&connection)));
     shared.enter(&connection);
-    let (reader, writer) = transport::split(stream, &connection)?;
     let start = SessionStart {
-        reader,
-        writer,
+        stream,
         is_server,
         own_name: session_name(shared.own.node, shared.own.generation),
         peer_name: session_name(theirs.node, theirs.generation),

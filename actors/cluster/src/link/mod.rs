@@ -13,15 +13,13 @@
 //! - `waiting`: who waits for answers; `window`: how much may be under way
 //! - `outbox`: what goes when: small ahead of large, and no more under way than the window; `assembly`: its counterpart
 //! - `pulse`: round trips, clocks, and when a silent peer is dead
-//! - `session`: ractor_cluster, which opens and authenticates; `transport`: its stream, into which batches are written directly;
-//!   `crypt`: the TLS of that stream
+//! - `session`: ractor_cluster, which carries batches as casts to the peer's dispatcher; `transport`: its stream
 //!
-//! State here is cached. The path of an ask touches no mailbox.
+//! State here is cached.
 
 mod actor;
 mod assembly;
 mod connection;
-mod crypt;
 mod error;
 mod handshake;
 mod incoming;

@@ -27,7 +27,7 @@ const CORKED_BYTES_MAX: usize = 8 * 1024;
 pub(super) struct Outbox {
     /// By which the peer knows the link.
     key: u64,
-    /// Room for the head of a batch, and the small frames of the next one.
+    /// The frames of the next batch.
     small: Vec<u8>,
     large: VecDeque<Large>,
     /// More is about to be put here.
@@ -68,26 +68,11 @@ impl Large {
     }
 }
 
-/// A batch, with some room before its head.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Batch {
-    bytes: Vec<u8>,
-    begin: usize,
-}
-
-impl std::ops::Deref for Batch {
-    type Target = [u8];
-
-    fn deref(&self) -> &[u8] {
-        &self.bytes[self.begin..]
-    }
-}
-
 impl Outbox {
     pub(super) fn new(key: u64) -> Self {
         Self {
             key,
-            small: vec![0; BATCH_HEAD_BYTES_MAX],
+            small: Vec::new(),
             large: VecDeque::new(),
             is_corked: false,
             bulk_flight_bytes: 0,
@@ -131,24 +116,23 @@ impl Outbox {
 
     /// The next batch for the stream, if there is something to send. Asked for when the one before is written, so that
     /// what comes meanwhile gathers.
-    pub(super) fn next_batch(&mut self, bulk_flight_bytes_max: usize) -> Option<Batch> {
+    pub(super) fn next_batch(&mut self, bulk_flight_bytes_max: usize) -> Option<Vec<u8>> {
         if self.is_corked && self.small.len() < CORKED_BYTES_MAX {
             return None;
         }
-        let has_small = self.small.len() > BATCH_HEAD_BYTES_MAX;
-        if !has_small && !self.put_piece(bulk_flight_bytes_max) && !self.has_much_to_tell() {
+        if self.small.is_empty() && !self.put_piece(bulk_flight_bytes_max) && !self.has_much_to_tell() {
             return None;
         }
-        let next = Vec::with_capacity(self.small.len().clamp(256, PIECE_BYTES_MAX));
-        let mut bytes = std::mem::replace(&mut self.small, next);
-        self.small.resize(BATCH_HEAD_BYTES_MAX, 0);
         let head = BatchHead {
             key: self.key,
             small_bytes_taken: std::mem::take(&mut self.small_bytes_taken),
             bulk_bytes_taken: std::mem::take(&mut self.bulk_bytes_taken),
         };
-        let begin = head.put_before(&mut bytes);
-        Some(Batch { bytes, begin })
+        let mut batch = Vec::with_capacity(BATCH_HEAD_BYTES_MAX + self.small.len());
+        head.put(&mut batch);
+        batch.append(&mut self.small);
+        self.small.shrink_to(2 * PIECE_BYTES_MAX);
+        Some(batch)
     }
 
     /// Puts the next piece into the batch; alone, so that no small frame waits for its transfer. False if none may go.

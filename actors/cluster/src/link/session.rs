@@ -18,11 +18,15 @@ use ractor_cluster::{NetworkStream, NodeServerMessage, NodeSession, NodeSessionM
 use tokio::sync::oneshot;
 
 use super::connection::Connection;
+use super::messages::NodeStream;
 use super::shared::LinkManagerState;
-use super::transport::{MESSAGE_BYTES_MAX, Reader, Writer};
+use super::transport::Watched;
+
+/// The largest message between sessions: far more than ever comes, since small frames are bounded by the window.
+const MESSAGE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 /// A batch on its way to a dispatcher.
-pub(super) struct Batch(pub(super) Vec<u8>);
+struct Batch(Vec<u8>);
 
 impl ractor::Message for Batch {
     fn serializable() -> bool {
@@ -122,8 +126,7 @@ pub(super) struct Supervisor(ActorCell);
 
 /// What a session begins with.
 pub(super) struct SessionStart {
-    pub reader: Reader,
-    pub writer: Writer,
+    pub stream: NodeStream,
     /// Whether the peer dialled.
     pub is_server: bool,
     /// As this node calls itself, and as the peer must: `id#generation`.
@@ -158,8 +161,9 @@ pub(super) async fn open(
         actors.find(|actor| matches!(actor.get_id(), ActorId::Remote { pid, .. } if pid == peer_dispatcher))
     });
     match found {
-        Some(_) => {
-            connection.begin(peer_dispatcher);
+        Some(dispatcher) => {
+            let sending = send_batches(Arc::clone(connection), dispatcher.into());
+            connection.serving.lock().own(sending);
             Ok(())
         }
         None => {
@@ -172,6 +176,15 @@ pub(super) async fn open(
             })
         }
     }
+}
+
+/// Casts one batch for each write to the socket. The library's mailboxes have neither a bound nor priorities, so frames wait in the
+/// outbox instead, where they share batches and small ones overtake large ones.
+async fn send_batches(connection: Arc<Connection>, dispatcher: ActorRef<Batch>) {
+    while dispatcher.cast(Batch(connection.next_batch().await)).is_ok() {
+        connection.flushed.notified().await;
+    }
+    connection.end("the other node closed the connection");
 }
 
 /// Supervises the session of one connection.
@@ -216,11 +229,13 @@ impl Actor for Host {
             name,
             NodeConnectionMode::Isolated,
         );
+        let connection = self.connection.upgrade().ok_or("the connection has ended")?;
+        let (reader, writer) = tokio::io::split(start.stream);
         let stream = NetworkStream::External {
             peer_label: Some(start.peer_name),
             local_label: None,
-            reader: Box::new(start.reader),
-            writer: Box::new(start.writer),
+            reader: Box::new(Watched::new(reader, &connection)),
+            writer: Box::new(Watched::new(writer, &connection)),
         };
         let session = session.with_max_inbound_frame_size(MESSAGE_BYTES_MAX);
         let (session, _) = Actor::spawn_linked(None, session, stream, myself.get_cell()).await?;

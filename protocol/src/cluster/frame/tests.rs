@@ -87,20 +87,6 @@ fn a_cut_batch_is_refused() {
 }
 
 #[test]
-fn a_head_goes_right_before_the_frames() {
-    let head = BatchHead {
-        key: 7,
-        small_bytes_taken: 300,
-        bulk_bytes_taken: 0,
-    };
-    let mut batch = vec![0; BATCH_HEAD_BYTES_MAX];
-    Frame::Cancel { number: 1 }.put(&mut batch);
-    let begin = head.put_before(&mut batch);
-    let (read, frames) = BatchHead::split(&batch[begin..]).unwrap();
-    assert_eq!((read, frames.count()), (head, 1));
-}
-
-#[test]
 fn a_number_that_is_too_large_is_refused() {
     let too_long = [&[CANCEL, 11][..], &[0xff; 10], &[1]].concat();
     assert_eq!(Frame::split(&too_long), Err(FrameError::Number));

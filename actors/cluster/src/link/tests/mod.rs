@@ -4,6 +4,5 @@
 mod bed;
 mod faults;
 mod flow;
-mod ractor_format;
 mod strangers;
 mod talk;
