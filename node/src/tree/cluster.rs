@@ -24,8 +24,10 @@ use troupe_protocol::{
 use super::{StartError, settings};
 use troupe_config::{Config, ConfigError};
 
-/// Timeout for a new node to receive the state of its cluster.
+/// Timeout of one attempt of a new node to receive the state of its cluster.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout of all attempts. A million conversations take minutes.
+const COPY_TIMEOUT: Duration = Duration::from_hours(6);
 /// Timeout for a restarted node to reach a majority that knows all acknowledged writes.
 const COME_BACK_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a running node that a member reports as removed looks for a majority that disagrees: that member may lag behind.
@@ -153,7 +155,7 @@ fn refuse_other_cluster(
 /// Waits until this node has applied what its cluster has agreed on: writes that it acknowledged before a crash may not be
 /// applied yet. Without a majority, a restarted node continues with its own state.
 pub async fn catch_up(log: &LogHandle, links: &LinksHandle, own: NodeId) -> Result<(), StartError> {
-    let mut memberships = log.membership();
+    let memberships = log.membership();
     if memberships.borrow().epoch > Epoch(0) {
         let Err(error) = log.linearize(Deadline::within(COME_BACK_TIMEOUT)).await else {
             return Ok(());
@@ -164,13 +166,35 @@ pub async fn catch_up(log: &LogHandle, links: &LinksHandle, own: NodeId) -> Resu
         tracing::warn!(%error, "the majority of the nodes is unreachable; this node starts with its local state");
         return Ok(());
     }
-    let deadline = Deadline::within(CATCH_UP_TIMEOUT);
-    let is_member = memberships.wait_for(|membership| membership.members.contains_key(&own));
-    let _ = tokio::time::timeout_at(deadline.instant(), is_member).await; // if not, linearizing fails and says why
-    match log.linearize(deadline).await {
+    let attempt = |deadline: Deadline| async move {
+        let mut memberships = log.membership();
+        let is_member = memberships.wait_for(|membership| membership.members.contains_key(&own));
+        let _ = tokio::time::timeout_at(deadline.instant(), is_member).await; // if not, linearizing fails and says why
+        log.linearize(deadline).await
+    };
+    let is_removed = || was_removed(&memberships.borrow(), links, own);
+    let is_linked = || links.status().iter().any(|link| link.state == LinkState::Up);
+    match wait_for_copy(attempt, || is_linked() && log.check().is_ok() && !is_removed()).await {
         Ok(_) => Ok(()),
-        Err(_) if was_removed(&memberships.borrow(), links, own) => Err(StartError::Removed),
+        Err(_) if is_removed() => Err(StartError::Removed),
         Err(error) => Err(StartError::CatchUp(error)),
+    }
+}
+
+/// Repeats an attempt that runs out of time, for as long as the data of the cluster can still arrive.
+async fn wait_for_copy<T, E, F: Future<Output = Result<T, E>>>(
+    attempt: impl Fn(Deadline) -> F,
+    can_arrive: impl Fn() -> bool,
+) -> Result<T, E> {
+    let end = Deadline::within(COPY_TIMEOUT);
+    loop {
+        let deadline = Deadline::within(CATCH_UP_TIMEOUT);
+        match attempt(deadline).await {
+            Err(_) if deadline.is_over() && !end.is_over() && can_arrive() => {
+                tracing::info!("this new node is still waiting for its copy of the cluster's data");
+            }
+            result => return result,
+        }
     }
 }
 
@@ -282,5 +306,26 @@ async fn hand_over_by(cluster: &ClusterHandle, membership: &Membership, deadline
     let deadline = Deadline::within(deadline.remaining().max(STEP_DOWN_WITHIN));
     if let Err(error) = log.step_down(deadline).await {
         tracing::warn!(%error, "no other node has become the leader yet");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a copy that takes this long succeeds, and after how many minutes that is known.
+    async fn copy(minutes: u64, is_linked: bool) -> (bool, u64) {
+        let began = Instant::now();
+        let copied = || tokio::time::sleep_until(began + Duration::from_mins(minutes));
+        let attempt = |deadline: Deadline| tokio::time::timeout_at(deadline.instant(), copied());
+        let result = wait_for_copy(attempt, || is_linked).await;
+        (result.is_ok(), began.elapsed().as_secs() / 60)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_new_node_waits_for_a_long_copy_only_while_it_is_linked() {
+        assert_eq!(copy(20, true).await, (true, 20));
+        assert_eq!(copy(20, false).await, (false, 1));
+        assert_eq!(copy(1_000, true).await, (false, 360));
     }
 }
