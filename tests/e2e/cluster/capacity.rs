@@ -55,8 +55,11 @@ async fn quotas_limit_each_user_and_the_status_warns_before_the_cluster_is_full(
     let refusal = |answer: Answer| answer.problem(409, "T6104")["detail"].to_string();
     let status = async || node.cli(&["status"]).await.stdout;
     let at_once = join_all((0..8).map(|number| add(&ada, format!("note {number}")))).await;
-    let refused = at_once.iter().filter(|answer| answer.text.contains("T6104"));
-    assert_eq!(refused.count(), 5);
+    let accepted = at_once
+        .into_iter()
+        .filter(|answer| !answer.text.contains("T6104"));
+    let documents: Vec<Value> = accepted.map(|answer| answer.ok()).collect();
+    assert_eq!(documents.len(), 3);
     assert!(refusal(add(&ada, "one more".to_owned()).await).contains("quota of 3 documents"));
     assert!(!status().await.contains("capacity."));
     add(&bob, "word ".repeat(300)).await.ok();
