@@ -32,6 +32,8 @@ const LISTS: usize = 500;
 const ASKING_AT_ONCE: usize = 12;
 /// Copying the data to a new node takes minutes.
 const READY_TIMEOUT: Duration = Duration::from_secs(3_600);
+const QUIET_FOR: Duration = Duration::from_secs(5);
+const QUIET_LOOKS_MAX: usize = 24;
 
 /// The arguments of `troupe bench company`.
 #[derive(Debug, Args)]
@@ -117,14 +119,31 @@ async fn grow(
         .await?;
     setup.ready_within = READY_TIMEOUT;
     cluster.restart(0, setup).await?;
+    // A company gathers its chats over years, so the process that imported them is not measured.
+    until_quiet(cluster).await?;
+    let (_, setup) = cluster.kill(0).await?;
+    cluster.restart(0, setup).await?;
     let mut rows = Vec::new();
     for &nodes in &args.nodes {
         progress(&format!("growing to cluster size {nodes}"));
         cluster.grow(nodes, READY_TIMEOUT).await?;
+        until_quiet(cluster).await?;
         progress("measuring");
         rows.push(measure(cluster, &population, args.at_once, progress).await?);
     }
     Ok(rows)
+}
+
+/// Waits for the end of snapshots and starts of servers, which would count as the cost of a request.
+async fn until_quiet(cluster: &BenchCluster) -> Result<(), BenchError> {
+    for _ in 0..QUIET_LOOKS_MAX {
+        let before = cluster.cpu_time()?;
+        tokio::time::sleep(QUIET_FOR).await;
+        if cluster.cpu_time()?.saturating_sub(before) < QUIET_FOR / 5 {
+            break;
+        }
+    }
+    Ok(())
 }
 
 async fn measure(
