@@ -162,8 +162,12 @@ test("a program gets a key that is restricted and expires", async () => {
 test("a user creates and revokes a key without an administrator", async () => {
   const { url } = await node.cli("user", "invite", "ada");
   const page = await open(browser);
-  await page.goto(url);
+  // The chat loads while the menu is open.
+  const menu = page.getByRole("group", { name: /account and appearance/ });
+  await page.route("**/Chat-*.js", (route) => menu.waitFor().then(() => route.continue()));
+  await page.goto(url, { waitUntil: "commit" });
   await page.getByRole("button", { name: /account and appearance/ }).click();
+  await page.getByLabel("Message", { exact: true }).waitFor();
   await page.getByRole("link", { name: "API keys" }).click();
   await page.getByRole("heading", { name: "My API keys" }).waitFor();
   ignore(page, 401); // before the login

@@ -61,7 +61,7 @@
   }
 </script>
 
-<svelte:window onresize={() => open && moveIntoPlace()} onscrollcapture={(event) => open && event.target instanceof Node && !panel.contains(event.target) && close()} />
+<svelte:window onresize={() => open && moveIntoPlace()} onscrollcapture={(event) => open && event.target instanceof Node && event.target.contains(button) && close()} />
 <button bind:this={button} type="button" class={triggerClass} aria-label={label} title={label} aria-expanded={open} popovertarget={id} onkeydown={(event) => open && keydown(event)}>
   {@render trigger()}
 </button>

@@ -52,7 +52,8 @@
 
   $effect(() => keepDraft(draftKey, editing?.draft ?? text));
   $effect(() => {
-    if (matchMedia("(hover: hover)").matches) area.focus();
+    // The page may load after a menu was opened, which closes when it loses the focus.
+    if (matchMedia("(hover: hover)").matches && !document.querySelector(":popover-open")) area.focus();
   });
 
   /** Opens a question for editing. Sending it replaces the turn. */
