@@ -11,6 +11,7 @@ use troupe_tests::{ClusterOptions, Node, NodeOptions, ServerProcess, eventually,
 const SHOP: &str = r#"<!doctype html><html lang="en"><head><title>Shop</title></head><body>
 <h1>Your basket</h1><p>Three pairs of red socks for 12 euros.</p>
 <button>Back to the shelf</button>
+<p role="alert">Payment from 4711-0815 failed: the card has <b>expired</b></p>
 <label>E-mail <input type="email" value="ada@example.org"></label>
 <label>Password <input type="password" value="hunter2-secret"></label>
 <p>Account <span class="account">4711-0815</span></p><button>Pay from 4711-0815</button>
@@ -67,6 +68,12 @@ async fn a_question_about_the_page_is_answered_from_it() {
         (&screen["source"], &screen["title"]),
         (&json!("cdp"), &json!("Shop")),
         "{screen:#}"
+    );
+
+    let error = node.ask("What error is shown on my screen?").await["answer"].to_string();
+    assert!(
+        error.contains("Payment from [redacted] failed: the card has expired"),
+        "{error}"
     );
 
     // Secrets are redacted wherever the page repeats them.

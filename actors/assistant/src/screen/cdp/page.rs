@@ -56,6 +56,8 @@ struct Node<'a> {
     value: &'a Value,
     is_hidden: bool,
     is_in_field: bool,
+    /// The part for the unnamed message that contains the node.
+    message: Option<usize>,
 }
 
 impl Page {
@@ -78,6 +80,7 @@ impl Page {
             value: root,
             is_hidden: false,
             is_in_field: false,
+            message: None,
         }];
         let mut seen = HashSet::new();
         while let Some(node) = waiting.pop() {
@@ -88,6 +91,7 @@ impl Page {
             let is = |set: &HashSet<NodeNumber>| number.is_some_and(|number| set.contains(&number));
             let is_hidden = node.is_hidden || is(&secrets.hidden);
             let role = role(node.value);
+            let position = page.parts.len();
             page.take(
                 node.value,
                 &role,
@@ -96,6 +100,7 @@ impl Page {
                 is(&secrets.entered),
                 node.is_in_field,
             );
+            let message = page.name_message(position, node.message);
             let is_in_field =
                 node.is_in_field || matches!(role.as_str(), "textbox" | "searchbox" | "spinbutton");
             let below = node.value["childIds"].as_array().into_iter().flatten().rev();
@@ -104,9 +109,25 @@ impl Page {
                 value,
                 is_hidden,
                 is_in_field,
+                message,
             }));
         }
         Some(page)
+    }
+
+    /// Browsers do not name a message after its content, so its texts become its name. Returns the message around the children of the
+    /// part at `position`.
+    fn name_message(&mut self, position: usize, around: Option<usize>) -> Option<usize> {
+        let (earlier, [(part, _)]) = self.parts.split_at_mut(position) else {
+            return around;
+        };
+        if let Some(message) = around.filter(|_| part.role == "text") {
+            earlier[message].0.name.extend([" ", &part.name]);
+        }
+        let is_message = matches!(part.role.as_str(), "alert" | "alertdialog" | "dialog" | "status");
+        (is_message && part.name.is_empty())
+            .then_some(position)
+            .or(around)
     }
 
     fn take(
