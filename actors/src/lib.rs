@@ -1,5 +1,6 @@
 //! All actors of a node under one name, and what builds on several of them: [`backup`], TLS certificates from an
-//! authority ([`acme`]), the connected [`language_model`] and the list of stored [`trees`].
+//! authority ([`acme`]), the connected [`language_model`], the [`history`] of calls, the cluster's [`events`] and the list of stored
+//! [`trees`].
 //!
 //! # Layout
 //! One crate per layer; each knows only those below it, and none knows HTTP servers:
@@ -18,6 +19,8 @@
 
 pub mod acme;
 pub mod backup;
+pub mod events;
+pub mod history;
 pub mod language_model;
 pub mod trees;
 

@@ -259,6 +259,10 @@ pub struct Warning {
 }
 
 impl Warning {
+    /// The code for a server of whose calls many fail.
+    pub const CALLS_FAILING: &'static str = "calls_failing";
+    /// The code for a tool that takes unusually long.
+    pub const CALLS_SLOW: &'static str = "calls_slow";
     /// The code for a data folder with little free space.
     pub const DISK_ALMOST_FULL: &'static str = "disk_almost_full";
     /// The code for a node that is too far away for the timings of the cluster.
@@ -444,6 +448,8 @@ pub enum MemberCommand {
     Promote,
     /// Make the member a learner, which replicates data but does not vote.
     Demote,
+    /// End the member's process as a crash would.
+    Drill,
 }
 
 /// The header of a request for a backup or a restore with the passphrase or key for its secrets.

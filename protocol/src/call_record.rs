@@ -117,6 +117,14 @@ pub struct CallRecord {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>", optional)]
     pub guards: Vec<String>,
+    /// Start of the server's error message, with sensitive data and the call's arguments masked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub error: Option<String>,
+    /// The node that failed during the call. Unless the outcome is `lost`, the call was repeated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub interrupted_by: Option<NodeId>,
 }
 
 /// Filter for call records. A record must match all given conditions. The newest records come first.
@@ -134,6 +142,16 @@ pub struct CallRecordQuery {
     pub tool: Option<String>,
     /// Only this outcome.
     pub outcome: Option<CallRecordOutcome>,
+    // Nodes of release 0.2 refuse a query that names one of the next three fields.
+    /// Only this MCP method, such as `tools/call`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub method: Option<String>,
+    /// Only calls that the node with this ID received.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub node: Option<NodeId>,
+    /// Only the calls of this trace.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub correlation_id: Option<CorrelationId>,
     /// Only calls that ended at or after this time.
     pub since: Option<Timestamp>,
     /// Only calls that ended before this time.
@@ -180,6 +198,11 @@ impl CallRecordQuery {
                 .is_none_or(|wanted| matches(wanted, &record.server))
             && self.tool.as_ref().is_none_or(tool)
             && self.outcome.is_none_or(|outcome| record.outcome == outcome)
+            && self.method.as_ref().is_none_or(|method| record.method == *method)
+            && self.node.is_none_or(|node| record.node == node)
+            && self
+                .correlation_id
+                .is_none_or(|id| record.correlation_id == Some(id))
             && self.since.is_none_or(|since| ended_ms >= since.unix_ms())
             && self.until.is_none_or(|until| ended_ms < until.unix_ms())
     }

@@ -12,6 +12,7 @@
 //! - [`document`]: files that people give, and their passages
 //! - [`trace`], [`observe`], [`live`]: what can be seen of the actors while they work; [`metric`]: metrics for monitoring
 //!   systems
+//! - [`console`]: the history of calls, the events and the overview of the whole cluster
 //! - [`cluster`]: members, epochs, where placed actors belong
 //! - [`access`]: principals, roles, keys, secrets' metadata, audit records
 //! - [`limits`]: how much people and programs may call; [`call_record`]: what they have called;
@@ -38,6 +39,7 @@ pub mod call_record;
 pub mod call_statistics;
 pub mod capacity;
 pub mod cluster;
+pub mod console;
 pub mod conversation;
 pub mod document;
 pub mod error;

@@ -189,6 +189,17 @@ pub struct ActorReport {
     pub started_at: Timestamp,
     /// Number of running tasks of the actor.
     pub tasks: u32,
+    /// Number of calls over the actor's connection to a server. Calls pass no mailbox.
+    #[serde(default)]
+    #[ts(type = "number")]
+    pub calls: u64,
+    /// Number of these calls that failed.
+    #[serde(default)]
+    #[ts(type = "number")]
+    pub calls_failed: u64,
+    /// Messages and calls per second, lately.
+    #[serde(default)]
+    pub per_second: f64,
 }
 
 /// The last error of an actor.
@@ -248,6 +259,22 @@ pub struct ActorDetail {
     pub parent: Option<ActorPath>,
     /// Paths of the supervised actors.
     pub children: Vec<ActorPath>,
+    /// The messages in the mailbox, oldest first; at most 50.
+    #[serde(default)]
+    pub waiting_messages: Vec<WaitingMessage>,
+}
+
+/// A message in a mailbox, without its content.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct WaitingMessage {
+    /// Name of the message.
+    pub message: String,
+    /// Waiting time until now, in milliseconds.
+    #[ts(type = "number")]
+    pub waited_ms: u64,
+    /// ID of the trace to which the message belongs.
+    pub correlation_id: Option<CorrelationId>,
 }
 
 /// An exit of an actor.
@@ -334,6 +361,8 @@ pub enum ActorCommand {
     Drain,
     /// Stop the actor immediately, even while it handles a message. Its supervisor decides whether to restart it.
     Kill,
+    /// Let a suspended actor handle its oldest message.
+    Step,
 }
 
 /// A message that could not be delivered.

@@ -187,7 +187,7 @@ pub struct TraceSummary {
     pub duration_us: u64,
     /// Number of recorded steps.
     pub spans: u32,
-    /// Whether a step failed or panicked.
+    /// Whether a step failed or panicked, apart from attempts that were repeated at another node.
     pub failed: bool,
     /// The nodes that recorded steps. Set when traces of several nodes are combined.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

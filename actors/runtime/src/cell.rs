@@ -76,6 +76,7 @@ impl<A: Actor> ractor::Actor for Cell<A> {
                 Next::Nothing => return Ok(()),
                 Next::Drained => channel.record.will_exit(ExitReason::Drained),
                 Next::Control(Control::Stop(reason)) => channel.record.will_exit(reason),
+                Next::Control(Control::Step) => {} // the mailbox is empty
                 Next::Control(Control::Snapshot(reply)) => {
                     let snapshot = life.actor.snapshot();
                     channel.record.keep_snapshot(snapshot.clone());

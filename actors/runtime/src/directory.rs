@@ -8,7 +8,9 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorId, ActorPath};
-use troupe_protocol::observe::{ActorCommand, ActorDetail, ActorReport, ActorTree, ExitReason, Snapshot};
+use troupe_protocol::observe::{
+    ActorCommand, ActorDetail, ActorReport, ActorTree, ExitReason, Snapshot, WaitingMessage,
+};
 
 use super::deadline::Deadline;
 use super::mailbox::{Control, Gate};
@@ -19,12 +21,15 @@ use super::testkit::Crash;
 
 /// Stopped actors that stay visible, so that one can see why they ended.
 pub const GHOSTS_MAX: usize = 256;
+const WAITING_SHOWN_MAX: usize = 50;
 
 /// An actor as the runtime sees it, whatever its messages are.
 pub(super) trait Port: Send + Sync {
     fn record(&self) -> &Record;
     /// How many messages wait, and since when the oldest does.
     fn depth(&self) -> (u32, Option<Instant>);
+    /// The oldest waiting messages.
+    fn waiting(&self, messages_max: usize) -> Vec<WaitingMessage>;
     fn gate(&self) -> Gate;
     /// Tells the actor something ahead of all messages.
     fn control(&self, control: Control);
@@ -55,6 +60,8 @@ pub enum CommandError {
         "actor {0} has stopped; restart the actor. If the restart fails, restart the supervisor of the actor"
     )]
     Stopped(ActorPath),
+    #[error("actor {0} is not suspended, or no message waits for it; see `troupe actor show`")]
+    NoStep(ActorPath),
 }
 
 impl Coded for CommandError {
@@ -62,6 +69,7 @@ impl Coded for CommandError {
         match self {
             Self::NotFound(_) => Code::ActorNotFound,
             Self::Stopped(_) => Code::ActorStopped,
+            Self::NoStep(_) => Code::InvalidField,
         }
     }
 }
@@ -230,6 +238,7 @@ impl Directory {
             recent: record.recent(),
             parent: record.path.parent(),
             children,
+            waiting_messages: port.waiting(WAITING_SHOWN_MAX),
         })
     }
 
@@ -259,6 +268,8 @@ impl Directory {
             ActorCommand::Resume => port.set_suspended(false),
             ActorCommand::Drain => port.drain(),
             ActorCommand::Kill => port.kill(),
+            ActorCommand::Step if record.is_suspended() && port.depth().0 > 0 => port.control(Control::Step),
+            ActorCommand::Step => return Err(CommandError::NoStep(record.path.clone())),
         }
         Ok(())
     }

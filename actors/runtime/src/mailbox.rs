@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::ActorPath;
-use troupe_protocol::observe::{DeadLetterReason, ExitReason};
+use troupe_protocol::observe::{DeadLetterReason, ExitReason, WaitingMessage};
 use troupe_protocol::trace::TraceContext;
 
 use super::actor::Message;
@@ -209,6 +209,15 @@ impl<M: Message> Mailbox<M> {
         }
     }
 
+    /// Counts a call that used the actor's connection without a message.
+    pub fn count_call(&self, has_failed: bool) {
+        let metrics = &self.channel.record.metrics;
+        metrics.calls.fetch_add(1, Ordering::Relaxed);
+        if has_failed {
+            metrics.calls_failed.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
     pub(super) fn channel(&self) -> &OpaqueArc<Channel<M>> {
         &self.channel
     }
@@ -237,6 +246,8 @@ impl<M> Envelope<M> {
 pub(super) enum Control {
     Snapshot(oneshot::Sender<serde_json::Value>),
     Stop(ExitReason),
+    /// Handle the oldest message, also while suspended.
+    Step,
     Crash(super::testkit::Crash),
 }
 
@@ -345,7 +356,8 @@ impl<M: Message> Channel<M> {
     fn take(&self) -> Next<M> {
         let mut queue = self.queue.lock();
         if let Some(control) = queue.controls.pop_front() {
-            return Next::Control(control);
+            let stepped = matches!(control, Control::Step).then(|| queue.messages.pop_front());
+            return stepped.flatten().map_or(Next::Control(control), Next::Message);
         }
         if self.record.is_suspended() {
             return Next::Nothing;
@@ -387,6 +399,21 @@ impl<M: Message> Port for Channel<M> {
             queue.messages.len() as u32,
             queue.messages.front().map(|envelope| envelope.queued_at),
         )
+    }
+
+    fn waiting(&self, messages_max: usize) -> Vec<WaitingMessage> {
+        let shown = |envelope: &Envelope<M>| WaitingMessage {
+            message: envelope.message.name().to_owned(),
+            waited_ms: envelope.queued_at.elapsed().as_millis() as u64,
+            correlation_id: envelope.trace.map(|trace| trace.correlation_id),
+        };
+        self.queue
+            .lock()
+            .messages
+            .iter()
+            .take(messages_max)
+            .map(shown)
+            .collect()
     }
 
     fn gate(&self) -> Gate {

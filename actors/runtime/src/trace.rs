@@ -23,6 +23,9 @@ use export::{AttributeValue, FinishedSpan, SpanExporter};
 
 /// Traces kept; the one begun first goes first.
 pub const TRACES_MAX: usize = 1_000;
+/// Failed and slow traces that are kept beyond these.
+const NOTABLE_MAX: usize = 500;
+const SLOW_FROM_US: u64 = 1_000_000;
 /// Steps kept of one trace; more are counted but not kept.
 pub const SPANS_PER_TRACE_MAX: usize = 512;
 
@@ -100,6 +103,24 @@ struct Recorded {
 struct StoredTraces {
     traces: HashMap<CorrelationId, Recorded>,
     order: VecDeque<CorrelationId>,
+    notable: VecDeque<CorrelationId>,
+}
+
+impl StoredTraces {
+    /// Removes a trace if there are too many.
+    fn evict(&mut self) -> Option<Recorded> {
+        let oldest = (self.order.len() > TRACES_MAX).then(|| self.order.pop_front())??;
+        let recorded = self.traces.remove(&oldest)?;
+        let is_notable =
+            |step: &Record| step.failed() || step.ended.is_none() || step.handled_us() >= SLOW_FROM_US;
+        if !recorded.spans.iter().any(is_notable) {
+            return Some(recorded);
+        }
+        self.traces.insert(oldest, recorded);
+        self.notable.push_back(oldest);
+        let oldest = (self.notable.len() > NOTABLE_MAX).then(|| self.notable.pop_front())??;
+        self.traces.remove(&oldest)
+    }
 }
 
 /// The traces of a node.
@@ -206,7 +227,7 @@ impl TraceStore {
             ended: None,
         };
         let mut kept = self.kept.lock();
-        let StoredTraces { traces, order } = &mut *kept;
+        let StoredTraces { traces, order, .. } = &mut *kept;
         let recorded = traces.entry(correlation_id).or_insert_with(|| {
             order.push_back(correlation_id);
             Recorded::default()
@@ -216,10 +237,7 @@ impl TraceStore {
         } else {
             recorded.dropped += 1;
         }
-        let oldest = match order.len() > TRACES_MAX {
-            true => order.pop_front().and_then(|oldest| traces.remove(&oldest)),
-            false => None,
-        };
+        let oldest = kept.evict();
         drop(kept);
         // Freed without the lock, which each step of a request takes twice.
         drop(oldest);
@@ -285,6 +303,13 @@ fn summary(correlation_id: CorrelationId, recorded: &Recorded) -> TraceSummary {
     let began = first.map(|record| record.began);
     let end_us =
         |record: &Record| began.map_or(0, |began| micros(record.began - began)) + record.handled_us();
+    let was_repeated = |attempt: &Record| {
+        let ended = attempt.began + std::time::Duration::from_micros(attempt.handled_us());
+        let repeats = |later: &Record| {
+            later.began > ended && later.parent == attempt.parent && later.message == attempt.message
+        };
+        attempt.kind == FORWARD_STEP && recorded.spans.iter().any(repeats)
+    };
     TraceSummary {
         nodes: Vec::new(),
         correlation_id,
@@ -292,7 +317,10 @@ fn summary(correlation_id: CorrelationId, recorded: &Recorded) -> TraceSummary {
         started_at: first.map_or(Timestamp::from_unix_ms(0), |record| record.queued_at),
         duration_us: recorded.spans.iter().map(end_us).max().unwrap_or(0),
         spans: recorded.spans.len() as u32 + recorded.dropped,
-        failed: recorded.spans.iter().any(Record::failed),
+        failed: recorded
+            .spans
+            .iter()
+            .any(|step| step.failed() && !was_repeated(step)),
     }
 }
 

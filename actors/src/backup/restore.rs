@@ -37,6 +37,9 @@ const NEVER_RESTORED: &[&str] = &[
     "approvals",
     // Their files are not in the backup.
     "kept_results",
+    // They tell of this cluster's nodes, and of the restore itself.
+    "events",
+    "event_states",
 ];
 /// Longest search for files that are in no backup, on other nodes.
 const SEARCH_WITHIN: Duration = Duration::from_secs(120);

@@ -8,8 +8,8 @@ use std::net::SocketAddr;
 use troupe_protocol::id::NodeId;
 
 use crate::{
-    access, acme, approvals, audit, cluster, conversation, documents, guards, language_model, limits,
-    openapi, registry, router, screen, session, vault,
+    access, acme, approvals, audit, cluster, conversation, documents, events, guards, history,
+    language_model, limits, openapi, registry, router, screen, session, vault,
 };
 use troupe_runtime::store::{Store, StoreError};
 
@@ -34,7 +34,9 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     cluster::open_trees(store)?;
     conversation::storage::ConversationTrees::open(store)?;
     documents::open_trees(store)?;
+    events::open_trees(store);
     guards::open_trees(store);
+    history::open_trees(store);
     screen::open_trees(store)?;
     language_model::open_trees(store);
     limits::open_trees(store);

@@ -3,7 +3,7 @@
 //! # Layout
 //! - this file: the settings themselves, one struct per section of `cluster.toml`;
 //! - `address`: the public address;
-//! - `cluster`, `documents`, `backup`, `call_records`: the sections of these names;
+//! - `cluster`, `documents`, `backup`, `call_records`, `console`: the sections of these names;
 //! - `bounded`: numbers with limits; `text`: texts with a fixed form; `network`: addresses and address ranges;
 //! - `load`: precedence (flags, environment, file, default) and where the file is; `paths`: relative paths in the file;
 //! - `oauth`: authorization servers; `glazyr`: screens; `media`: speech, vision and embeddings;
@@ -20,6 +20,7 @@ mod bounded;
 mod call_records;
 mod capacity;
 mod cluster;
+mod console;
 mod documents;
 mod error;
 mod glazyr;
@@ -47,6 +48,7 @@ pub use bounded::{Bounded, BoundedOrZero, Price};
 pub use call_records::CallRecordsConfig;
 pub use capacity::CapacityConfig;
 pub use cluster::{CLUSTER_LISTEN_DEFAULT, ClusterConfig, ListenChoice};
+pub use console::ConsoleConfig;
 pub use documents::DocumentsConfig;
 pub use error::{ConfigError, line_and_column, nearest};
 pub use glazyr::{GlazyrConfig, ScreenSource};
@@ -113,6 +115,8 @@ pub struct Config {
     pub audit: AuditConfig,
     /// Call records.
     pub call_records: CallRecordsConfig,
+    /// The history of calls, and events.
+    pub console: ConsoleConfig,
     /// Export of traces, metrics and logs.
     pub telemetry: TelemetryConfig,
     /// Screen reading.

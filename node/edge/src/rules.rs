@@ -57,6 +57,7 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/live", USER), // each topic asks for its own role
     rule("GET", "/api/v1/live/feed", OPERATOR),
     rule("GET", "/api/v1/log", ADMIN), // errors can quote the arguments and addresses of servers
+    rule("POST", "/api/v1/doctor", ADMIN),
     rule("GET", "/api/v1/models", OPERATOR),
     rule("POST", "/api/v1/models/{name}/fetch", ADMIN),
     rule("GET", "/api/v1/language-model", ADMIN),
@@ -149,6 +150,16 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/collections", USER),
     rule("PATCH", "/api/v1/collections/{name}", USER),
     // observation
+    rule("GET", "/api/v1/overview", OPERATOR),
+    rule("GET", "/api/v1/events", OPERATOR),
+    rule("GET", "/api/v1/call-history", OPERATOR),
+    rule("GET", "/api/v1/call-history/calls", OPERATOR),
+    rule(
+        "PUT",
+        "/api/v1/servers/{name}/tools/{tool}/expected-duration",
+        OPERATOR,
+    ),
+    rule("GET", "/api/v1/actors/summary", OPERATOR),
     rule("GET", "/api/v1/actors", OPERATOR),
     rule("GET", "/api/v1/actors/tree", OPERATOR),
     rule("GET", "/api/v1/actors/{id}", OPERATOR),

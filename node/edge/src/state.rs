@@ -22,8 +22,10 @@ use troupe_actors::{
     cluster::ClusterHandle,
     conversation::ConversationsHandle,
     documents::DocumentsHandle,
+    events::EventsHandle,
     guards::GuardsHandle,
     health::HealthHandle,
+    history::HistoryHandle,
     language_model::LanguageModelHandle,
     limits::LimitsHandle,
     pipeline::{models::Models, speech::Speech, vision::Vision},
@@ -102,6 +104,8 @@ pub struct Handles {
     pub guards: GuardsHandle,
     /// `None` if calls are not recorded.
     pub call_records: Option<CallRecordsHandle>,
+    pub history: HistoryHandle,
+    pub events: EventsHandle,
     /// Backups of the cluster.
     pub backups: BackupsHandle,
     pub vault: VaultHandle,
@@ -296,6 +300,16 @@ impl EdgeState {
     pub async fn started(&self) {
         // A server that is still missing then is reported as unknown.
         let _ = self.find(|| self.has_started().then_some(())).await;
+    }
+
+    /// Whether a server is built in, or registered and enabled.
+    pub fn is_in_service(&self, server: &str) -> bool {
+        server == troupe_actors::builtin::SERVER_NAME
+            || self
+                .registry
+                .view()
+                .enabled()
+                .any(|entry| entry.name.as_str() == server)
     }
 
     /// Reserves a place for a live client, if one is free.

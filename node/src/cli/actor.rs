@@ -39,6 +39,8 @@ pub enum ActorCommand {
     Suspend(Which),
     /// Resume a suspended actor.
     Resume(Which),
+    /// Let a suspended actor handle its oldest waiting message.
+    Step(Which),
     /// Stop an actor after it has handled its queued messages. The actor refuses new messages.
     Drain(Which),
     /// Stop an actor immediately; its current message is lost.
@@ -114,6 +116,7 @@ pub async fn run(client: &Client, command: ActorCommand, output: Output) -> Resu
         ActorCommand::Restart(which) => control(client, &which, "restart", output).await?,
         ActorCommand::Suspend(which) => control(client, &which, "suspend", output).await?,
         ActorCommand::Resume(which) => control(client, &which, "resume", output).await?,
+        ActorCommand::Step(which) => control(client, &which, "step", output).await?,
         ActorCommand::Drain(which) => control(client, &which, "drain", output).await?,
         ActorCommand::Kill(which) => control(client, &which, "kill", output).await?,
         ActorCommand::DeadLetters(place) => {
@@ -289,6 +292,21 @@ fn detail_in_words(detail: &ActorDetail) -> String {
         line(
             "message",
             format!("{} {}, {took}", message.message, ago(message.at)),
+        );
+    }
+    if detail.report.calls > 0 {
+        let _ = writeln!(
+            text,
+            "calls: {}, {} failed",
+            detail.report.calls, detail.report.calls_failed
+        );
+    }
+    for waiting in &detail.waiting_messages {
+        let _ = writeln!(
+            text,
+            "in the mailbox: {} for {}",
+            waiting.message,
+            duration(waiting.waited_ms)
         );
     }
     let (freshness, state) = match &detail.snapshot {

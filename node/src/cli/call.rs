@@ -79,7 +79,7 @@ fn outcome(text: &str) -> Result<CallRecordOutcome, String> {
 }
 
 /// A time, or how long ago it was.
-fn moment(text: &str) -> Result<Timestamp, String> {
+pub(super) fn moment(text: &str) -> Result<Timestamp, String> {
     let now: Timestamp = jiff::Timestamp::now().into();
     let ago = |unit: char, unit_ms: i64| {
         let number: i64 = text.strip_suffix(unit)?.parse().ok()?;
@@ -177,8 +177,8 @@ fn in_words(page: CallRecordPage) -> String {
     let mut table = Table::new(&["time", "caller", "call", "outcome", "duration"]);
     for record in page.items {
         let caller = record.user.clone().unwrap_or_else(|| record.principal.clone());
-        let outcome = match &record.code {
-            Some(code) => format!("{} ({code})", record.outcome),
+        let outcome = match record.code.as_ref().or(record.error.as_ref()) {
+            Some(cause) => format!("{} ({cause})", record.outcome),
             None => record.outcome.to_string(),
         };
         let took = duration(record.duration_us / 1_000);

@@ -22,6 +22,7 @@ mod demo;
 mod doctor;
 mod document;
 pub mod error;
+mod event;
 mod guard;
 mod held_tools;
 mod help;
@@ -122,7 +123,7 @@ enum Command {
     /// Running calls finish first, and a node of a cluster hands over its work. The data stays; `troupe up` starts the
     /// node again.
     Stop(stop::StopArgs),
-    /// Show the status and the warnings of the node.
+    /// Show the status and the warnings of the node and its cluster.
     Status,
     /// Show the latest lines of the node's log.
     ///
@@ -159,6 +160,9 @@ enum Command {
     /// Manage the nodes of the cluster: invite, list, drain and remove nodes.
     #[command(subcommand)]
     Node(node::NodeCommand),
+    /// Show what happened in the cluster: failovers, failing servers and changes.
+    #[command(subcommand)]
+    Event(event::EventCommand),
     /// Back up the whole cluster to one file, or verify a backup.
     ///
     /// The file contains servers, users, keys, access rules, limits, secrets, conversations and documents. Protect the
@@ -341,6 +345,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         Command::Document(command) => document::run(&client, command, output).await,
         Command::Actor(command) => actor::run(&client, command, output).await,
         Command::Node(command) => node::run(&client, command, output).await,
+        Command::Event(command) => event::run(&client, command, output).await,
         Command::Restore(args) => backup::restore(&client, args, output).await,
         Command::Record(command) => record::run(&client, command, output).await,
         Command::Screen(args) => screen::run(&client, args, output).await,

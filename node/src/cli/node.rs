@@ -19,6 +19,7 @@ use troupe_protocol::{
 use super::{
     client::Client,
     error::CliError,
+    event,
     node_leave::{self, LeaveArgs},
     node_recover::RecoverArgs,
     output::{Output, Table, or_dash},
@@ -46,6 +47,17 @@ pub enum NodeCommand {
     Drain(Which),
     /// End the drain of a node, so that it accepts new work again.
     Undrain(Which),
+    /// End a node as a crash would, and report the failover.
+    ///
+    /// The process of the node is killed, so its running calls may be lost. The drill is refused unless a majority of the
+    /// voters remains.
+    Drill {
+        #[command(flatten)]
+        which: Which,
+        /// The name of the node again, to confirm the drill.
+        #[arg(long, value_name = "NAME")]
+        confirm: String,
+    },
     /// Make a node a voter, which takes part in leader elections and confirms writes.
     Promote(Which),
     /// Make a node a learner, which replicates data but does not vote.
@@ -98,6 +110,10 @@ pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Resul
         }
         NodeCommand::Drain(which) => command_member(client, &which, "drain", output).await?,
         NodeCommand::Undrain(which) => command_member(client, &which, "undrain", output).await?,
+        NodeCommand::Drill { which, confirm } => {
+            let member = Member::find(client, &which.node).await?;
+            event::drill(client, &member.name, &confirm, member.is_self, output).await?;
+        }
         NodeCommand::Promote(which) => command_member(client, &which, "promote", output).await?,
         NodeCommand::Demote(which) => command_member(client, &which, "demote", output).await?,
         NodeCommand::Remove(RemoveArgs {

@@ -6,6 +6,7 @@ use serde_json::json;
 use troupe_protocol::{
     api::{CertificateStatus, NodeStatus, Severity},
     cluster::ClusterStatus,
+    console::Attention,
     routing::{IndexProgress, ModelState, ModelStatus, PlannerKind},
 };
 
@@ -20,19 +21,26 @@ use super::{
 pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> {
     let mut status = client.get(&["status"], &[]).await?;
     let cluster = client.get(&["cluster"], &[]).await?;
+    let warnings = match client.get(&["overview"], &[]).await {
+        Ok(mut overview) => overview["warnings"].take(),
+        Err(_) => status["warnings"].clone(), // a node of an earlier release
+    };
     if output.json {
+        status["cluster_warnings"] = warnings;
         status["cluster_status"] = cluster;
         output.show(status, |_: serde_json::Value| String::new())?;
         return Ok(ExitCode::SUCCESS);
     }
     output.show(
-        json!([status, cluster]),
-        |(node, cluster): (NodeStatus, ClusterStatus)| in_words(node, &cluster),
+        json!([status, cluster, warnings]),
+        |(node, cluster, warnings): (NodeStatus, ClusterStatus, Vec<Attention>)| {
+            in_words(node, &cluster, &warnings)
+        },
     )?;
     Ok(ExitCode::SUCCESS)
 }
 
-fn in_words(status: NodeStatus, cluster: &ClusterStatus) -> String {
+fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
     let servers = status.servers;
     let actors = status.actors;
     let mut text = format!(
@@ -93,16 +101,23 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus) -> String {
         );
     }
     let is_model_missing = status.model.state == ModelState::Missing;
-    let warnings = status.warnings.iter();
-    for warning in warnings.filter(|warning| !(is_model_missing && warning.code == "model_absent")) {
-        let subject = if warning.subject.is_empty() {
+    let is_shown = |found: &&Attention| !(is_model_missing && found.warning.code == "model_absent");
+    for Attention { warning, node, .. } in warnings.iter().filter(is_shown) {
+        let member = cluster
+            .members
+            .iter()
+            .find(|known| Some(known.member.id) == *node && cluster.members.len() > 1);
+        let place = member
+            .map(|known| format!("{}: ", known.member.name))
+            .unwrap_or_default();
+        let subject = if warning.text.starts_with(&warning.subject) {
             String::new()
         } else {
             format!(" ({})", warning.subject)
         };
         let _ = writeln!(
             text,
-            "{:<8} {}{subject}",
+            "{:<8} {place}{}{subject}",
             warning.severity.to_string(),
             warning.text
         );

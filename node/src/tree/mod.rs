@@ -135,6 +135,7 @@ impl Node {
                 cluster_key: identity.cluster_key(),
                 peer_streams: http,
                 node_name,
+                generation: record.generation,
                 listener,
             };
             let (state, children) = services::build(config, ground).await?;

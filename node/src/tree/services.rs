@@ -13,8 +13,10 @@ use troupe_actors::{
     cluster::{ClusterHandle, ServiceError, identity::ClusterKey, link::HttpStream},
     conversation::{ConversationServices, ConversationsHandle},
     documents::Carrier,
+    events::{EventSources, EventsHandle},
     guards::{self, GuardsHandle},
     health,
+    history::HistoryHandle,
     language_model::{self, LanguageModelParts},
     limits::{self, LimitsHandle},
     openapi::Documents,
@@ -31,7 +33,7 @@ use troupe_actors::{
     upstream::UpstreamsHandle,
     vault::{self, VaultHandle, VaultKey},
 };
-use troupe_protocol::cluster::NodeName;
+use troupe_protocol::cluster::{Generation, NodeName};
 
 use super::{
     StartError, builtin, documents, introductions, media, routing, screen,
@@ -44,7 +46,7 @@ use troupe_config::{Config, ConfigError};
 use troupe_edge::{
     EdgeState, Pages,
     actor::Edge,
-    api::status::UNENCRYPTED,
+    api::status::{UNENCRYPTED, own_warnings},
     listener::ConnectionLimits,
     live, peer,
     peer::blobs::PeerCarrier,
@@ -67,6 +69,8 @@ pub struct ServiceDependencies<'a> {
     pub peer_streams: mpsc::Receiver<HttpStream>,
     /// The name of this node.
     pub node_name: NodeName,
+    /// The number of this start of the node.
+    pub generation: Generation,
     /// The bound port for people and clients.
     pub listener: Arc<StdListener>,
 }
@@ -191,9 +195,14 @@ pub async fn build(
             .for_each(|entry| upstreams.tools_changed(&entry.name)),
         (None, _) => {}
     }));
-    if let Some(records) = &call_records {
-        upstreams.gate().record_to(Arc::new(records.clone()));
-    }
+    let history = HistoryHandle::new(
+        store,
+        cluster.clone(),
+        call_records.clone(),
+        config.console.error_messages,
+    );
+    upstreams.gate().record_to(Arc::new(history.clone()));
+    let events = EventsHandle::new(store, cluster.clone(), config.console.webhook()?);
     let outcomes = Outcomes::new(store, cluster.node_id());
     let planner = routing::planner(&media::model_folders(&config, store.folder()));
     let connected = troupe_actors::chat::connected::ConnectedModels::new(planner.kind());
@@ -349,6 +358,8 @@ pub async fn build(
         approvals,
         guards,
         call_records,
+        history,
+        events,
         backups,
         vault,
         registry,
@@ -387,6 +398,9 @@ pub async fn build(
     let mut children = vec![
         audit_child,
         access_child,
+        state
+            .history
+            .child(system, top.child("history"), state.access.clone()),
         vault_child,
         registry_child,
         virtual_servers_child,
@@ -403,6 +417,7 @@ pub async fn build(
         outcomes_child,
         sessions_child,
         parking_child,
+        events_child(&state, top.child("events"), ground.generation),
         live::child(&state, top.child("live")),
         peers,
         edge_child(&state, pages, limits, ground.listener),
@@ -445,6 +460,22 @@ fn issuers(
     });
     let (issuers, children): (Vec<_>, Vec<_>) = actors.unzip();
     Ok((issuers.into_iter().collect(), children))
+}
+
+fn events_child(state: &EdgeState, path: ActorPath, generation: Generation) -> ChildSpec {
+    let node = state.clone();
+    let sources = EventSources {
+        registry: state.registry.clone(),
+        health: state.health.clone(),
+        upstreams: state.upstreams.clone(),
+        history: state.history.clone(),
+        audit: state.audit_log.clone(),
+        generation,
+        own_warnings: Arc::new(move || own_warnings(&node, &node.system.directory().reports())),
+    };
+    state
+        .events
+        .child(&state.system, path, sources, state.vault.clone())
 }
 
 fn edge_child(

@@ -136,6 +136,26 @@ pub struct Member {
 }
 
 impl Member {
+    /// Where clients on this machine reach a member; `None` if the member accepts only clients on its own machine, which is another one.
+    pub fn url(&self, has_tls: bool) -> Option<String> {
+        let (host, port) = self.edge_address.rsplit_once(':')?;
+        // Only nodes on one machine reach each other there.
+        let is_here = is_local_only(&self.cluster_address);
+        let host = match matches!(host, "0.0.0.0" | "[::]") {
+            true if is_here && host.starts_with('[') => "[::1]",
+            true if is_here => "127.0.0.1",
+            true => self.cluster_address.rsplit_once(':')?.0,
+            false if is_local_only(&self.edge_address) && !is_here => return None,
+            false => host,
+        };
+        // A machine's own programs may use plain HTTP.
+        let scheme = match has_tls && !is_here {
+            true => "https",
+            false => "http",
+        };
+        Some(format!("{scheme}://{host}:{port}"))
+    }
+
     /// The newest format that the node's program supports.
     pub fn format(&self) -> ClusterFormat {
         ClusterFormat::of_release(&self.version)

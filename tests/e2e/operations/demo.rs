@@ -117,7 +117,7 @@ fn items(page: &Value) -> &[Value] {
 }
 
 async fn sign_in(link: &str) {
-    let (address, code) = link.trim().split_once("/#/console/traffic?code=").unwrap();
+    let (address, code) = link.trim().split_once("/#/console?code=").unwrap();
     let login = json!({ "code": code });
     let me = Api::new(address, None).post("/api/v1/login", &login).await.ok();
     assert_eq!(me["role"], "admin");

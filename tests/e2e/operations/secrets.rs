@@ -158,7 +158,7 @@ async fn a_server_starts_once_its_missing_secret_is_set() {
     let detail = node.wait_status("keyed", "offline").await;
     assert_eq!(detail["health"]["last_error_code"], "T4006", "{detail:#}");
     let status = node.cli(&["status"]).await.ok();
-    assert!(status.contains("1 server is offline: keyed"), "{status}");
+    assert!(status.contains("keyed is offline: "), "{status}");
 
     let secret = json!({ "value": "any" });
     let info = node.api.put("/api/v1/secrets/late", &secret).await.ok();

@@ -1,5 +1,6 @@
 //! Messages to the access actor, and the handle that authenticates callers and changes keys and sessions.
 
+use std::collections::HashMap;
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -126,6 +127,11 @@ impl AccessHandle {
     /// The principal of a browser session. Reads local state.
     pub fn authenticate_session(&self, presented: &str) -> Option<Principal> {
         self.view.load().authenticate_session(presented, now())
+    }
+
+    /// Takes the times at which keys were last used at any node, and returns those that are later at this node.
+    pub fn merge_key_uses(&self, known_ms: &HashMap<KeyId, i64>) -> Vec<(KeyId, i64)> {
+        self.view.load().merge_key_uses(known_ms)
     }
 
     /// How many users, groups, keys and sessions there are.

@@ -191,6 +191,16 @@ impl AccessView {
         keys
     }
 
+    /// See [`AccessHandle::merge_key_uses`](super::AccessHandle::merge_key_uses).
+    pub(super) fn merge_key_uses(&self, known_ms: &HashMap<KeyId, i64>) -> Vec<(KeyId, i64)> {
+        let later = self.keys.values().filter_map(|entry| {
+            let known_ms = known_ms.get(&entry.record.id).copied().unwrap_or(NEVER_MS);
+            let own_ms = entry.last_used_ms.fetch_max(known_ms, Ordering::Relaxed);
+            (own_ms > known_ms).then_some((entry.record.id, own_ms))
+        });
+        later.collect()
+    }
+
     pub(super) fn has_key(&self, id: KeyId) -> bool {
         self.keys.values().any(|entry| entry.record.id == id)
     }

@@ -5,6 +5,7 @@ use std::fmt::Display;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use tokio::sync::broadcast;
 use troupe_protocol::access::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery, Principal};
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
@@ -17,6 +18,8 @@ use troupe_runtime::{Deadline, Mailbox, Message, Reply, trace};
 
 const SUBJECT_CHARS_MAX: usize = 300;
 const DETAIL_CHARS_MAX: usize = 2_000;
+/// Events that wait for a subscriber.
+const UNREAD_EVENTS_MAX: usize = 256;
 
 /// Messages to the audit actor.
 #[derive(strum::IntoStaticStr)]
@@ -154,6 +157,7 @@ pub struct AuditHandle {
     counters: Arc<Counters>,
     /// Names the users behind keys and accounts.
     policy: Arc<OnceLock<PolicyHandle>>,
+    recorded: broadcast::Sender<AuditEvent>,
 }
 
 impl AuditHandle {
@@ -167,6 +171,7 @@ impl AuditHandle {
             tree,
             counters,
             policy: Arc::default(),
+            recorded: broadcast::Sender::new(UNREAD_EVENTS_MAX),
         }
     }
 
@@ -174,6 +179,11 @@ impl AuditHandle {
     pub fn follow(&self, policy: PolicyHandle) {
         // A node has one set of records.
         let _ = self.policy.set(policy);
+    }
+
+    /// This node's events from now on.
+    pub fn subscribe(&self) -> broadcast::Receiver<AuditEvent> {
+        self.recorded.subscribe()
     }
 
     /// Records an event with the current time and trace. Never waits and never fails: an event without room is counted
@@ -184,6 +194,7 @@ impl AuditHandle {
             user,
             ..event.at(jiff::Timestamp::now().into())
         };
+        let _ = self.recorded.send(event.clone()); // fails without a subscriber
         if let Err(error) = self.mailbox.tell(AuditMessage::Record(Box::new(event))) {
             self.counters.lose(1, &error.to_string());
         }

@@ -43,6 +43,10 @@ struct Line<'a> {
     approved_by: Option<&'a str>,
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
     guards: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    interrupted_by: Option<NodeId>,
 }
 
 /// Adds the line of a call that went through this node.
@@ -76,6 +80,8 @@ pub(super) fn write_line(lines: &mut Vec<u8>, id: CallRecordId, node: NodeId, ca
         arguments_hash: hash,
         approved_by: call.approved_by.as_deref(),
         guards: &call.guards,
+        error: call.error.as_deref(),
+        interrupted_by: call.interrupted_by,
     };
     let length = lines.len();
     match serde_json::to_writer(&mut *lines, &line) {

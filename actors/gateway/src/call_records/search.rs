@@ -68,7 +68,11 @@ fn marks(query: &CallRecordQuery) -> Vec<String> {
     let outcome = query.outcome.map(|outcome| format!("\"outcome\":\"{outcome}\""));
     let names = [&query.server, &query.caller, &query.tool];
     let names = names.into_iter().flatten().flat_map(|name| literals(name));
-    outcome.into_iter().chain(names).collect()
+    let ids = [
+        query.node.map(|id| id.to_string()),
+        query.correlation_id.map(|id| id.to_string()),
+    ];
+    ids.into_iter().flatten().chain(outcome).chain(names).collect()
 }
 
 /// The parts of a pattern between `*`, as they appear in JSON. The name of a tool may have its server and `__` before it.

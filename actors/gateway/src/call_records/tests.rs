@@ -102,6 +102,8 @@ fn call(who: &str, name: &str, outcome: CallOutcome) -> FinishedCall {
         rule: None,
         approved_by: None,
         guards: Vec::new(),
+        error: None,
+        interrupted_by: None,
         correlation_id: None,
         began_at: jiff::Timestamp::now().into(),
         duration: Duration::from_micros(1_500),

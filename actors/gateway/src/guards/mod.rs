@@ -41,6 +41,7 @@ pub use kept::FetchBlob;
 pub use messages::{CheckedGuard, GuardsHandle, GuardsMessage, SeenTools};
 pub(crate) use messages::{is_kept, no_kept_result};
 pub(crate) use screen::Screen;
+pub use webhook::webhook_request;
 
 use crate::policy::PolicyHandle;
 use crate::vault::VaultHandle;

@@ -10,7 +10,7 @@ use jsonwebtoken::{Algorithm, EncodingKey, crypto};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use troupe_protocol::access::SecretTemplate;
+use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::guard::GuardWebhook;
 use ulid::Ulid;
 use url::Url;
@@ -78,20 +78,7 @@ pub(super) async fn ask<T: Serialize + Sync>(
     let url = Url::parse(&webhook.url).map_err(|error| error.to_string())?;
     let body = serde_json::to_string(event).map_err(|error| error.to_string())?;
     let id = format!("msg_{}", Ulid::generate());
-    let timestamp = jiff::Timestamp::now().as_second().to_string();
-    let mut request = for_address(&url)?.post(url);
-    if let Some(secret) = &webhook.secret {
-        let secret = vault.resolve(&SecretTemplate::of_secret(secret), deadline).await;
-        let secret = secret.map_err(|error| error.to_string())?;
-        let signature = signature(&secret, &id, &timestamp, &body)?;
-        request = request.header("webhook-signature", signature);
-    }
-    let request = request
-        .header("content-type", "application/json")
-        .header("webhook-id", id)
-        .header("webhook-timestamp", timestamp)
-        .timeout(deadline.remaining())
-        .body(body);
+    let request = webhook_request(url, webhook.secret.as_ref(), vault, &id, body, deadline).await?;
     let response = request.send().await.map_err(|error| in_words(&error))?;
     if !response.status().is_success() {
         return Err(format!("HTTP {}", response.status().as_u16()));
@@ -102,6 +89,33 @@ pub(super) async fn ask<T: Serialize + Sync>(
         return Ok(Verdict::default());
     }
     serde_json::from_slice(&answer).map_err(|error| format!("invalid response: {error}"))
+}
+
+/// A request with a JSON body, signed if there is a secret. `id` stays the same when the request is repeated.
+///
+/// # Errors
+/// Why the request cannot be made.
+pub async fn webhook_request(
+    url: Url,
+    secret: Option<&SecretName>,
+    vault: &VaultHandle,
+    id: &str,
+    body: String,
+    deadline: Deadline,
+) -> Result<reqwest::RequestBuilder, String> {
+    let timestamp = jiff::Timestamp::now().as_second().to_string();
+    let mut request = for_address(&url)?.post(url);
+    if let Some(secret) = secret {
+        let secret = vault.resolve(&SecretTemplate::of_secret(secret), deadline).await;
+        let secret = secret.map_err(|error| error.to_string())?;
+        request = request.header("webhook-signature", signature(&secret, id, &timestamp, &body)?);
+    }
+    Ok(request
+        .header("content-type", "application/json")
+        .header("webhook-id", id)
+        .header("webhook-timestamp", timestamp)
+        .timeout(deadline.remaining())
+        .body(body))
 }
 
 /// The value of `webhook-signature`.

@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::access::RuleId;
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
-use troupe_protocol::id::CorrelationId;
+use troupe_protocol::id::{CorrelationId, NodeId};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 
@@ -80,6 +80,10 @@ pub struct FinishedCall {
     pub approved_by: Option<String>,
     /// What guards did or found.
     pub guards: Vec<String>,
+    /// The start of the server's error message, masked.
+    pub error: Option<String>,
+    /// The node that failed during the call.
+    pub interrupted_by: Option<NodeId>,
     pub correlation_id: Option<CorrelationId>,
     pub began_at: Timestamp,
     pub duration: Duration,

@@ -15,6 +15,7 @@ use troupe_protocol::mcp::method;
 use troupe_protocol::metric::Distribution;
 
 use super::call_recorder::FinishedCall;
+use super::interruptions::Interruptions;
 use super::recording::CALLS;
 
 /// The name under which calls count when there are too many names.
@@ -58,6 +59,7 @@ const BOUNDS_US: [u64; 17] = [
 /// Counts all calls of a node. See the module.
 #[derive(Debug)]
 pub struct CallMeter {
+    pub interruptions: Interruptions,
     servers: Names<ServerMeter>,
     clients: Names<OutcomeCounts>,
     servers_left: AtomicUsize,
@@ -102,6 +104,7 @@ pub struct CallDurations {
 impl Default for CallMeter {
     fn default() -> Self {
         Self {
+            interruptions: Interruptions::default(),
             servers: Names::default(),
             clients: Names::default(),
             servers_left: AtomicUsize::new(SERVERS_MAX),
@@ -301,6 +304,8 @@ mod tests {
             rule: None,
             approved_by: None,
             guards: Vec::new(),
+            error: None,
+            interrupted_by: None,
             correlation_id: None,
             began_at: jiff::Timestamp::now().into(),
             duration: Duration::from_millis(3),

@@ -18,7 +18,7 @@
 //! - [`explanation`]: rules for single tools of a server, and rules that depend on arguments, for `troupe access explain`
 //! - [`gate`]: the gate; [`permit`]: the right to one request; [`pre_check`]: the check before guards see a call
 //! - [`limit_check`], [`call_recorder`]: what others plug in there; [`recording`]: what the record gets; [`meter`]: counts
-//!   of all calls
+//!   of all calls; [`interruptions`]: calls during which a node failed
 //! - [`own_keys`]: which keys users may create for themselves
 //! - [`handle`]: the current policy, and notifications of its changes
 //! - [`pattern`]: names with `*`
@@ -37,6 +37,7 @@ mod explanation;
 mod gate;
 mod handle;
 mod impact;
+mod interruptions;
 mod limit_check;
 mod meter;
 mod own_keys;
@@ -59,8 +60,10 @@ pub use decision::{Decision, Policy, PolicyRecords, Reason};
 pub use gate::{CallContext, CallGate, CallRefused, Denial};
 pub use handle::PolicyHandle;
 pub use impact::{Known, impact_of};
+pub use interruptions::{InterruptedCalls, Interruptions};
 pub use limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};
 pub use meter::{CallDurations, CallFigures, CallMeter, ClientCalls, OTHER, ToolCalls};
 pub use pattern::{matches, names_tool, without_server};
 pub use permit::CallPermit;
-pub(crate) use permit::is_tool_error;
+pub(crate) use permit::{is_server_error, is_tool_error};
+pub use recording::CALLS;

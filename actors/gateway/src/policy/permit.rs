@@ -93,18 +93,31 @@ impl CallPermit {
         }
     }
 
+    /// Notes in the record the server's error message.
+    pub fn note_error(&mut self, message: Option<String>) {
+        if let Some(call) = self.record.as_mut().and_then(|record| record.call.as_mut()) {
+            call.error = message;
+        }
+    }
+
     /// The request has ended like this.
     pub fn finish(mut self, reply: &Result<RawReply, UpstreamError>) {
         let Some(record) = self.record.take() else {
             return;
         };
         record.end(match reply {
-            Ok(RawReply::Result(result)) if is_tool_error(result) => CallOutcome::ServerError,
-            Ok(RawReply::Result(_)) => CallOutcome::Succeeded,
-            Ok(RawReply::Error(_)) => CallOutcome::ServerError,
+            Ok(reply) if is_server_error(reply) => CallOutcome::ServerError,
+            Ok(_) => CallOutcome::Succeeded,
             Err(UpstreamError::Withheld { code, .. }) => CallOutcome::Refused(*code),
             Err(error) => CallOutcome::Failed(error.code()),
         });
+    }
+}
+
+pub(crate) fn is_server_error(reply: &RawReply) -> bool {
+    match reply {
+        RawReply::Result(result) => is_tool_error(result),
+        RawReply::Error(_) => true,
     }
 }
 
@@ -182,6 +195,7 @@ impl Drop for OpenRecord {
     fn drop(&mut self) {
         if let Some(mut call) = self.call.take() {
             call.duration = self.began.elapsed();
+            call.interrupted_by = self.meter.interruptions.end(&call);
             self.meter.count(&call);
             if let Some(recorder) = &self.recorder {
                 recorder.record(*call);
@@ -221,6 +235,8 @@ mod tests {
             rule: None,
             approved_by: None,
             guards: Vec::new(),
+            error: None,
+            interrupted_by: None,
             correlation_id: None,
             began_at: Timestamp::from_unix_ms(began_ms),
             duration: Duration::ZERO,

@@ -20,7 +20,7 @@ const FORWARDING_TOOL: &str = "call_tool";
 /// What the record keeps of a name: clients may send any text as one.
 const RECORDED_NAME_BYTES_MAX: usize = 2 * 1024;
 /// Requests that use something, and do not only look what there is: these are limited and recorded.
-pub(super) const CALLS: [&str; 3] = [method::TOOLS_CALL, method::RESOURCES_READ, method::PROMPTS_GET];
+pub const CALLS: [&str; 3] = [method::TOOLS_CALL, method::RESOURCES_READ, method::PROMPTS_GET];
 
 impl CallContext<'_> {
     /// The method under which the request is limited and recorded; nothing for one that is neither.
@@ -64,6 +64,8 @@ impl CallGate {
             rule,
             approved_by: context.approved.map(|approved| approved.by.clone()),
             guards: Vec::new(),
+            error: None,
+            interrupted_by: None,
             correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),
             began_at: jiff::Timestamp::now().into(),
             duration: Duration::ZERO,

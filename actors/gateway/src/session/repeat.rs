@@ -1,15 +1,55 @@
-//! Requests that may be repeated when the outcome of the first attempt is unknown.
+//! Requests whose outcome is unknown, because the node of their session failed: which may be repeated, and the record of the others.
+
+use std::sync::Arc;
 
 use serde_json::value::RawValue;
+use tokio::time::Instant;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::trace;
 
 use super::endpoint::Endpoint;
+use super::exchange::source_of;
 use super::gateway::Gateway;
+use crate::policy::CallContext;
 use crate::upstream::is_harmless;
 
 impl Gateway {
+    /// What records a tool call as lost with the node of its session, which can no longer record it.
+    pub fn loss_recorder(
+        &self,
+        endpoint: &Endpoint,
+        principal: Arc<Principal>,
+        params: &RawValue,
+        began: Instant,
+    ) -> Option<impl FnOnce(NodeId) + Send + use<>> {
+        let name = edit::string_member(params, "name")?;
+        let (server, tool) = match endpoint {
+            Endpoint::Server(server) | Endpoint::Virtual(server) => (server.clone(), &*name),
+            Endpoint::Aggregate => self.resolve(&name)?,
+        };
+        // Without the arguments, which no guard has checked here.
+        let params = serde_json::value::to_raw_value(&serde_json::json!({ "name": tool })).ok()?;
+        let (upstreams, source, step) = (
+            self.parts.upstreams.clone(),
+            source_of(endpoint),
+            trace::current(),
+        );
+        Some(move |node| {
+            let call = CallContext::new(&source, &principal, &server, method::TOOLS_CALL, Some(&params));
+            trace::entered(step, || {
+                upstreams.gate().meter().interruptions.note(node, Some(&server));
+                upstreams
+                    .gate()
+                    .record_unsent(&call, began, Code::NodeUnreachable);
+            });
+        })
+    }
+
     /// Whether a request at this endpoint is idempotent: it lists or reads, or calls a tool that the server declares idempotent
     /// (`says_so`). Unknown tools are not.
     pub fn is_repeatable(

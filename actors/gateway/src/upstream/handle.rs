@@ -7,10 +7,11 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use tokio::sync::broadcast;
 use tokio::time::Instant;
-use troupe_protocol::id::ActorPath;
+use troupe_protocol::cluster::Membership;
+use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::mcp::{Era, ListKind, Profile, ToolDescriptor};
-use troupe_protocol::server::{ServerName, Transport};
-use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo};
+use troupe_protocol::server::{Audience, ServerName, Transport};
+use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
 
 use crate::policy::{CallGate, CallSource};
 use troupe_cluster::{ActorLocation, ClusterHandle};
@@ -33,6 +34,7 @@ use super::starter::Starter;
 use super::startup::{StartTimeout, Startup};
 use super::watch::{Watch, WatchError};
 
+mod error_message;
 mod guarded;
 mod logins;
 mod screened;
@@ -446,6 +448,21 @@ impl UpstreamsHandle {
                 .cluster
                 .locate(&placed::address_of(name, &Identity::Everybody))
         })
+    }
+
+    /// Which of these members runs a server for all callers; `None` if several nodes connect to the server.
+    pub fn node_of(&self, name: &ServerName, membership: &Membership) -> Option<NodeId> {
+        let is_one = self.connection_pool.is_placed(name) && !self.connection_pool.is_personal(name);
+        is_one.then(|| placed::address_of(name, &Identity::Everybody).owner(membership))?
+    }
+
+    /// The state of the connection from a node to a server, if that node has reported one.
+    pub fn state_at(&self, name: &ServerName, node: NodeId) -> Option<UpstreamState> {
+        let pool = &self.connection_pool;
+        match node == pool.cluster.node_id() {
+            true => Some(pool.pooled_server(name)?.state_for(Audience::Others)),
+            false => pool.remote_statuses.state_at(name, node),
+        }
     }
 
     /// The calls in flight to all servers, oldest first.

@@ -130,6 +130,9 @@ pub struct Metrics {
     pub overloaded: AtomicU64,
     /// Handlers that ended in an error or a panic.
     pub failed: AtomicU64,
+    /// Calls that used the actor's connection without a message.
+    pub calls: AtomicU64,
+    pub calls_failed: AtomicU64,
     /// Lives after the first.
     pub restarts: AtomicU32,
     /// Time in the mailbox.

@@ -21,6 +21,8 @@ use crate::supervisor::SupervisorMessage;
 const EXITS_MAX: usize = 16;
 /// Handled messages kept of an actor.
 const RECENT_MAX: usize = 32;
+/// The shortest time over which a rate is measured.
+const RATE_OVER: Duration = Duration::from_millis(1_500);
 
 /// Where an actor is between its first start and its last end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +58,26 @@ struct Life {
     last_snapshot: Option<serde_json::Value>,
 }
 
+/// The rate between two reports, so that it costs the actor nothing.
+#[derive(Debug)]
+struct Rate {
+    at: Instant,
+    count: u64,
+    per_second: f64,
+}
+
+impl Rate {
+    fn with(&mut self, count: u64) -> f64 {
+        let elapsed = self.at.elapsed();
+        if elapsed >= RATE_OVER {
+            let per_second = count.saturating_sub(self.count) as f64 / elapsed.as_secs_f64();
+            self.per_second = (per_second * 100.0).round() / 100.0;
+            (self.at, self.count) = (self.at + elapsed, count);
+        }
+        self.per_second
+    }
+}
+
 /// What the runtime keeps of one actor.
 #[derive(Debug)]
 pub struct Record {
@@ -71,6 +93,7 @@ pub struct Record {
     started_at: Timestamp,
     work: Mutex<Work>,
     life: Mutex<Life>,
+    rate: Mutex<Rate>,
 }
 
 impl Record {
@@ -94,6 +117,11 @@ impl Record {
             started_at: jiff::Timestamp::now().into(),
             work: Mutex::new(Work::default()),
             life: Mutex::new(life),
+            rate: Mutex::new(Rate {
+                at: Instant::now(),
+                count: 0,
+                per_second: 0.0,
+            }),
         }
     }
 
@@ -220,6 +248,8 @@ impl Record {
             Phase::Running if current.is_some() => ActorStatus::Busy,
             Phase::Running => ActorStatus::Idle,
         };
+        let [handled, calls] =
+            [&self.metrics.handled, &self.metrics.calls].map(|count| count.load(Ordering::Relaxed));
         ActorReport {
             node: None,
             id: self.id,
@@ -234,7 +264,10 @@ impl Record {
             mailbox_depth: depth,
             mailbox_messages_max: self.messages_max,
             oldest_waiting_ms: oldest.map(|queued_at| queued_at.elapsed().as_millis() as u64),
-            handled: self.metrics.handled.load(Ordering::Relaxed),
+            handled,
+            calls,
+            calls_failed: self.metrics.calls_failed.load(Ordering::Relaxed),
+            per_second: self.rate.lock().with(handled + calls),
             overloaded: self.metrics.overloaded.load(Ordering::Relaxed),
             failed: self.metrics.failed.load(Ordering::Relaxed),
             waiting: self.metrics.waiting.latency(),

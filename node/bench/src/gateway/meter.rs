@@ -73,6 +73,8 @@ fn sample_calls() -> Result<Vec<FinishedCall>, BenchError> {
                 rule: None,
                 approved_by: None,
                 guards: Vec::new(),
+                error: None,
+                interrupted_by: None,
                 correlation_id: None,
                 began_at: Timestamp::default(),
                 duration: Duration::from_millis(1 + server * tool),

@@ -112,6 +112,9 @@ fn subject(query: &CallRecordQuery) -> String {
         ("server", query.server.clone()),
         ("tool", query.tool.clone()),
         ("outcome", query.outcome.map(|outcome| outcome.to_string())),
+        ("method", query.method.clone()),
+        ("node", query.node.map(|node| node.to_string())),
+        ("trace", query.correlation_id.map(|id| id.to_string())),
         ("since", query.since.map(|since| since.to_string())),
         ("until", query.until.map(|until| until.to_string())),
     ];

@@ -58,11 +58,12 @@ async fn invite(State(state): State<EdgeState>, caller: Caller) -> ApiResult<imp
 /// Drains a member, ends the drain, or changes whether the member votes. A drained member hands over its work, such as
 /// MCP server processes, to other members and accepts no new work. The member's audit log, call records and kept
 /// results are copied to two nodes that stay. The response arrives when the drain and the copy are complete.
+/// `drill` ends the process of the member as a crash would, if a majority remains; the report appears among the events.
 #[utoipa::path(
     post, path = "/api/v1/cluster/members/{id}/{command}", tag = "cluster",
     params(
         ("id" = String, Path, description = "name or ID of the member"),
-        ("command" = String, Path, description = "drain, undrain, promote or demote"),
+        ("command" = String, Path, description = "drain, undrain, promote, demote or drill"),
     ),
     request_body = MemberCommandRequest,
     responses((status = 200, body = ClusterStatus))
@@ -74,11 +75,14 @@ async fn command_member(
     OptionalJson(request): OptionalJson<MemberCommandRequest>,
 ) -> ApiResult<Json<ClusterStatus>> {
     let command: MemberCommand = command.parse().map_err(|_| {
-        let detail = format!("unknown command {command:?}; allowed: drain, undrain, promote, demote");
+        let detail = format!("unknown command {command:?}; allowed: drain, undrain, promote, demote, drill");
         ApiError::new(Code::NotFound, detail)
     })?;
     let member = everywhere::member(&state, &id)?;
-    if matches!(command, MemberCommand::Drain | MemberCommand::Demote) {
+    if matches!(
+        command,
+        MemberCommand::Drain | MemberCommand::Demote | MemberCommand::Drill
+    ) {
         require_confirmation(request.confirm.as_deref(), &member, &command.to_string())?;
     }
     if matches!(command, MemberCommand::Drain) && caller.proof == Proof::Node {
@@ -93,6 +97,12 @@ async fn command_member(
         MemberCommand::Undrain => cluster.undrain(member.id, within).await,
         MemberCommand::Promote => cluster.promote(member.id, within).await,
         MemberCommand::Demote => cluster.demote(member.id, within).await,
+        MemberCommand::Drill => {
+            let ordered = state.events.drill(&member, within).await;
+            audited.ended(&ordered);
+            ordered?;
+            return Ok(Json(cluster.status().await));
+        }
     };
     audited.ended(&done);
     done?;

@@ -11,8 +11,8 @@ mod approvals;
 pub mod backup;
 mod builtin;
 mod call_records;
-mod call_statistics;
 pub mod cluster;
+mod console;
 mod conversations;
 pub mod documents;
 mod guards;
@@ -23,7 +23,6 @@ mod limits;
 pub mod log;
 mod logins;
 mod models;
-mod observe;
 pub mod offers;
 pub mod openapi;
 mod records;
@@ -64,7 +63,6 @@ fn documented() -> OpenApiRouter<EdgeState> {
         .merge(approvals::routes())
         .merge(guards::routes())
         .merge(call_records::routes())
-        .merge(call_statistics::routes())
         .merge(status::routes())
         .merge(log::routes())
         .merge(models::routes())
@@ -75,7 +73,7 @@ fn documented() -> OpenApiRouter<EdgeState> {
         .merge(peer::blobs::routes())
         .routes(routes!(live::live))
         .routes(routes!(live::feed))
-        .merge(observe::routes())
+        .merge(console::routes())
         .merge(screen::routes())
         .merge(secrets::routes())
         .merge(keys::routes())

@@ -27,7 +27,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use super::servers::{reachable, shown};
 use crate::{
     ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState,
-    everywhere::{Scope, as_it_is, joined, located, log_lines},
+    everywhere::{self, Scope, as_it_is, located, log_lines},
     extract::OptionalJson,
 };
 
@@ -307,7 +307,7 @@ async fn list_calls(
 ) -> Json<Page<CallInFlight>> {
     let here = located(state.upstreams.calls(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
-    let (mut page, viewer) = (joined(here, others), state.viewer(&caller.principal));
+    let (mut page, viewer) = (everywhere::calls(here, others), state.viewer(&caller.principal));
     page.items = page.items.into_iter().map(|call| viewer.call(call)).collect();
     Json(page)
 }

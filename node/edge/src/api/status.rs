@@ -11,6 +11,7 @@ use troupe_actors::{
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Severity, Warning},
     cluster::{ClusterStatus, LinkState},
+    console::Attention,
     error::Code,
     observe::{ActorReport, ActorStatus},
     record::UnreadableRecord,
@@ -54,35 +55,70 @@ async fn show_status(State(state): State<EdgeState>) -> Json<NodeStatus> {
 
 /// Combines the published states of the node's parts.
 pub async fn status_of(state: &EdgeState) -> NodeStatus {
-    status_within(state, &state.cluster.status().await)
+    let mut status = status_within(state, &state.cluster.status().await);
+    status
+        .warnings
+        .extend(call_warnings(state).await.into_iter().map(|found| found.warning));
+    status.warnings.sort_by_key(|warning| Reverse(warning.severity));
+    status
 }
 
-/// As [`status_of`], with a known status of the cluster.
-pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
-    let reports = state.system.directory().reports();
-    let index = state.router.status();
-    let (registry, health) = (state.registry.view(), state.health.view());
-    let mut servers = registry.status_counts(&health);
-    servers.add(builtin::STATUS);
-    let mut warnings = warnings(&reports, &index.model);
+/// Failing servers and slow tools of the whole cluster.
+pub(super) async fn call_warnings(state: &EdgeState) -> Vec<Attention> {
+    match state.history.warnings().await {
+        Ok(warnings) => warnings
+            .into_iter()
+            .filter(|found| state.is_in_service(&found.warning.subject))
+            .collect(),
+        Err(error) => vec![Attention::from(Warning {
+            code: "history_unavailable".to_owned(),
+            severity: Severity::Warning,
+            text: error.to_string(),
+            subject: String::new(),
+        })],
+    }
+}
+
+/// The warnings that other nodes may not have, most severe first.
+pub fn own_warnings(state: &EdgeState, reports: &[ActorReport]) -> Vec<Warning> {
+    let mut warnings = warnings(reports, &state.router.status().model);
     warnings.extend(crate::withdrawals::warning(state));
-    warnings.extend(timings_warning(cluster));
-    warnings.extend(warnings_of(cluster));
-    warnings.extend(distance_warning(state, cluster));
-    warnings.extend(of_offline_servers(&registry.offline(&health)));
     warnings.extend(backup_warning(&state.backups.last()));
     warnings.extend(DiskSpace::of(state.store.folder()).and_then(DiskSpace::warning));
     warnings.extend(capacity::usage(state).into_iter().filter_map(Usage::warning));
     warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));
     warnings.extend(state.lasting_keys_warning());
     warnings.extend(state.language_model.warnings());
-    warnings.extend(held_tools_warning(&state.guards.held()));
+    warnings.extend(state.events.webhook_warning());
     match &state.certificates {
         Some(certificates) => warnings.extend(certificates.warnings(jiff::Timestamp::now())),
         None => warnings.extend(state.config.edge.is_unencrypted().then(unencrypted_warning)),
     }
+    warnings.extend(unreadable_warning(
+        &state.store.unreadable_records().unwrap_or_default(),
+    ));
+    warnings.sort_by_key(|warning| Reverse(warning.severity));
+    warnings
+}
+
+pub(super) fn link_warnings(state: &EdgeState, cluster: &ClusterStatus) -> impl Iterator<Item = Warning> {
+    timings_warning(cluster)
+        .into_iter()
+        .chain(distance_warning(state, cluster))
+}
+
+/// As [`status_of`], with a known status of the cluster, and without warnings about calls.
+pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
+    let reports = state.system.directory().reports();
+    let index = state.router.status();
+    let (registry, health) = (state.registry.view(), state.health.view());
+    let mut servers = registry.status_counts(&health);
+    servers.add(builtin::STATUS);
+    let mut warnings = own_warnings(state, &reports);
+    warnings.extend(link_warnings(state, cluster).chain(warnings_of(cluster)));
+    warnings.extend(of_offline_servers(&registry.offline(&health)));
+    warnings.extend(held_tools_warning(&state.guards.held()));
     let mut unreadable = state.store.unreadable_records().unwrap_or_default();
-    warnings.extend(unreadable_warning(&unreadable));
     let unreadable_total = u32::try_from(unreadable.len()).unwrap_or(u32::MAX);
     unreadable.truncate(UNREADABLE_SHOWN_MAX);
     warnings.sort_by_key(|warning| Reverse(warning.severity));
@@ -166,7 +202,7 @@ fn unreadable_warning(records: &[UnreadableRecord]) -> Option<Warning> {
     })
 }
 
-fn held_tools_warning(held: &BTreeMap<ServerName, u32>) -> Option<Warning> {
+pub(super) fn held_tools_warning(held: &BTreeMap<ServerName, u32>) -> Option<Warning> {
     let tools = match held.values().sum::<u32>() {
         0 => return None,
         1 => "1 tool is".to_owned(),

@@ -77,6 +77,24 @@ pub fn joined<T>(here: Vec<T>, others: Gathered<Page<T>>) -> Page<T> {
     }
 }
 
+/// Running calls, oldest first. A call that one node has forwarded to another appears once.
+pub fn calls(here: Vec<CallInFlight>, others: Gathered<Page<CallInFlight>>) -> Page<CallInFlight> {
+    let (mut page, mut first_nodes) = (joined(here, others), BTreeMap::new());
+    page.items.sort_by_key(|call| (call.since, call.node));
+    page.items.retain(|call| {
+        let first = |id| {
+            *first_nodes
+                .entry((id, call.server.clone(), call.name.clone()))
+                .or_insert(call.node)
+        };
+        call.correlation_id
+            .map(first)
+            .is_none_or(|first| first == call.node)
+    });
+    page.total = page.items.len() as u64;
+    page
+}
+
 /// Merges log lines by time. Nodes of release 0.1 repeat the lines of the node that runs the server.
 pub fn log_lines(here: Vec<LogLine>, others: Gathered<Page<LogLine>>) -> Page<LogLine> {
     let mut lines = here;

@@ -34,7 +34,7 @@ use troupe_protocol::{
 
 pub use closing::{Closed, close, serve_closing};
 pub use history::{copy_here, copy_history};
-pub use merge::{Located, audit, dead_letters, joined, located, log_lines, trace, traces};
+pub use merge::{Located, audit, calls, dead_letters, joined, located, log_lines, trace, traces};
 
 use super::{ApiError, ApiResult, Caller, EdgeState, peer};
 
@@ -57,6 +57,7 @@ enum Default {
 /// The paths that accept the parameter.
 const OBSERVED: &[(&str, Default)] = &[
     ("/api/v1/actors", Default::All),
+    ("/api/v1/actors/summary", Default::All),
     ("/api/v1/actors/tree", Default::All),
     ("/api/v1/actors/{id}", Default::ThisNode),
     ("/api/v1/actors/{id}/{command}", Default::ThisNode),
@@ -69,6 +70,10 @@ const OBSERVED: &[(&str, Default)] = &[
     ("/api/v1/audit", Default::All),
     ("/api/v1/servers/{name}/log", Default::All),
     ("/api/v1/accounts/{server}/log", Default::All),
+    ("/api/v1/overview", Default::All),
+    ("/api/v1/doctor", Default::ThisNode),
+    ("/api/v1/records", Default::ThisNode),
+    ("/api/v1/records/{tree}/{key}", Default::ThisNode),
     ("/api/v1/status", Default::ThisNode),
     ("/api/v1/log", Default::ThisNode),
     ("/api/v1/secret-sources", Default::ThisNode),

@@ -5,6 +5,7 @@
 //! Both nodes compare epochs. A node that is behind lets the request wait until it has caught up. A node that is ahead returns
 //! the request (421), and the sender locates the session again after catching up.
 
+use std::task::Poll;
 use std::time::Duration;
 
 use axum::body::{Body, Bytes};
@@ -19,6 +20,7 @@ use troupe_actors::session::SessionPlace;
 use troupe_protocol::cluster::{Epoch, MemberState};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{Kind, Message};
+use troupe_protocol::mcp::method::TOOLS_CALL;
 use troupe_protocol::server::ServerName;
 
 use super::Context;
@@ -27,6 +29,8 @@ use crate::peer::{self, PeerError};
 
 /// The epoch of the node that sends or returns a request.
 const EPOCH: HeaderName = HeaderName::from_static("x-troupe-epoch");
+/// The node that failed during an earlier attempt of a forwarded call.
+const INTERRUPTED_BY: HeaderName = HeaderName::from_static("x-troupe-interrupted-by");
 /// How long the node of a session is searched for: longer than it takes to detect a dead node.
 const PATIENCE: Duration = Duration::from_secs(8);
 /// Pause between two searches.
@@ -62,12 +66,33 @@ pub(super) async fn hand_on(
         sessions.reaches(epoch).await;
     }
     let patience = context.state.cluster.with_failover(PATIENCE);
-    let mut until = Instant::now() + patience;
+    let began = Instant::now();
+    let mut until = began + patience;
     let request = message.filter(|message| message.kind == Kind::Request);
-    let mut lost_node = None;
+    let call = request.filter(|request| request.method() == TOOLS_CALL);
+    let loss_recorder = || {
+        let principal = context.principal.clone();
+        context
+            .state
+            .gateway
+            .loss_recorder(&context.endpoint, principal, call?.params?, began)
+    };
+    let interrupted_by = || headers.get(INTERRUPTED_BY)?.to_str().ok()?.parse().ok();
+    let mut lost_node = context.is_handed_on.then(interrupted_by).flatten();
     loop {
         let node = match sessions.place(id).await {
-            SessionPlace::Here => return Ok(None),
+            SessionPlace::Here => {
+                if let Some(node) = call.and(lost_node) {
+                    context
+                        .state
+                        .upstreams
+                        .gate()
+                        .meter()
+                        .interruptions
+                        .note(node, None);
+                }
+                return Ok(None);
+            }
             SessionPlace::At(_) | SessionPlace::Nowhere(_) if context.is_handed_on => {
                 return Ok(Some(misdirected(sessions.epoch())));
             }
@@ -75,18 +100,28 @@ pub(super) async fn hand_on(
             SessionPlace::At(node) => node,
         };
         // Boxed: most sessions are on this node, and their calls should not reserve memory for it.
-        let trouble = match Box::pin(ask(context, node, &method, headers)).await {
+        let trouble = match Box::pin(ask(context, node, &method, headers, lost_node)).await {
             Ok(response) if response.status() == StatusCode::MISDIRECTED_REQUEST => {
                 if let Some(epoch) = epoch_of(response.headers()) {
                     sessions.reaches(epoch).await;
                 }
                 Fault::no_node("the session is moving between nodes")
             }
-            Ok(response) => return Ok(Some(handed_back(response, &context.state.cluster, node))),
+            Ok(response) => {
+                return Ok(Some(handed_back(
+                    response,
+                    &context.state.cluster,
+                    node,
+                    loss_recorder,
+                )));
+            }
             // The connections to a dead node end one after the other: this is still the first loss.
             Err(PeerError::Lost(detail)) if lost_node == Some(node) => Fault::node_lost(&detail, true),
             Err(PeerError::Lost(detail)) if method == Method::POST => {
                 if lost_node.is_some() || !request.is_some_and(|request| is_repeatable(context, request)) {
+                    if let Some(record_loss) = loss_recorder() {
+                        record_loss(node);
+                    }
                     return Err(Fault::node_lost(&detail, lost_node.is_some()));
                 }
                 lost_node = Some(node);
@@ -96,6 +131,9 @@ pub(super) async fn hand_on(
             Err(error) => Fault::no_node(&error.to_string()),
         };
         if Instant::now() >= until {
+            if let Some(record_loss) = loss_recorder() {
+                record_loss(lost_node.unwrap_or(node));
+            }
             return Err(trouble);
         }
         tokio::time::sleep(LOOK_AGAIN_AFTER).await;
@@ -126,8 +164,8 @@ pub(super) async fn hand_to(
     let cluster = &context.state.cluster;
     let until = Instant::now() + cluster.with_failover(PATIENCE);
     while is_alive(cluster, node) {
-        let error = match ask(context, node, &Method::POST, headers).await {
-            Ok(response) => return Ok(Some(handed_back(response, cluster, node))),
+        let error = match ask(context, node, &Method::POST, headers, None).await {
+            Ok(response) => return Ok(Some(handed_back(response, cluster, node, || None::<fn(NodeId)>))),
             Err(error) => error,
         };
         if let PeerError::Lost(detail) = error {
@@ -151,6 +189,7 @@ async fn ask(
     node: NodeId,
     method: &Method,
     headers: &HeaderMap,
+    lost_node: Option<NodeId>,
 ) -> Result<Response, PeerError> {
     let body = context
         .body
@@ -165,6 +204,10 @@ async fn ask(
     }
     *request.headers_mut() = headers.clone();
     request.headers_mut().remove(header::CONTENT_LENGTH);
+    match lost_node.and_then(|node| node.to_string().parse().ok()) {
+        Some(node) => request.headers_mut().insert(INTERRUPTED_BY, node),
+        None => request.headers_mut().remove(INTERRUPTED_BY),
+    };
     request
         .headers_mut()
         .insert(EPOCH, epoch_value(context.state.sessions.epoch()));
@@ -180,7 +223,12 @@ async fn ask(
 }
 
 /// The response without the headers of the connection between the nodes. Its stream ends with the node.
-fn handed_back(response: Response, cluster: &ClusterHandle, node: NodeId) -> Response {
+fn handed_back<R: FnOnce(NodeId) + Send + 'static>(
+    response: Response,
+    cluster: &ClusterHandle,
+    node: NodeId,
+    loss_recorder: impl FnOnce() -> Option<R>,
+) -> Response {
     let (mut parts, body) = response.into_parts();
     for name in NOT_HANDED_BACK {
         parts.headers.remove(name);
@@ -192,10 +240,19 @@ fn handed_back(response: Response, cluster: &ClusterHandle, node: NodeId) -> Res
     if !is_stream {
         return Response::from_parts(parts, body);
     }
-    let until_gone = body
+    let mut until_gone = body
         .into_data_stream()
         .take_until(Box::pin(gone(cluster.clone(), node)));
-    Response::from_parts(parts, Body::from_stream(until_gone))
+    let mut record_loss = loss_recorder();
+    let watched = futures::stream::poll_fn(move |context| {
+        let next = until_gone.poll_next_unpin(context);
+        let is_lost = matches!(next, Poll::Ready(Some(Err(_)))) || until_gone.take_result().is_some();
+        if let Some(record_loss) = record_loss.take_if(|_| is_lost) {
+            record_loss(node);
+        }
+        next
+    });
+    Response::from_parts(parts, Body::from_stream(watched))
 }
 
 /// Resolves when a node counts as down.

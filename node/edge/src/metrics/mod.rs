@@ -10,7 +10,7 @@ mod actors;
 mod calls;
 mod cluster;
 mod language_models;
-mod process;
+pub(crate) mod process;
 mod storage;
 mod text;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::Figures;
 
-pub fn add(figures: &mut Figures, uptime: Duration) {
+pub(super) fn add(figures: &mut Figures, uptime: Duration) {
     let started = jiff::Timestamp::now().as_millisecond() as f64 / 1e3 - uptime.as_secs_f64();
     figures.gauge(
         "process_start_time_seconds",
@@ -37,19 +37,19 @@ pub fn add(figures: &mut Figures, uptime: Duration) {
 }
 
 #[cfg(unix)]
-fn cpu_seconds() -> Option<f64> {
+pub fn cpu_seconds() -> Option<f64> {
     use rustix::time::{ClockId, clock_gettime};
     let time = clock_gettime(ClockId::ProcessCPUTime);
     Some(time.tv_sec as f64 + time.tv_nsec as f64 / 1e9)
 }
 
 #[cfg(not(unix))]
-fn cpu_seconds() -> Option<f64> {
+pub fn cpu_seconds() -> Option<f64> {
     None
 }
 
 /// A line of `/proc/self/status`, where the system has that.
-fn memory_bytes(name: &str) -> Option<u64> {
+pub fn memory_bytes(name: &str) -> Option<u64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix(name))?;
     let kib: u64 = line.split_whitespace().next()?.parse().ok()?;

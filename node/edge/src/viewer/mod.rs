@@ -16,6 +16,7 @@ use troupe_actors::{
 };
 use troupe_protocol::{
     access::{Principal, Role},
+    call_record::CallRecord,
     cluster::ClusterFormat,
     event::FlowEvent,
     live::{LiveEvent, LiveTopic},
@@ -112,6 +113,27 @@ impl Viewer<'_> {
     pub fn call(self, call: CallInFlight) -> CallInFlight {
         let name = call.name.filter(|_| has_public_name(&call.method));
         CallInFlight { name, ..call }
+    }
+
+    /// An ended call for the console: no more than a running one, and how it ended.
+    pub fn call_record(self, record: CallRecord) -> CallRecord {
+        let shows_error = self
+            .state
+            .config
+            .console
+            .error_messages
+            .are_shown_to(self.principal.role);
+        CallRecord {
+            name: record.name.filter(|_| has_public_name(&record.method)),
+            error: record.error.filter(|_| shows_error),
+            user: None,
+            rule: None,
+            arguments: None,
+            arguments_hash: None,
+            approved_by: None,
+            guards: Vec::new(),
+            ..record
+        }
     }
 
     /// The lines of a server's log on this node, oldest first: the viewer's own, and for operators the shared ones.

@@ -9,7 +9,6 @@ use std::{
 use serde::{Deserialize, Serialize};
 use troupe_actors::store::files;
 use troupe_edge::EdgeState;
-use troupe_protocol::cluster::{Member, is_local_only};
 use url::{Host, Url};
 
 use crate::cli::{Target, client::certain_folder};
@@ -81,7 +80,7 @@ pub async fn store(data: PathBuf, state: EdgeState) {
             .members
             .values()
             .filter(|member| member.id != state.node_id);
-        let urls: Vec<String> = others.filter_map(|member| url_of(member, has_tls)).collect();
+        let urls: Vec<String> = others.filter_map(|member| member.url(has_tls)).collect();
         let urls = match urls.is_empty() {
             true => urls,
             // The public address may lead to any node.
@@ -117,38 +116,13 @@ fn write(folder: &Path, urls: Vec<String>) -> Result<(), String> {
     files::write_private(&path, &text).map_err(|error| error.to_string())
 }
 
-/// Where clients on this machine reach a member; `None` if the member accepts only clients on its own machine, which is another one.
-fn url_of(member: &Member, has_tls: bool) -> Option<String> {
-    let (host, port) = member.edge_address.rsplit_once(':')?;
-    // Only nodes on one machine reach each other there.
-    let is_here = is_local_only(&member.cluster_address);
-    let host = match is_unspecified(host) {
-        true if is_here && host.starts_with('[') => "[::1]",
-        true if is_here => "127.0.0.1",
-        true => member.cluster_address.rsplit_once(':')?.0,
-        false if is_local_only(&member.edge_address) && !is_here => return None,
-        false => host,
-    };
-    // A machine's own programs may use plain HTTP.
-    let scheme = match has_tls && !is_here {
-        true => "https",
-        false => "http",
-    };
-    Some(format!("{scheme}://{host}:{port}"))
-}
-
-/// Whether a node with this address listens on all interfaces.
-fn is_unspecified(host: &str) -> bool {
-    matches!(host, "0.0.0.0" | "[::]")
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use std::os::unix::fs::PermissionsExt;
 
     use troupe_protocol::{
-        cluster::{Generation, MemberState, Role},
+        cluster::{Generation, Member, MemberState, Role},
         id::NodeId,
         time::Timestamp,
     };
@@ -191,13 +165,13 @@ mod tests {
         ] {
             let member = member(cluster_address, edge_address);
             assert_eq!(
-                url_of(&member, true).as_deref(),
+                member.url(true).as_deref(),
                 url,
                 "{cluster_address}, {edge_address}"
             );
         }
         let member = member("192.0.2.8:7501", "192.0.2.8:7500");
-        assert_eq!(url_of(&member, false).as_deref(), Some("http://192.0.2.8:7500"));
+        assert_eq!(member.url(false).as_deref(), Some("http://192.0.2.8:7500"));
     }
 
     #[test]

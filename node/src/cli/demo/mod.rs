@@ -141,7 +141,7 @@ async fn console_link(admin: &Client) -> Result<String, CliError> {
     let url = link["url"].as_str().unwrap_or_default();
     // Cookies ignore the port: at 127.0.0.1, the sign-in would replace the session with the person's own node.
     let url = url.replacen("//127.0.0.1:", "//localhost:", 1);
-    Ok(url.replacen("/#/login?", "/#/console/traffic?", 1))
+    Ok(url.replacen("/#/login?", "/#/console?", 1))
 }
 
 fn instructions(nodes: &Nodes, examples: &Examples, link: &str) -> String {

@@ -32,7 +32,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "user", "group", "key", "access", "approval", "guard", "limit", "audit",
         ],
     ),
-    ("Cluster", &["node", "backup", "restore"]),
+    ("Cluster", &["node", "event", "backup", "restore"]),
     ("Other", &["actor", "record", "bench", "completions"]),
 ];
 

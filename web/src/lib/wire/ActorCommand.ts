@@ -3,4 +3,4 @@
 /**
  * Command to an actor.
  */
-export type ActorCommand = "restart" | "suspend" | "resume" | "drain" | "kill";
+export type ActorCommand = "restart" | "suspend" | "resume" | "drain" | "kill" | "step";

@@ -4,6 +4,7 @@ import type { ActorReport } from "./ActorReport";
 import type { HistogramBar } from "./HistogramBar";
 import type { RecentMessage } from "./RecentMessage";
 import type { Snapshot } from "./Snapshot";
+import type { WaitingMessage } from "./WaitingMessage";
 
 /**
  * All details of one actor.
@@ -40,4 +41,8 @@ parent: string | null,
 /**
  * Paths of the supervised actors.
  */
-children: Array<string>, };
+children: Array<string>, 
+/**
+ * The messages in the mailbox, oldest first; at most 50.
+ */
+waiting_messages: Array<WaitingMessage>, };

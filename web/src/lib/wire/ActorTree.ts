@@ -93,4 +93,16 @@ started_at: string,
 /**
  * Number of running tasks of the actor.
  */
-tasks: number, };
+tasks: number, 
+/**
+ * Number of calls over the actor's connection to a server. Calls pass no mailbox.
+ */
+calls: number, 
+/**
+ * Number of these calls that failed.
+ */
+calls_failed: number, 
+/**
+ * Messages and calls per second, lately.
+ */
+per_second: number, };

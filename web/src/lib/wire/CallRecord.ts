@@ -78,4 +78,12 @@ approved_by?: string,
 /**
  * Findings and actions of guards, such as `GUARD: masked 2 email`.
  */
-guards?: Array<string>, };
+guards?: Array<string>, 
+/**
+ * Start of the server's error message, with sensitive data and the call's arguments masked.
+ */
+error?: string, 
+/**
+ * The node that failed during the call. Unless the outcome is `lost`, the call was repeated.
+ */
+interrupted_by?: string, };

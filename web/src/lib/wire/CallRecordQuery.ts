@@ -23,6 +23,18 @@ tool?: string,
  */
 outcome?: CallRecordOutcome, 
 /**
+ * Only this MCP method, such as `tools/call`.
+ */
+method?: string, 
+/**
+ * Only calls that the node with this ID received.
+ */
+node?: string, 
+/**
+ * Only the calls of this trace.
+ */
+correlation_id?: string, 
+/**
  * Only calls that ended at or after this time.
  */
 since?: string, 

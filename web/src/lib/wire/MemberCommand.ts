@@ -3,4 +3,4 @@
 /**
  * Command to a member of the cluster.
  */
-export type MemberCommand = "drain" | "undrain" | "promote" | "demote";
+export type MemberCommand = "drain" | "undrain" | "promote" | "demote" | "drill";

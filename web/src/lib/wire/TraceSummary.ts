@@ -26,7 +26,7 @@ duration_us: number,
  */
 spans: number, 
 /**
- * Whether a step failed or panicked.
+ * Whether a step failed or panicked, apart from attempts that were repeated at another node.
  */
 failed: boolean, 
 /**

@@ -154,7 +154,7 @@ impl UpstreamHandle {
                 Err(error) => Err(error),
             };
         }
-        permit.finish(&reply);
+        self.finish(permit, &reply, request.params).await;
         match notice {
             Some(notice) => reply.map(|reply| notice.add_to(reply)),
             None => reply,

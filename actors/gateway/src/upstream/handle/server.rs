@@ -14,7 +14,7 @@ use troupe_protocol::mcp::{
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::UpstreamInfo;
 
-use crate::policy::{CallContext, CallGate, CallPermit, CallRefused, Denial};
+use crate::policy::{CallContext, CallGate, CallPermit, CallRefused, Denial, is_server_error};
 use crate::upstream::builtin::Builtin;
 use crate::upstream::connection_pool::UpstreamConnectionPool;
 use crate::upstream::error::UpstreamError;
@@ -156,8 +156,21 @@ impl UpstreamHandle {
             reply = self.forward(method, params.as_deref(), options) => reply,
             withdrawn = self.withdrawn(&request, &mut permit, deadline) => Err(withdrawn),
         };
-        permit.finish(&reply);
+        self.finish(permit, &reply, request.params).await;
         reply
+    }
+
+    /// Records the end of a request.
+    pub(super) async fn finish(
+        &self,
+        mut permit: CallPermit,
+        reply: &Result<RawReply, UpstreamError>,
+        params: Option<&RawValue>,
+    ) {
+        if let Some(error) = reply.as_ref().ok().filter(|reply| is_server_error(reply)) {
+            permit.note_error(Box::pin(self.error_message(error, params)).await);
+        }
+        permit.finish(reply);
     }
 
     pub(super) async fn forward(

@@ -18,7 +18,7 @@ use super::attempts::{Attempts, here, is_repeatable};
 use super::leaving::moving_away;
 use super::remote::RemoteCallError;
 use super::{address_of, of_process};
-use crate::policy::CallGate;
+use crate::policy::{CALLS, CallGate};
 use crate::upstream::connection_key::{ConnectionKey, Identity};
 use crate::upstream::connection_pool::UpstreamConnectionPool;
 use crate::upstream::error::UpstreamError;
@@ -152,6 +152,10 @@ impl PlacedServer {
         &self.connection_pool.gate
     }
 
+    pub fn connection_pool(&self) -> &OpaqueArc<UpstreamConnectionPool> {
+        &self.connection_pool
+    }
+
     pub fn connection_key(&self) -> &ConnectionKey {
         &self.connection_key
     }
@@ -194,6 +198,7 @@ impl PlacedServer {
         options: CallOptions,
     ) -> Result<RawReply, UpstreamError> {
         let mut attempts = Attempts::new(&self.connection_pool, options.deadline);
+        let mut is_to_note = options.principal.is_some() && CALLS.contains(&method);
         loop {
             let outcome = match self.place() {
                 ServerLocation::Here
@@ -208,7 +213,13 @@ impl PlacedServer {
                         .map_err(|error| here(&pooled_server, error)),
                     Err(trouble) => Err(trouble),
                 },
-                ServerLocation::At(_) => self.request_remotely(method, params, &options).await,
+                ServerLocation::At(node) => {
+                    let outcome = self.request_remotely(method, params, &options).await;
+                    if matches!(outcome, Err(RemoteCallError::Lost(_))) && std::mem::take(&mut is_to_note) {
+                        self.gate().meter().interruptions.note(node, Some(&self.name));
+                    }
+                    outcome
+                }
                 ServerLocation::Nowhere(error) => Err(RemoteCallError::NotAsked(error)),
             };
             let mut trouble = match outcome {

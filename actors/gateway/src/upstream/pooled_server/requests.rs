@@ -22,7 +22,7 @@ use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, metho
 use troupe_protocol::trace::{Outcome, SERVER_ERROR, TOOL_ERROR, has_public_name};
 
 use super::{PooledServer, millis};
-use crate::policy::is_tool_error;
+use crate::policy::{CALLS, is_server_error, is_tool_error};
 use crate::upstream::calls::{CallerId, NewCall, ProgressTo};
 use crate::upstream::circuit::{CallOutcome, CircuitTransition};
 use crate::upstream::connection::{Call, Connection};
@@ -117,6 +117,10 @@ impl PooledServer {
         )
         .await;
         self.touch();
+        if CALLS.contains(&method) {
+            self.mailbox
+                .count_call(reply.as_ref().map_or(true, is_server_error));
+        }
         reply
     }
 

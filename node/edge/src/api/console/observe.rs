@@ -86,12 +86,12 @@ async fn show_actor(
     Ok(Json(detail))
 }
 
-/// Restarts, suspends, resumes, drains or kills an actor.
+/// Restarts, suspends, resumes, drains or kills an actor, or lets a suspended actor handle one message.
 #[utoipa::path(
     post, path = "/api/v1/actors/{id}/{command}", tag = "observation",
     params(
         ("id" = String, Path, description = "the actor's number, or its path with %2F for slashes"),
-        ("command" = String, Path, description = "restart, suspend, resume, drain or kill"),
+        ("command" = String, Path, description = "restart, suspend, resume, step, drain or kill"),
         ("node" = Option<String>, Query, description = "name or ID of a member; default: this node"),
     ),
     request_body = ActorCommandRequest,
@@ -104,7 +104,8 @@ async fn command_actor(
     OptionalJson(request): OptionalJson<ActorCommandRequest>,
 ) -> ApiResult<Json<ActorCommandResponse>> {
     let command: ActorCommand = command.parse().map_err(|_| {
-        let detail = format!("unknown command {command:?}; allowed: restart, suspend, resume, drain, kill");
+        let detail =
+            format!("unknown command {command:?}; allowed: restart, suspend, resume, step, drain, kill");
         ApiError::new(Code::NotFound, detail)
     })?;
     let id = find(&state, &id)?;

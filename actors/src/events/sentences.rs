@@ -1,0 +1,180 @@
+//! The texts of events. Pure.
+
+use troupe_protocol::access::{AuditEvent, AuditOutcome};
+use troupe_protocol::api::Severity;
+use troupe_protocol::cluster::{Member, MemberState, Membership};
+use troupe_protocol::console::{Attention, ClusterEvent, ClusterEventKind, Failover};
+use troupe_protocol::text::counted;
+use troupe_protocol::time::Timestamp;
+
+pub type Announcement = (Severity, String);
+
+/// The audited actions that can explain a change in the calls. Operators read these, so `{}` stands only for subjects that they know.
+const CHANGES: [(&str, &str); 25] = [
+    ("server.register", "added the server {}"),
+    ("server.import", "imported servers"),
+    ("server.change", "changed the server {}"),
+    ("server.enable", "enabled the server {}"),
+    ("server.disable", "disabled the server {}"),
+    ("server.restart", "restarted the server {}"),
+    ("server.remove", "removed the server {}"),
+    ("virtual.put", "saved the virtual server {}"),
+    ("virtual.remove", "removed the virtual server {}"),
+    ("access.add", "added an access rule"),
+    ("access.remove", "removed an access rule"),
+    ("access.default", "changed the default access"),
+    ("limit.set", "set a limit"),
+    ("limit.remove", "removed a limit"),
+    ("guard.set", "set a guard"),
+    ("guard.remove", "removed a guard"),
+    ("secret.put", "set a secret"),
+    ("secret.remove", "removed a secret"),
+    ("cluster.restore", "restored a backup"),
+    ("node.drain", "drained the node {}"),
+    ("node.undrain", "ended the drain of the node {}"),
+    ("actor.restart", "restarted the actor {}"),
+    ("actor.suspend", "suspended the actor {}"),
+    ("actor.drain", "drained the actor {}"),
+    ("actor.kill", "killed the actor {}"),
+];
+
+/// An event without an ID.
+pub fn event(
+    at: Timestamp,
+    kind: ClusterEventKind,
+    subject: &str,
+    (severity, text): Announcement,
+) -> ClusterEvent {
+    ClusterEvent {
+        id: String::new(),
+        at,
+        kind,
+        severity,
+        subject: subject.to_owned(),
+        text,
+        failover: None,
+    }
+}
+
+pub fn of_change(action: &AuditEvent) -> Option<ClusterEvent> {
+    let (_, change) = CHANGES
+        .iter()
+        .find(|(name, _)| *name == action.action && action.outcome == AuditOutcome::Succeeded)?;
+    let subject = action
+        .subject
+        .split([' ', ':'])
+        .next()
+        .filter(|_| change.contains("{}"))
+        .unwrap_or_default();
+    let text = format!("{} {}.", action.principal, change.replace("{}", subject));
+    Some(event(
+        action.at,
+        ClusterEventKind::Change,
+        subject,
+        (Severity::Info, text),
+    ))
+}
+
+/// The state of a member with the number of its start, as it is stored. A member that joins or starts counts as down at first, which
+/// is no news.
+pub fn state_of(member: &Member, membership: &Membership, announced: Option<&String>) -> Option<String> {
+    let state = match member.state {
+        MemberState::Down if !announced?.starts_with("up") => return announced.cloned(),
+        MemberState::Down if membership.drain_when_back.contains(&member.id) => "stopped",
+        MemberState::Down => "down",
+        MemberState::Up | MemberState::Draining => "up",
+    };
+    Some(format!("{state} {}", member.generation))
+}
+
+pub fn of_member(name: &str, before: Option<&str>, after: Option<&str>) -> Announcement {
+    let what = match [before, after].map(|state| state?.split_once(' ')) {
+        [_, None] => "left the cluster",
+        [None, _] => "joined the cluster",
+        [_, Some(("down", _))] => "failed",
+        [_, Some(("stopped", _))] => "handed over its work and stopped",
+        [Some((_, before)), Some((_, after))] if before != after => "started again",
+        _ => "is reachable again",
+    };
+    (Severity::Info, format!("{name} {what}."))
+}
+
+/// The beginning or end of a warning about calls. It leaves out the server's message, because events leave the cluster.
+pub fn of_calls(server: &str, tool: &str, found: Option<&Attention>) -> Announcement {
+    let text = match (found, tool) {
+        (
+            Some(Attention {
+                client: Some(client), ..
+            }),
+            _,
+        ) => format!("Calls to {server} began to fail, mostly those of {client}."),
+        (Some(_), "") => format!("Calls to {server} began to fail."),
+        (Some(slow), _) => format!("{}.", slow.warning.text),
+        (None, "") => format!("The warning about failed calls to {server} ended."),
+        (None, _) => format!("The warning about the duration of {server}/{tool} ended."),
+    };
+    (found.map_or(Severity::Info, |found| found.warning.severity), text)
+}
+
+pub fn of_failover(name: &str, failover: &Failover) -> Announcement {
+    let Failover {
+        calls_repeated,
+        calls_lost,
+        servers_not_started,
+        ..
+    } = *failover;
+    let cause = if failover.is_drill {
+        "was ended in a drill"
+    } else {
+        "failed"
+    };
+    let targets = match failover.moved_to.split_last() {
+        Some((last, others @ [_, ..])) => format!("{} and {last}", others.join(", ")),
+        _ => failover.moved_to.concat(),
+    };
+    let servers = counted(failover.servers.len(), "server");
+    let mut moved = match (failover.servers.len(), failover.moved_ms) {
+        (0, _) => "No server had to move".to_owned(),
+        (_, Some(ms)) => format!("{servers} moved to {targets} in {:.1} s", f64::from(ms) / 1e3),
+        (1, None) => format!("{servers} is moving to {targets}"),
+        (_, None) => format!("{servers} are moving to {targets}"),
+    };
+    if servers_not_started > 0 {
+        moved += &format!("; {servers_not_started} did not start");
+    }
+    let calls = match (calls_repeated, calls_lost) {
+        (0, 0) => "No call of another node was interrupted".to_owned(),
+        (repeated, 0) => format!("{} repeated, none lost", counted(repeated as usize, "call")),
+        (repeated, lost) => format!("{} repeated, {lost} lost", counted(repeated as usize, "call")),
+    };
+    let so_far = if failover.is_complete { "" } else { " so far" };
+    let severity = if calls_lost + servers_not_started > 0 {
+        Severity::Error
+    } else {
+        Severity::Warning
+    };
+    (severity, format!("{name} {cause}. {moved}. {calls}{so_far}."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stop_a_failure_and_a_restart_are_told_apart() {
+        for (before, after, expected) in [
+            (None, Some("up 1"), "beta joined the cluster."),
+            (
+                Some("up 1"),
+                Some("stopped 1"),
+                "beta handed over its work and stopped.",
+            ),
+            (Some("up 1"), Some("down 1"), "beta failed."),
+            (Some("up 1"), Some("up 2"), "beta started again."),
+            (Some("down 1"), Some("up 1"), "beta is reachable again."),
+            (Some("down 1"), None, "beta left the cluster."),
+        ] {
+            assert_eq!(of_member("beta", before, after).1, expected);
+        }
+    }
+}

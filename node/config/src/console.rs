@@ -1,0 +1,34 @@
+//! `[console]`: the history of calls, and events.
+
+use serde::{Deserialize, Serialize};
+use troupe_actors::events::Webhook;
+use troupe_actors::history::ErrorMessages;
+
+use super::{ConfigError, HttpUrl};
+
+/// `[console]`
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ConsoleConfig {
+    /// The lowest role that sees the error messages of servers: operator, admin, or none to keep no messages.
+    pub error_messages: ErrorMessages,
+    /// Where events are sent.
+    pub webhook_url: HttpUrl,
+    /// Name of the secret that signs these requests.
+    pub webhook_secret: String,
+}
+
+impl ConsoleConfig {
+    /// The webhook, if there is one.
+    ///
+    /// # Errors
+    /// When the name of its secret is invalid.
+    pub fn webhook(&self) -> Result<Option<Webhook>, ConfigError> {
+        let secret = (!self.webhook_secret.is_empty()).then(|| self.webhook_secret.parse());
+        let wrong = "console.webhook_secret must be the name of a secret; see `troupe secret list`";
+        let secret = secret
+            .transpose()
+            .map_err(|_| ConfigError::Conflict(wrong.to_owned()))?;
+        Ok(self.webhook_url.get().map(|url| Webhook { url, secret }))
+    }
+}

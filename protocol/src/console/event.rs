@@ -1,0 +1,116 @@
+//! Events of the cluster.
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+use utoipa::{IntoParams, ToSchema};
+
+use crate::api::Severity;
+use crate::id::NodeId;
+use crate::time::Timestamp;
+
+/// Something that happened in the cluster.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ClusterEvent {
+    /// ID of the event, ordered by time.
+    pub id: String,
+    /// Time of the event.
+    pub at: Timestamp,
+    /// Type of the event.
+    pub kind: ClusterEventKind,
+    /// Severity of the event.
+    pub severity: Severity,
+    /// Name of the node or server that the event is about; may be empty.
+    pub subject: String,
+    /// The event in sentences.
+    pub text: String,
+    /// The report of a failover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub failover: Option<Failover>,
+}
+
+/// Type of an event.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+#[ts(export)]
+pub enum ClusterEventKind {
+    /// A node failed, or was ended in a drill.
+    Failover,
+    /// A node joined, stopped, returned, left, became the leader or has a new warning.
+    Node,
+    /// A server went offline, began to fail or became slow, or it recovered.
+    Server,
+    /// An administrator or operator changed something.
+    Change,
+}
+
+/// What became of the work of a failed node.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct Failover {
+    /// ID of the node.
+    pub node: NodeId,
+    /// Whether an operator ended the node.
+    pub is_drill: bool,
+    /// Names of the servers that ran on the node; at most 500.
+    pub servers: Vec<String>,
+    /// Names of the nodes that run these servers now.
+    pub moved_to: Vec<String>,
+    /// Time from the failure until the last of these servers had started or failed to start, in milliseconds.
+    pub moved_ms: Option<u32>,
+    /// Number of these servers that did not start.
+    pub servers_not_started: u32,
+    /// Number of interrupted calls that other nodes repeated.
+    pub calls_repeated: u32,
+    /// Number of interrupted calls that got no response.
+    pub calls_lost: u32,
+    /// Whether the figures are final.
+    pub is_complete: bool,
+}
+
+/// Filter for events.
+#[derive(Debug, Clone, Default, PartialEq, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ClusterEventQuery {
+    /// Only events of this type.
+    pub kind: Option<ClusterEventKind>,
+    /// Only events about the node or server with this name.
+    pub subject: Option<String>,
+    /// Only events at or after this time.
+    pub since: Option<Timestamp>,
+    /// Only events before this time.
+    pub until: Option<Timestamp>,
+    /// Maximum number of events: 1 to 500. Default: 50.
+    pub limit: Option<u32>,
+    /// `next_cursor` of the previous page.
+    pub cursor: Option<String>,
+}
+
+/// A page of events, newest first.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ClusterEventPage {
+    /// The events.
+    pub items: Vec<ClusterEvent>,
+    /// Cursor of the next page; absent on the last page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub next_cursor: Option<String>,
+}
+
+impl ClusterEventQuery {
+    /// Whether an event matches, apart from `since`, at which a search ends.
+    pub fn matches(&self, event: &ClusterEvent) -> bool {
+        let is_about = |name: &String| {
+            let mut moved = event.failover.iter().flat_map(|failover| &failover.servers);
+            event.subject == *name || moved.any(|server| server == name)
+        };
+        self.kind.is_none_or(|kind| event.kind == kind)
+            && self.subject.as_ref().is_none_or(is_about)
+            && self.until.is_none_or(|until| event.at < until)
+            && self.cursor.as_ref().is_none_or(|cursor| event.id < *cursor)
+    }
+}
