@@ -103,8 +103,9 @@ bench: ## what a proxied call costs beside nginx, memory, start, restarts, first
 bench-requests: build ## what searches and questions cost beside a plain request; needs setup once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --bench requests
 
-bench-browser: build ## how fast a long chat opens and streams, beside a short one; needs setup once
+bench-browser: build ## how fast a long chat opens and streams, beside a short one; the console with 10,000 actors; needs setup once
 	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench.js
+	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench-console.js
 
 bench-index: ## what 17,578 tools cost: memory, search, restart; needs setup and build once; minutes
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture index::

@@ -28,7 +28,7 @@ async function members() {
 async function openCluster() {
   const page = await loggedIn(browser, alpha);
   await page.goto(`${alpha.base}/#/console/cluster`);
-  await page.getByRole("region", { name: "Nodes" }).waitFor();
+  await page.getByRole("region", { name: "Members" }).waitFor();
   return page;
 }
 
@@ -58,9 +58,10 @@ test("both nodes are seen", async () => {
 
 test("an invitation is shown once, to be copied", async () => {
   const page = await openCluster();
-  await page.getByRole("button", { name: "Invite a node" }).click();
-  const dialog = page.getByRole("dialog", { name: "Invite a node" });
-  await dialog.getByText(/^troupe up --join \S+$/).waitFor();
+  await page.getByRole("button", { name: "Add a node" }).click();
+  const dialog = page.getByRole("dialog", { name: "Add a node" });
+  await dialog.getByText(/^troupe up --data DIR .* --join \S+$/).waitFor();
+  await dialog.getByText("Only nodes on this machine can join").waitFor();
   await assertAccessible(page, "an invitation");
   // As on a page without HTTPS.
   await page.evaluate(() => {
@@ -68,7 +69,7 @@ test("an invitation is shown once, to be copied", async () => {
     document.addEventListener("copy", () => (globalThis.copied = document.activeElement.value));
   });
   await dialog.getByRole("button", { name: "Copy command" }).click();
-  assert.match(await page.evaluate(() => globalThis.copied), /^troupe up --join \S+$/);
+  assert.match(await page.evaluate(() => globalThis.copied), /^troupe up --data DIR .* --join \S+$/);
   await dialog.getByRole("button", { name: "Done" }).click();
   await dialog.waitFor({ state: "detached" });
   const audit = JSON.stringify(await alpha.get("/api/v1/audit"));
@@ -78,12 +79,17 @@ test("an invitation is shown once, to be copied", async () => {
 test("actors of the other node are seen, live, and reached", async () => {
   const page = await loggedIn(browser, alpha);
   await page.goto(`${alpha.base}/#/console/actors`);
-  await page.getByRole("searchbox").fill("beta/registry");
+  await page.getByRole("searchbox").fill("beta registry");
   await page.getByRole("link", { name: "beta/registry" }).click();
   await page.getByText("on beta").waitFor();
   await page.getByRole("region", { name: "State" }).waitFor();
   await page.getByRole("button", { name: "Suspend" }).click();
-  await page.getByRole("button", { name: "Resume" }).click();
+  await page.getByRole("button", { name: "Resume" }).waitFor();
+  await page.goto(`${alpha.base}/#/console`);
+  const warning = page.getByRole("listitem").filter({ hasText: "beta, node/registry: an operator suspended" });
+  await warning.getByRole("button", { name: "Resume" }).click();
+  await warning.waitFor({ state: "detached" });
+  await page.goBack();
   await page.getByRole("button", { name: "Suspend" }).waitFor();
   assertNoComplaints(page, "an actor of the other node");
 });

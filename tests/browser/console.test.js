@@ -45,18 +45,19 @@ test("the supervision tree shows every family, and leads to an actor", async () 
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/console/supervision`);
   const tree = page.getByRole("group", { name: "Tree" });
-  await tree.getByRole("link", { name: /^access,/ }).waitFor();
+  await tree.getByRole("button", { name: "Actors below upstreams" }).click();
+  await tree.getByRole("link", { name: "time", exact: true }).waitFor();
   const { items } = await node.get("/api/v1/actors");
   assert.ok(items.length > 10, `only ${items.length} actors`);
   await screenshot(page, "console-supervision");
-  await tree.getByRole("link", { name: /^access,/ }).click();
+  await tree.getByRole("link", { name: "time", exact: true }).click();
   await page.waitForURL(/\/console\/actors\/\d+/);
   await page.getByRole("region", { name: "Latest messages" }).waitFor();
   await screenshot(page, "console-actor");
   assertNoComplaints(page, "tree and actor");
 });
 
-test("the table of actors is live, sorted and searched", async () => {
+test("the table of actors is searched", async () => {
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/console/actors`);
   const table = page.getByRole("table", { name: "Actors" });
@@ -67,15 +68,25 @@ test("the table of actors is live, sorted and searched", async () => {
   assertNoComplaints(page, "the table of actors");
 });
 
-test("an actor is suspended and resumed", async () => {
+test("a suspended actor lets in one message at a time", async () => {
   const page = await loggedIn(browser, node);
   await openActor(page);
   await page.getByRole("button", { name: "Suspend" }).click();
   await page.getByRole("button", { name: "Resume" }).waitFor();
   await eventually("the registry suspended", 60_000, async () => (await report()).status === "suspended");
+  const { handled } = await report();
+  const added = ["one", "two"].map((name) => node.send("POST", "/api/v1/servers", { name, command: "true", enabled: false }));
+  const waiting = page.getByRole("region", { name: "Waiting messages" });
+  await waiting.getByRole("listitem").nth(1).waitFor();
+  await waiting.getByRole("button", { name: "Let one in" }).click();
+  await eventually("one message handled", 60_000, async () => (await report()).handled > handled);
+  await page.getByText(/changes? highlighted/).waitFor();
+  await screenshot(page, "console-step");
+  assert.deepEqual([(await report()).handled, (await report()).status], [handled + 1, "suspended"]);
   await page.getByRole("button", { name: "Resume" }).click();
   await eventually("the registry resumed", 60_000, async () => (await report()).status !== "suspended");
   await page.getByRole("button", { name: "Suspend" }).waitFor();
+  await Promise.allSettled(added); // on a slow machine, they have timed out
   assertNoComplaints(page, "suspend and resume");
 });
 
@@ -128,7 +139,7 @@ test("success rates of tools are shown and reset", async () => {
   assertNoComplaints(page, "outcomes");
 });
 
-test("traffic shows the calls of each server and tool with their outcomes", async () => {
+test("calls are grouped, filtered and limited to a period by dragging", async () => {
   for (const timezone of ["Asia/Tokyo", "Nowhere/Land"]) {
     const answer = await fetch(`${node.base}/api/v1/servers/time/tools/get_current_time/call`, {
       method: "POST",
@@ -139,32 +150,22 @@ test("traffic shows the calls of each server and tool with their outcomes", asyn
   }
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/console/traffic`);
-  const servers = page.getByRole("table", { name: "Calls by server" });
-  const time = servers.getByRole("row").filter({ has: page.getByRole("link", { name: "time", exact: true }) });
-  await time.getByRole("link", { name: "1 tool error: call records" }).waitFor();
-  await screenshot(page, "console-traffic");
-  await assertAccessible(page, "traffic");
-
-  // Records are stored after the response.
-  await eventually("the failed call recorded", 60_000, async () => (await node.get("/api/v1/call-records?outcome=tool_error")).items.length === 1);
-  await page.getByLabel("Period").selectOption("Last hour");
-  await page.getByLabel("Group by").selectOption("Tool");
-  const tool = page.getByRole("table", { name: "Calls by tool" }).getByRole("row").filter({ hasText: "get_current_time" });
-  await tool.getByRole("link", { name: "1 tool error: call records" }).click();
-  await page.waitForURL(/\/access\/calls\?server=time&tool=get_current_time&outcome=tool_error&period=1h/);
-  const records = page.getByRole("table", { name: "Call records, newest first" });
-  await records.getByRole("button", { name: "get_current_time" }).waitFor();
-  assert.equal(await records.getByRole("row").count(), 2, "the header and the failed call");
-  assertNoComplaints(page, "traffic");
-});
-
-test("an operator sees the traffic of the node, and no call records", async () => {
-  const { key } = await node.cli("key", "add", "olga", "--role", "operator");
-  const page = await loggedIn(browser, node, {}, key);
-  await page.goto(`${node.base}/#/console/traffic?period=24h`);
   await page.getByRole("table", { name: "Calls by server" }).getByRole("link", { name: "time", exact: true }).waitFor();
-  assert.equal(await page.getByLabel("Period").count(), 0);
-  assertNoComplaints(page, "traffic for an operator");
+  await page.getByLabel("Period").selectOption("1h");
+  await page.getByRole("link", { name: "Errors" }).click();
+  await page.getByRole("table", { name: "Calls by error" }).getByRole("link", { name: /Invalid timezone.*\[argument\]/ }).click();
+  await page.waitForURL(/\/console\/calls\?server=time&outcome=tool_error&period=1h$/);
+  const calls = page.getByRole("table", { name: "Calls", exact: true });
+  await calls.getByRole("link", { name: "time · get_current_time" }).waitFor();
+  assert.equal(await calls.getByRole("row").count(), 2, "the header and the failed call");
+  const { x, y } = await page.locator(".u-over").first().boundingBox();
+  await page.mouse.move(x + 20, y + 20);
+  await page.mouse.down();
+  await page.mouse.move(x + 90, y + 20, { steps: 3 });
+  await page.mouse.up();
+  await page.waitForURL(/period=\d+&until=/);
+  await page.getByText("No calls in this period").waitFor();
+  assertNoComplaints(page, "calls");
 });
 
 test("an installed feature cannot be installed again", async () => {
@@ -175,7 +176,7 @@ test("an installed feature cannot be installed again", async () => {
     isPresent = true;
     return route.fulfill({ body: "" });
   });
-  await page.goto(`${node.base}/#/console`);
+  await page.goto(`${node.base}/#/console/nodes/${(await node.get("/api/v1/me")).node_name}`);
   const feature = page.getByRole("region", { name: "Optional features" }).getByRole("listitem").filter({ hasText: "Semantic search" });
   await feature.getByRole("button", { name: /^Install/ }).click();
   await feature.getByText("Installed", { exact: true }).waitFor();

@@ -15,7 +15,8 @@
 {#if !session.known}
   <div class="grid h-full place-items-center"><Loading label="Loading" /></div>
 {:else if session.me === null || router.location === "/login"}
-  <Login />
+  <!-- A login link that is pasted into this tab changes only the query. -->
+  {#key router.querystring}<Login />{/key}
 {:else}
   <Shell />
 {/if}

@@ -14,7 +14,7 @@ const AXE = `((setTimeout) => {
 })((run, delayMs) => (delayMs ? setTimeout(run, delayMs) : queueMicrotask(run)))`;
 const COLOUR_RULES = ["color-contrast", "link-in-text-block"];
 
-const DESKTOP = { width: 1360, height: 860 };
+export const DESKTOP = { width: 1440, height: 900 };
 export const PHONE = { width: 390, height: 844 };
 
 /** The browser contexts of each running test; a subtest follows its parent. An open page would slow down all later tests. */

@@ -24,6 +24,7 @@ const PATIENT = { TROUPE_HEALTH_SLOW_FROM_MS: "60000", TROUPE_HEALTH_PROBE_TIMEO
 export const servers = {
   time: [join(CACHE, "pypi/bin/mcp-server-time"), "--local-timezone", "UTC"],
   everything: [join(CACHE, "npm/node_modules/.bin/mcp-server-everything"), "stdio"],
+  troubled: [join(CACHE, "pypi/bin/python"), join(TESTS, "servers/troubled.py")],
   office: ["node", join(TESTS, "servers/office.mjs"), join(CACHE, "npm")],
 };
 
@@ -95,8 +96,17 @@ export class TroupeNode {
   }
 
   /** A node with further environment variables, which `settings` derives from the address of the node. */
-  static startWith(settings) {
-    return TroupeNode.#start(null, [], settings);
+  static startWith(settings, ...argv) {
+    return TroupeNode.#start(null, argv, settings);
+  }
+
+  /** The nodes alpha, beta and gamma, once all of them vote. `nodes` gets each at once, so that it can be stopped after a failure. */
+  static async startCluster(nodes, settings) {
+    for (const name of ["alpha", "beta", "gamma"]) {
+      const invitation = nodes.length > 0 ? ["--join", (await nodes[0].cli("node", "invite")).join] : [];
+      nodes.push(Object.assign(await TroupeNode.startWith(() => settings, "--name", name, ...invitation), { name }));
+    }
+    await eventually("three voters", SETTLED_WITHIN_MS, async () => (await nodes[0].get("/api/v1/cluster")).log.voters === 3);
   }
 
   static async #start(models, argv, settings = () => ({})) {
@@ -153,12 +163,23 @@ export class TroupeNode {
   }
 
   /** Registers a server by the command line and waits until it is online. */
-  async addServer(name, command) {
-    await this.cli("server", "add", name, "--", ...command);
+  async addServer(name, command, ...options) {
+    await this.cli("server", "add", name, ...options, "--", ...command);
     await eventually(`server ${name} online`, ONLINE_WITHIN_MS, async () => {
       const { status } = await this.get(`/api/v1/servers/${name}`);
       return status === "online";
     });
+  }
+
+  /** Opens an MCP session. Returns a function that calls a tool in it, at this node or another one, and returns the response's text. */
+  async mcp(key) {
+    const headers = { authorization: `Bearer ${key}`, "content-type": "application/json", accept: "application/json, text/event-stream" };
+    const post = ({ base }, message) => fetch(`${base}/mcp`, { method: "POST", headers, body: JSON.stringify({ jsonrpc: "2.0", ...message }) });
+    const params = { protocolVersion: "2025-06-18", capabilities: {}, clientInfo: { name: "test", version: "1" } };
+    let id = 0;
+    headers["mcp-session-id"] = (await post(this, { id, method: "initialize", params })).headers.get("mcp-session-id");
+    await post(this, { method: "notifications/initialized" });
+    return async (name, values = {}, node = this) => (await post(node, { id: ++id, method: "tools/call", params: { name, arguments: values } })).text();
   }
 
   /** A login link, as the administrator makes one. */

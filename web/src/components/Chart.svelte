@@ -1,105 +1,91 @@
-<script lang="ts" module>
-  export type Series = { label: string; tone: "accent" | "warn" | "ok" | "bad" | "probe"; values: (number | null)[]; fill?: boolean };
-</script>
-
 <script lang="ts">
-  // Values over time. The drawing library is a chunk of its own; colours are the theme's, redrawn when it changes.
+  // Values over time. All charts of a page share one cursor. The drawing library is a chunk of its own.
+  import { untrack } from "svelte";
+  import { MediaQuery } from "svelte/reactivity";
+  import type UPlot from "uplot";
   import { theme } from "$lib/theme.svelte";
-  import { duration } from "$lib/format";
+  import type { Tone } from "$lib/tone";
 
-  let {
-    label,
-    times,
-    series,
-    spanMs,
-    height = 200,
-  }: {
+  type Props = {
     label: string;
     times: number[];
-    series: Series[];
-    /** How far back from the latest value the axis reaches; as far as there are values when nothing is given. */
-    spanMs?: number;
-    height?: number;
-  } = $props();
+    series: { label: string; tone: Tone; values: (number | null)[] }[];
+    format: (value: number | null) => string;
+    /** Times of events. */
+    marks: number[];
+    /** A part of the time axis was dragged over. */
+    onselect: (fromMs: number, toMs: number) => void;
+  };
+  let { label, times, series, format, marks, onselect }: Props = $props();
 
-  const ALONE_MS = 60_000;
-  const DAY_S = 86_400;
-
+  const HEIGHT_PX = 130;
+  const DRAG_PX_MIN = 5;
+  const DAY_MS = 86_400_000;
+  const isSystemDark = new MediaQuery("prefers-color-scheme: dark");
   let host: HTMLDivElement;
   let width = $state(0);
-  let systemDark = $state(matchMedia("(prefers-color-scheme: dark)").matches);
+  let library = $state.raw<typeof UPlot>();
+  let chart = $state.raw<UPlot>();
 
-  $effect(() => {
-    const query = matchMedia("(prefers-color-scheme: dark)");
-    const changed = () => (systemDark = query.matches);
-    query.addEventListener("change", changed);
-    return () => query.removeEventListener("change", changed);
-  });
-
+  void Promise.all([import("uplot"), import("uplot/dist/uPlot.min.css")]).then(([module]) => (library = module.default));
   $effect(() => {
     theme.current;
-    systemDark;
-    if (width === 0 || times.length === 0) return;
-    const data = [times.map((time) => time / 1000), ...series.map((line) => line.values)] as [number[], ...(number | null)[][]];
-    const lines = series.map((line) => ({ ...line, color: resolved(`var(--color-${line.tone})`) }));
-    const grid = { stroke: resolved("var(--color-line)"), width: 1 };
-    const text = resolved("var(--color-faint)");
-    const axis = { stroke: text, grid, ticks: { ...grid, size: 4 }, font: "11px Inter Variable, sans-serif" };
-    let chart: { destroy: () => void } | undefined;
-    let gone = false;
-    Promise.all([import("uplot"), import("uplot/dist/uPlot.min.css")]).then(([{ default: UPlot }]) => {
-      if (gone) return;
-      chart = new UPlot(
-        {
-          width,
-          height,
-          cursor: { y: false, points: { size: 6 } },
-          legend: { live: true },
-          scales: { x: { range: (_: unknown, min: number, max: number) => [min, max] as [number, number], ...spanOf(times) }, y: { range: (_: unknown, __: number, max: number) => [0, (max || 1) * 1.15] } },
-          axes: [{ ...axis, values: (_: unknown, marks: number[], __: number, ___: number, step: number) => marks.map((mark) => clockAt(mark, step)) }, { ...axis, size: 64, values: (_: unknown, marks: number[]) => marks.map((mark) => duration(mark)) }],
-          series: [
-            { value: (_: unknown, time: number | null) => (time === null ? "–" : clockAt(time, 1)) },
-            ...lines.map((line) => ({
-              label: line.label,
-              stroke: line.color,
-              width: 1.75,
-              points: { show: times.length < 2 },
-              fill: line.fill ? line.color.replace(/^rgb\((.*)\)$/, "rgb($1 / 0.12)").replaceAll(",", "") : undefined,
-              value: (_: unknown, value: number | null) => duration(value),
-            })),
-          ],
-        },
-        data,
-        host,
-      );
-    });
-    return () => {
-      gone = true;
-      chart?.destroy();
-    };
+    isSystemDark.current;
+    if (!library || width === 0) return;
+    const drawn = new library(untrack(options), undefined, host);
+    chart = drawn;
+    return () => drawn.destroy();
+  });
+  $effect(() => {
+    marks;
+    chart?.setData([times, ...series.map((line) => line.values)]);
   });
 
-  /** In seconds, as the library counts. A single value stands in the middle. */
-  function spanOf(times: number[]): { range?: [number, number] } {
-    const last = times.at(-1) ?? 0;
-    if (spanMs !== undefined) return { range: [(last - spanMs) / 1000, last / 1000] };
-    if (times.length === 1) return { range: [(last - ALONE_MS) / 1000, (last + ALONE_MS) / 1000] };
-    return {};
+  function options(): UPlot.Options {
+    const [grid, markColor] = [{ stroke: color("line"), width: 1 }, color("probe")];
+    const axis = { stroke: color("faint"), grid, ticks: { show: false }, font: "11px Inter Variable, sans-serif" };
+    const drawMarks = (plot: UPlot) => {
+      const { left, top, width, height } = plot.bbox;
+      plot.ctx.save();
+      plot.ctx.fillStyle = markColor;
+      for (const x of marks.map((at) => plot.valToPos(at, "x", true))) if (x >= left) plot.ctx.fillRect(Math.min(x, left + width), top, devicePixelRatio, height);
+      plot.ctx.restore();
+    };
+    const select = (plot: UPlot) => {
+      const { left, width } = plot.select;
+      if (width >= DRAG_PX_MIN) onselect(plot.posToVal(left, "x"), plot.posToVal(left + width, "x"));
+      plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
+    };
+    return {
+      width,
+      height: HEIGHT_PX,
+      ms: 1,
+      cursor: { y: false, drag: { setScale: false }, sync: { key: "page", filters: { pub: (type) => type === "mousemove" || type === "mouseleave" } } },
+      scales: { y: { range: (_, __, max) => [0, max || 1] } },
+      axes: [
+        { ...axis, size: 24, space: 70, values: (_, ticks, __, ___, stepMs) => ticks.map((at) => clockAt(at, stepMs)) },
+        { ...axis, size: 56, values: (_, ticks) => ticks.map((value) => format(value)) },
+      ],
+      series: [
+        { value: (_, at) => (at === null ? "–" : clockAt(at, 1)) },
+        ...series.map(({ label, tone }): UPlot.Series => ({ label, stroke: color(tone), width: 1.75, points: { show: true, size: 2, fill: color(tone) }, value: (_, value) => format(value) })),
+      ],
+      hooks: { drawAxes: [drawMarks], setSelect: [select] },
+    };
   }
 
-  function clockAt(seconds: number, step: number): string {
-    const date = new Date(seconds * 1000);
-    if (step >= DAY_S) return date.toLocaleDateString(undefined, { month: "short", day: "numeric" });
-    return date.toLocaleTimeString(undefined, { hour: "2-digit", minute: "2-digit", second: step < 60 ? "2-digit" : undefined, hour12: false });
+  function clockAt(ms: number, stepMs: number): string {
+    if (stepMs >= DAY_MS) return new Date(ms).toLocaleDateString(undefined, { month: "short", day: "numeric" });
+    return new Date(ms).toLocaleTimeString(undefined, { hour: "2-digit", minute: "2-digit", second: stepMs < 60_000 ? "2-digit" : undefined, hour12: false });
   }
 
   /** A colour of the theme as the canvas understands it. */
-  function resolved(color: string): string {
-    host.style.color = color;
-    const value = getComputedStyle(host).color;
-    host.style.color = "";
+  function color(name: string): string {
+    const probe = host.appendChild(Object.assign(document.createElement("i"), { style: `color: var(--color-${name})` }));
+    const value = getComputedStyle(probe).color;
+    probe.remove();
     return value;
   }
 </script>
 
-<div bind:this={host} bind:clientWidth={width} role="img" aria-label={label} class="chart text-muted min-h-[var(--height)] text-xs" style:--height="{height + 30}px"></div>
+<div bind:this={host} bind:clientWidth={width} role="img" aria-label={label} class="chart text-muted min-h-40 overflow-hidden text-xs"></div>

@@ -1,5 +1,6 @@
 <script lang="ts">
   // The passages of a document. The current one is highlighted and scrolled into view.
+  import { withoutHeadingMarks } from "$lib/documents/citations";
   import type { Passage } from "$lib/types";
 
   let { passages, current }: { passages: Passage[]; current: number | null } = $props();
@@ -15,9 +16,9 @@
     {#if passage.page && passage.page !== before?.page}<p class="eyebrow">Page {passage.page}</p>{/if}
     {#if passage.heading && passage.heading !== before?.heading}<p class="text-sm font-semibold">{passage.heading}</p>{/if}
     {#if passage.number === current}
-      <p class="bg-accent-soft border-accent rounded-r-lg border-l-3 px-3 py-2 break-words whitespace-pre-wrap" aria-current="true" {@attach comeIntoView}>{passage.text}</p>
+      <p class="bg-accent-soft border-accent rounded-r-lg border-l-3 px-3 py-2 break-words whitespace-pre-wrap" aria-current="true" {@attach comeIntoView}>{withoutHeadingMarks(passage.text)}</p>
     {:else}
-      <p class="text-muted px-3 break-words whitespace-pre-wrap">{passage.text}</p>
+      <p class="text-muted px-3 break-words whitespace-pre-wrap">{withoutHeadingMarks(passage.text)}</p>
     {/if}
   {/each}
 </div>

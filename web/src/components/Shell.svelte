@@ -1,6 +1,7 @@
 <script lang="ts">
   // The frame of every page: navigation, status of the node, account menu.
   import Activity from "@lucide/svelte/icons/activity";
+  import Cable from "@lucide/svelte/icons/cable";
   import CircleUser from "@lucide/svelte/icons/circle-user";
   import Gauge from "@lucide/svelte/icons/gauge";
   import KeyRound from "@lucide/svelte/icons/key-round";
@@ -17,12 +18,14 @@
   import WifiOff from "@lucide/svelte/icons/wifi-off";
   import Router, { link, replace, router } from "svelte-spa-router";
   import { approvals } from "$lib/approvals/approvals.svelte";
+  import { cluster } from "$lib/console/cluster.svelte";
   import { plural, shortId } from "$lib/format";
   import { live } from "$lib/live.svelte";
   import { session } from "$lib/session.svelte";
   import { type Theme, theme } from "$lib/theme.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import { routes } from "../routes";
+  import GoTo from "./GoTo.svelte";
   import Loading from "./Loading.svelte";
   import Logo from "./Logo.svelte";
   import Menu from "./Menu.svelte";
@@ -51,12 +54,19 @@
   const here = $derived(places.find(({ href, also }) => location.startsWith(href) || (also !== null && location.startsWith(also))));
   let main: HTMLElement;
   let isLoading = $state(false);
+  let isSearching = $state(false);
 
   $effect(() => approvals.watch());
 
   function skip(event: MouseEvent) {
     event.preventDefault();
     main.focus();
+  }
+
+  function keydown(event: KeyboardEvent) {
+    if (event.key !== "k" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    isSearching = true;
   }
 
   async function logout() {
@@ -69,6 +79,8 @@
   }
 </script>
 
+<svelte:window onkeydown={keydown} />
+{#if isSearching}<GoTo onclose={() => (isSearching = false)} />{/if}
 <a href="#main" class="btn btn-primary fixed top-2 left-2 z-50 -translate-y-20 focus:translate-y-0" onclick={skip}>Skip to content</a>
 <div class="grid h-full grid-cols-[minmax(0,1fr)] grid-rows-[minmax(0,1fr)_auto] md:grid-cols-[4.75rem_minmax(0,1fr)] md:grid-rows-[minmax(0,1fr)]">
   <header class="bg-surface border-line order-2 flex items-center border-t px-2 md:order-none md:flex-col md:border-t-0 md:border-r md:px-0 md:py-3">
@@ -123,6 +135,7 @@
           </div>
         </fieldset>
         <div class="border-line border-t pt-1">
+          <a class="btn btn-quiet w-full justify-start" href="/connect" use:link onclick={close}><Cable class="size-4" aria-hidden="true" />Connect a client</a>
           <a class="btn btn-quiet w-full justify-start" href="/accounts" use:link onclick={close}><Plug class="size-4" aria-hidden="true" />My accounts</a>
           <a class="btn btn-quiet w-full justify-start" href={session.may("admin") ? "/access/keys" : "/keys"} use:link onclick={close}>
             <KeyRound class="size-4" aria-hidden="true" />API keys
@@ -150,8 +163,8 @@
         <WifiOff class="size-3.5" aria-hidden="true" />The connection to Troupe is lost. Reconnecting …
       </p>
     {/if}
-    {#if session.may("operator") && here?.href !== "/chat"}<StatusStrip />{/if}
-    <main bind:this={main} id="main" tabindex="-1" class="min-h-0 flex-1 outline-none">
+    {#if session.may("operator") && here?.href !== "/chat"}<StatusStrip onsearch={() => (isSearching = true)} />{/if}
+    <main bind:this={main} id="main" tabindex="-1" class={["min-h-0 flex-1 outline-none", cluster.isOld && "grayscale"]}>
       {#if isLoading}<Loading />{/if}
       <Router {routes} onRouteLoading={() => (isLoading = true)} onRouteLoaded={() => (isLoading = false)} />
     </main>

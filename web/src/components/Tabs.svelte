@@ -1,9 +1,9 @@
 <script lang="ts">
   // Sub-pages of a place, as links.
-  import { link, router } from "svelte-spa-router";
+  import { router } from "svelte-spa-router";
 
   type Tab = { href: string; text: string; count?: number | null; exact?: boolean };
-  let { tabs, label }: { tabs: Tab[]; label: string } = $props();
+  let { tabs, label, query = "" }: { tabs: Tab[]; label: string; query?: string } = $props();
 
   /** On a narrow screen, the current tab may be beyond the edge. */
   function comeIntoView(tab: HTMLElement) {
@@ -20,8 +20,7 @@
       {@const current = isCurrent(tab)}
       <li>
         <a
-          href={tab.href}
-          use:link
+          href="#{tab.href}{query}"
           aria-current={current ? "page" : undefined}
           {@attach current && comeIntoView}
           class={[

@@ -9,3 +9,8 @@ export function here(path: string): string {
 export function socketHere(path: string): string {
   return here(path).replace(/^http/, "ws");
 }
+
+/** Whether only its own machine can reach a URL. */
+export function isLoopback(url: string): boolean {
+  return /^\w+:\/\/(localhost|127(\.\d+){3}|\[::1\])([:/]|$)/.test(url);
+}

@@ -22,6 +22,7 @@ export class ProblemError extends Error {
 export type Query = Record<string, string | number | boolean | null | undefined>;
 export type CallOptions = {
   signal?: AbortSignal;
+  headers?: Record<string, string>;
   /** As for `JSON.parse`. */
   reviver?: (key: string, value: unknown) => unknown;
 };
@@ -79,15 +80,16 @@ async function call<T>(method: string, path: string, body: unknown, options?: Ca
   return (text ? JSON.parse(text, options?.reviver) : undefined) as T;
 }
 
-async function request(method: string, path: string, body: unknown, options?: CallOptions): Promise<Response> {
-  const headers: Record<string, string> = { accept: "application/json" };
-  if (body !== undefined) headers["content-type"] = "application/json";
+/** A file is sent as it is, any other body as JSON. */
+export async function request(method: string, path: string, body: unknown, options?: CallOptions): Promise<Response> {
+  const headers: Record<string, string> = { accept: "application/json", ...options?.headers };
+  if (body !== undefined) headers["content-type"] = body instanceof Blob ? "application/octet-stream" : "application/json";
   let response: Response;
   try {
     response = await fetch(here(path), {
       method,
       headers,
-      body: body === undefined ? undefined : JSON.stringify(body),
+      body: body === undefined || body instanceof Blob ? body : JSON.stringify(body),
       signal: options?.signal,
       credentials: "same-origin",
     });

@@ -68,7 +68,8 @@ export function count(value: number | null | undefined): string {
 }
 
 /** The size of a file: "840 B", "12.4 kB", "3.2 MB". */
-export function size(bytes: number): string {
+export function size(bytes: number | null | undefined): string {
+  if (bytes == null) return "–";
   const units = ["B", "kB", "MB", "GB"];
   const step = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
   return `${significant(bytes / 1000 ** step)}${GAP}${units[step]}`;

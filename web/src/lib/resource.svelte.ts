@@ -8,6 +8,8 @@ export class Resource<T> {
   data = $state.raw<T | undefined>(undefined);
   error = $state.raw<Error | null>(null);
   loading = $state(false);
+  /** When the last response arrived. */
+  loadedAt = $state(0);
   #controller: AbortController | null = null;
   /** The changes by events since the last request began. */
   #changes: Change<T>[] = [];
@@ -23,6 +25,7 @@ export class Resource<T> {
       if (this.#controller !== controller) return;
       this.data = this.#changes.reduce<T | undefined>((changed, change) => change(changed), data);
       this.error = null;
+      this.loadedAt = Date.now();
     } catch (error) {
       if (this.#controller !== controller || wasAborted(error)) return;
       this.error = error as Error;

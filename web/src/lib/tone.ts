@@ -29,6 +29,8 @@ const BY_STATUS: Record<string, Tone> = {
   approval_needed: "warn",
   conditional: "warn",
   nothing_fits: "warn",
+  slow: "warn",
+  failing: "bad",
   offline: "bad",
   down: "bad",
   failed: "bad",

@@ -65,6 +65,7 @@ export const groups = {
 export const keys = {
   list: (options?: CallOptions) => readAll<KeyInfo>("/keys", options),
   add: (key: NewKey) => post<CreatedKey>("/keys", key),
+  rotate: (id: string, overlap_ms: number) => post<CreatedKey>(path`/keys/${id}/rotate`, { overlap_ms }),
   revoke: (id: string) => del<void>(path`/keys/${id}`),
 };
 

@@ -1,4 +1,5 @@
 // A conversation as a file. Pure but for the download.
+import { saveFile } from "$lib/download";
 import { moment } from "$lib/format";
 import type { Conversation, Turn } from "$lib/types";
 
@@ -28,10 +29,5 @@ export function fileName(title: string, extension: string): string {
 
 export function download(conversation: Conversation, format: Format): void {
   const { extension, type, write } = FORMATS[format];
-  const url = URL.createObjectURL(new Blob([write(conversation)], { type }));
-  const link = document.createElement("a");
-  link.href = url;
-  link.download = fileName(conversation.title, extension);
-  link.click();
-  setTimeout(() => URL.revokeObjectURL(url), 60_000);
+  saveFile(fileName(conversation.title, extension), new Blob([write(conversation)], { type }));
 }

@@ -1,39 +1,55 @@
-// The cluster as seen by the node that serves the page.
+// The nodes, servers and warnings of the whole cluster. The status strip keeps them up to date for every page of an operator.
 import { get } from "$lib/api";
+import { now } from "$lib/clock.svelte";
 import { poll } from "$lib/poll";
 import { Resource } from "$lib/resource.svelte";
-import type { ClusterStatus, MemberStatus } from "$lib/types";
+import type { NodeOverview, Overview } from "$lib/types";
 
-const POLL_MS = 2_000;
+const POLL_MS = 1_000;
+const OLD_FROM_MS = 3_000;
+const SAMPLES_MAX = 5;
 
-class Cluster extends Resource<ClusterStatus> {
-  #watchers = 0;
-  #stop: (() => void) | undefined;
+class Cluster extends Resource<Overview> {
+  #samples: NodeOverview[][] = [];
 
-  readonly members = $derived<MemberStatus[]>(this.data?.members ?? []);
-  /** Whether the cluster has several nodes. */
-  readonly several = $derived(this.members.length > 1);
-  readonly self = $derived(this.data?.node_id);
+  readonly nodes = $derived(this.data?.nodes ?? []);
+  readonly several = $derived(this.nodes.length > 1);
+  readonly self = $derived(this.nodes.find((node) => node.is_self));
+  /** Notes are no warnings, but a suspended actor waits for a person. */
+  readonly warnings = $derived((this.data?.warnings ?? []).filter(({ severity, code }) => severity !== "info" || code === "suspended"));
+  readonly isOld = $derived(this.data !== undefined && (this.error !== null || now() - this.loadedAt > OLD_FROM_MS));
 
   read = (): void => {
-    void this.load((signal) => get<ClusterStatus>("/cluster", undefined, { signal }));
+    void this.load(async (signal) => {
+      const overview = await get<Overview>("/overview", undefined, { signal });
+      this.#samples = [...this.#samples, overview.nodes].slice(-SAMPLES_MAX);
+      return overview;
+    });
   };
 
   /** Reads until the returned function is called. */
   watch(): () => void {
-    if (this.#watchers++ === 0) {
-      this.read();
-      this.#stop = poll(POLL_MS, this.read, this);
-    }
+    this.read();
+    const stop = poll(POLL_MS, this.read, this);
     return () => {
-      if (--this.#watchers === 0) this.#stop?.();
+      stop();
+      this.clear();
     };
   }
 
-  /** The name of a node. */
-  nameOf(node: string | undefined): string {
-    if (node === undefined) return "";
-    return this.members.find((member) => member.id === node)?.name ?? node;
+  nameOf(node: string | null | undefined): string {
+    return this.nodes.find(({ id }) => id === node)?.name ?? node ?? "";
+  }
+
+  isFailing(server: string): boolean {
+    return this.warnings.some(({ code, subject }) => code === "calls_failing" && subject === server);
+  }
+
+  /** The use of one processor in the last seconds, in words. */
+  cpuOf({ id, figures }: NodeOverview): string {
+    const before = this.#samples[0]?.find((node) => node.id === id)?.figures;
+    if (figures?.cpu_seconds == null || before?.cpu_seconds == null || figures.uptime_ms <= before.uptime_ms) return "–";
+    return `${Math.round((1e5 * (figures.cpu_seconds - before.cpu_seconds)) / (figures.uptime_ms - before.uptime_ms))}\u00a0%`;
   }
 }
 

@@ -12,3 +12,15 @@ export function citationsOf(turn: Pick<Turn, "calls">): FoundPassage[] {
 function isPassage(passage: Partial<FoundPassage> | null): boolean {
   return typeof passage?.document_id === "string" && typeof passage.number === "number" && typeof passage.text === "string" && typeof passage.name === "string";
 }
+
+/** An answer without its closing list of sources, which is there for clients that show only text. */
+export function withoutSourceList(text: string, sources: Pick<FoundPassage, "name">[]): string {
+  const start = text.lastIndexOf("\n\n");
+  const isSource = (line: string) => sources.some(({ name }, index) => line.replaceAll("\\", "").startsWith(`[${index + 1}] ${name}`));
+  return start > 0 && text.slice(start).trim().split("\n").every(isSource) ? text.slice(0, start) : text;
+}
+
+/** The text of a passage without the marks of headings. */
+export function withoutHeadingMarks(text: string): string {
+  return text.replace(/^```[^]*?^```|^#{1,6} +/gm, (found) => (found.startsWith("#") ? "" : found));
+}

@@ -2,19 +2,17 @@
   // All that is recorded of one call.
   import { link } from "svelte-spa-router";
   import { callsAddress } from "$lib/access/calls";
-  import { here } from "$lib/address";
   import { cluster } from "$lib/console/cluster.svelte";
   import { micros, moment } from "$lib/format";
   import type { CallRecord } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import JsonView from "../../components/JsonView.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import CallCause from "../console/calls/CallCause.svelte";
 
   let { call, onclose }: { call: CallRecord; onclose: () => void } = $props();
 
   const caller = $derived(call.user ?? call.principal);
-
-  $effect(() => cluster.watch());
 </script>
 
 <Dialog title={call.name ?? call.method} {onclose} wide>
@@ -23,7 +21,7 @@
       <dt class="text-muted">Outcome</dt>
       <dd class="flex flex-wrap items-center gap-2">
         <StatusBadge status={call.outcome} />
-        {#if call.code}<a class="link" href={here(`/errors/${call.code}`)} target="_blank" rel="noreferrer">About error {call.code}</a>{/if}
+        <CallCause {call} />
       </dd>
       <dt class="text-muted">Caller</dt>
       <dd class="break-words">{caller}</dd>

@@ -7,6 +7,7 @@
   import { scopeText } from "$lib/access/keys";
   import { now } from "$lib/clock.svelte";
   import { ago, ahead, moment } from "$lib/format";
+  import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
@@ -16,16 +17,18 @@
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
   import RowsFooter from "../../components/RowsFooter.svelte";
-  import Search from "../../components/Search.svelte";
+  import QuerySearch from "../../components/QuerySearch.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import NewKey from "./NewKey.svelte";
+  import RotateKey from "./RotateKey.svelte";
   import { SHOWN } from "./tools-shown";
 
   const ROWS = 100;
   const list = new Resource<KeyInfo[]>();
-  let search = $state("");
+  const search = $derived(param("search"));
   let rows = $state(ROWS);
   let creating = $state(false);
+  let rotating = $state.raw<KeyInfo | null>(null);
   let revoking = $state.raw<KeyInfo | null>(null);
   /** Administrators see the keys of all users, others their own. */
   const hasAll = $derived(session.may("admin"));
@@ -43,7 +46,7 @@
 </script>
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
-  {#if list.data && list.data.length > 0}<Search bind:value={search} label={hasAll ? "Search keys and owners" : "Search keys"} class="w-full sm:w-72" />{/if}
+  {#if list.data && list.data.length > 0}<QuerySearch label={hasAll ? "Search keys and owners" : "Search keys"} class="w-full sm:w-72" />{/if}
   <button type="button" class="btn btn-primary ml-auto" onclick={() => (creating = true)}><Plus class="size-4" aria-hidden="true" />Create key</button>
 </div>
 
@@ -93,6 +96,7 @@
               <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(key.last_used_at, now())}</td>
               <td class="text-right whitespace-nowrap">
                 {#if hasAll}<a class="btn btn-small hidden sm:inline-flex" href={callsAddress({ caller: key.name })} use:link aria-label="Call records of {key.name}">Call records</a>{/if}
+                <button type="button" class="btn btn-small" aria-label="Rotate {key.name}" onclick={() => (rotating = key)}>Rotate</button>
                 <button type="button" class="btn btn-small btn-danger" aria-label="Revoke {key.name}" onclick={() => (revoking = key)}>Revoke</button>
               </td>
             </tr>
@@ -105,6 +109,15 @@
 </section>
 
 {#if creating}<NewKey onclose={() => (creating = false)} oncreated={read} />{/if}
+{#if rotating}
+  <RotateKey
+    key={rotating}
+    onclose={() => {
+      rotating = null;
+      read();
+    }}
+  />
+{/if}
 {#if revoking}
   {@const key = revoking}
   <Confirm

@@ -5,6 +5,7 @@
   import type { Known } from "$lib/access/known";
   import { definitionOf, draftOf, isForModels, type LimitKind, newPrice } from "$lib/access/limits";
   import { modelChoices, readModelChoices } from "$lib/chat/models";
+  import { param } from "$lib/query";
   import type { LimitPeriod, LimitShare, ListedLimit } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -27,7 +28,7 @@
   };
   const id = $props.id();
   const before = untrack(() => limit);
-  let draft = $state(draftOf(before ?? undefined));
+  let draft = $state(before ? draftOf(before) : { ...draftOf(), key: param("key"), server: param("server") });
   let saving = $state(false);
   let error = $state.raw<Error | null>(null);
 

@@ -7,6 +7,7 @@
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
   import { poll } from "$lib/poll";
+  import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import type { ListedLimit } from "$lib/types";
@@ -23,7 +24,7 @@
   const list = new Resource<ListedLimit[]>();
   let known = $state.raw(NOTHING_KNOWN);
   let user = $state("");
-  let adding = $state(false);
+  let adding = $state(param("key") !== "");
   let editing = $state.raw<ListedLimit | null>(null);
   let removing = $state<string | null>(null);
 

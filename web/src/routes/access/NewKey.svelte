@@ -6,7 +6,7 @@
   import { knownVirtualServers, NOTHING_KNOWN, readKnown, toolsOfServers } from "$lib/access/known";
   import { session } from "$lib/session.svelte";
   import type { CreatedKey, KeyScope, Role, ToolsShown } from "$lib/types";
-  import Copy from "../../components/Copy.svelte";
+  import CopyBox from "../../components/CopyBox.svelte";
   import Dialog from "../../components/Dialog.svelte";
   import ListField from "../../components/ListField.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -73,9 +73,7 @@
   {#if created}
     <div class="space-y-3 text-sm">
       <p>Copy the key for <b>{created.name}</b> now, and store it in a safe place. Troupe does not show the key again.</p>
-      <div class="bg-sunken border-line flex items-center gap-2 rounded-lg border p-2">
-        <code class="min-w-0 flex-1 font-mono text-xs break-all">{created.key}</code><Copy text={created.key} label="Copy key" />
-      </div>
+      <CopyBox text={created.key} label="Copy key" />
       {#if created.scope?.virtual_servers?.length}
         <p class="hint">MCP clients connect to {#each created.scope.virtual_servers as name, index (name)}{index > 0 ? ", " : ""}<code>{session.addressOf(`/mcp/virtual/${name}`)}</code>{/each}.</p>
       {:else}

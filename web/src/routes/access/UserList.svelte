@@ -10,6 +10,7 @@
   import { membersOf } from "$lib/access/groups";
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
+  import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { toasts } from "$lib/toasts.svelte";
@@ -20,7 +21,7 @@
   import Menu from "../../components/Menu.svelte";
   import Problem from "../../components/Problem.svelte";
   import RowsFooter from "../../components/RowsFooter.svelte";
-  import Search from "../../components/Search.svelte";
+  import QuerySearch from "../../components/QuerySearch.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import InviteUser from "./InviteUser.svelte";
   import NewKey from "./NewKey.svelte";
@@ -30,7 +31,7 @@
   /** How the names of accounts of the authorization server begin. */
   const ACCOUNT = "oauth:";
   const list = new Resource<{ users: User[]; groups: Group[] }>();
-  let search = $state("");
+  const search = $derived(param("search"));
   let rows = $state(ROWS);
   let adding = $state(false);
   let editing = $state.raw<User | null>(null);
@@ -77,7 +78,7 @@
 </script>
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
-  {#if list.data && list.data.users.length > 0}<Search bind:value={search} label="Search users" class="w-full sm:w-72" />{/if}
+  {#if list.data && list.data.users.length > 0}<QuerySearch label="Search users" class="w-full sm:w-72" />{/if}
   <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add user</button>
 </div>
 

@@ -13,7 +13,7 @@
   import { featureOf } from "$lib/models";
   import { session } from "$lib/session.svelte";
   import { speech } from "$lib/voice/available.svelte";
-  import { citationsOf } from "$lib/documents/citations";
+  import { citationsOf, withoutSourceList } from "$lib/documents/citations";
   import type { FoundPassage, SayRequest, Turn } from "$lib/types";
   import Copy from "../../components/Copy.svelte";
   import Logo from "../../components/Logo.svelte";
@@ -81,7 +81,7 @@
         {#if "table" in piece}
           <ResultTable table={piece.table} />
         {:else if piece.text}
-          <Markdown text={piece.text} sources={sources.length} oncite={(number) => (opened = sources[number - 1] ?? null)} />
+          <Markdown text={withoutSourceList(piece.text, sources)} sources={sources.length} oncite={(number) => (opened = sources[number - 1] ?? null)} />
         {/if}
       {/each}
       {#if final && sources.length > 0}<Sources passages={sources} onopen={(passage) => (opened = passage)} />{/if}

@@ -5,6 +5,7 @@
   import { session } from "$lib/session.svelte";
   import type { LanguageModelStatus, Page } from "$lib/types";
   import Logo from "../../components/Logo.svelte";
+  import FirstSteps from "../start/FirstSteps.svelte";
 
   let { onask }: { onask: (text: string) => Promise<boolean> } = $props();
 
@@ -40,10 +41,12 @@
       {/each}
     </ul>
     {#if session.may("admin")}
-      <p class="text-muted text-sm">To connect more tools, <a class="link" href="/registry" use:link>add a server</a>.</p>
+      <FirstSteps />
       {#if model.data && !model.data.connected}
         <p class="text-muted text-sm">For complex questions and for tasks with several tools, <a class="link" href="/settings" use:link>connect a language model</a>.</p>
       {/if}
+    {:else}
+      <p class="text-muted text-sm">To use these tools in Claude, Cursor or another program, <a class="link" href="/connect" use:link>connect a client</a>.</p>
     {/if}
   </div>
 </div>

@@ -23,6 +23,7 @@
   import Search from "../../components/Search.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import FileTray from "../chat/FileTray.svelte";
+  import Collections from "./Collections.svelte";
   import FoundPassages from "./FoundPassages.svelte";
 
   const LOOK_EVERY_MS = 1_500;
@@ -123,6 +124,7 @@
           </div>
         {/if}
       </section>
+      <Collections collections={list.data?.collections ?? []} onchanged={read} />
     {/if}
   </div>
 </div>

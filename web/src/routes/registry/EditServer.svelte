@@ -24,6 +24,8 @@
   let saving = $state(false);
   let command = $state("");
   let url = $state("");
+  let title = $state("");
+  let description = $state("");
   let labels = $state("");
   let owner = $state("");
   let cwd = $state("");
@@ -51,6 +53,8 @@
     .detail(untrack(() => name))
     .then((detail) => {
       server = detail;
+      title = detail.title ?? "";
+      description = detail.description;
       labels = detail.labels.join(", ");
       owner = detail.owner;
       callsMax = detail.operation.calls_max ?? null;
@@ -81,6 +85,8 @@
     saving = true;
     error = null;
     const change: ServerPatch = {
+      ...(title !== (server.title ?? "") && { title: title.trim() }),
+      ...(description !== server.description && { description: description.trim() }),
       labels: labels.split(",").map((label) => label.trim()).filter(Boolean),
       ...(owner.trim() !== "" && { owner: owner.trim() }),
       calls_max: callsMax ?? 0,
@@ -145,6 +151,8 @@
       {/if}
       <AccountChoice way={transport?.type === "stdio" ? "command" : transport?.type === "openapi" || transport?.type === "grpc" ? transport.type : "url"} {isPersonal} bind:accounts />
       <div class="grid gap-4 sm:grid-cols-2">
+        <div><label class="label" for="{id}-title">Title</label><input id="{id}-title" class="field" autocomplete="off" bind:value={title} /></div>
+        <div><label class="label" for="{id}-description">Description</label><input id="{id}-description" class="field" autocomplete="off" bind:value={description} /></div>
         <div>
           <label class="label" for="{id}-labels">Labels</label>
           <input id="{id}-labels" class="field" autocomplete="off" placeholder="team-a, production" bind:value={labels} />

@@ -5,22 +5,25 @@
   import Server from "@lucide/svelte/icons/server";
   import Terminal from "@lucide/svelte/icons/terminal";
   import { link, push } from "svelte-spa-router";
+  import { get } from "$lib/api";
   import { now } from "$lib/clock.svelte";
+  import { cluster } from "$lib/console/cluster.svelte";
   import { ago, count, duration, percent, plural } from "$lib/format";
   import { live } from "$lib/live.svelte";
   import { isBuiltIn, protocolOf, registry, startText } from "$lib/registry";
+  import { polled } from "$lib/polled.svelte";
+  import { param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { Sort } from "$lib/sort";
-  import { status } from "$lib/status.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { HealthStatus, LiveEvent, Page, ServerSummary } from "$lib/types";
+  import type { HealthStatus, LiveEvent, NodeStatus, Page, ServerSummary } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
   import Menu from "../../components/Menu.svelte";
   import Problem from "../../components/Problem.svelte";
-  import Search from "../../components/Search.svelte";
+  import QuerySearch from "../../components/QuerySearch.svelte";
   import SortHead from "../../components/SortHead.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import AddServer from "./AddServer.svelte";
@@ -28,13 +31,11 @@
   import RemoveServer from "./RemoveServer.svelte";
 
   const PAGE_SIZE = 100;
-  const SEARCH_PAUSE_MS = 180;
   const RELOAD_PAUSE_MS = 400;
   const STATUSES: HealthStatus[] = ["online", "degraded", "offline", "testing", "disabled"];
 
-  let search = $state("");
-  let asked = $state("");
-  let filter = $state<HealthStatus | null>(null);
+  const asked = $derived(param("search").trim());
+  const filter = $derived(STATUSES.find((status) => status === param("status")) ?? null);
   let sort = $state<Sort>({ column: "status", descending: false });
   let adding = $state(false);
   let editing = $state<string | null>(null);
@@ -50,13 +51,9 @@
     limit: PAGE_SIZE,
   });
   const mayEdit = $derived(session.may("admin"));
+  const status = polled(2_000, async (signal) => (session.may("operator") ? get<NodeStatus>("/status", undefined, { signal }) : undefined));
   const counts = $derived(status.data?.servers);
 
-  $effect(() => {
-    const text = search.trim();
-    const timer = setTimeout(() => (asked = text), SEARCH_PAUSE_MS);
-    return () => clearTimeout(timer);
-  });
   $effect(() => read(query));
   $effect(() => live.on("servers", heard, () => read(query)));
 
@@ -113,13 +110,13 @@
 </script>
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
-  <Search bind:value={search} label="Search servers" class="w-full sm:w-72" />
+  <QuerySearch label="Search servers" class="w-full sm:w-72" />
   <div role="group" aria-label="Filter by status" class="scroll-x order-last flex w-full gap-1 lg:order-none lg:w-auto">
-    <button type="button" class={["btn btn-small h-9", filter === null && "bg-accent-soft border-accent"]} aria-pressed={filter === null} onclick={() => (filter = null)}>
+    <button type="button" class={["btn btn-small h-9", filter === null && "bg-accent-soft border-accent"]} aria-pressed={filter === null} onclick={() => setParams({ status: "" })}>
       All {#if counts}<span class="text-muted tabular-nums">{count(counts.total)}</span>{/if}
     </button>
     {#each STATUSES as choice (choice)}
-      <button type="button" class={["btn btn-small h-9", filter === choice && "bg-accent-soft border-accent"]} aria-pressed={filter === choice} onclick={() => (filter = filter === choice ? null : choice)}>
+      <button type="button" class={["btn btn-small h-9", filter === choice && "bg-accent-soft border-accent"]} aria-pressed={filter === choice} onclick={() => setParams({ status: filter === choice ? "" : choice })}>
         <StatusBadge status={choice} bare />{#if counts}<span class="text-muted tabular-nums">{count(counts[choice])}</span>{/if}
       </button>
     {/each}
@@ -137,7 +134,7 @@
   {:else if page.data.items.length === 0}
     <Empty title={asked || filter ? "No matching servers" : "No servers yet"} icon={Server}>
       {#if asked || filter}
-        Try other search terms, or <button type="button" class="link" onclick={() => ((search = ""), (filter = null))}>show all</button>.
+        Try other search terms, or <button type="button" class="link" onclick={() => setParams({ search: "", status: "" })}>show all</button>.
       {:else}
         Add an MCP server by its URL or by the command that starts it, or import the configuration of an MCP client.
       {/if}
@@ -153,16 +150,16 @@
             <th scope="col" class="hidden lg:table-cell">Endpoint</th>
             <th scope="col" class="hidden xl:table-cell">Protocol</th>
             <th scope="col" class="num hidden sm:table-cell">Tools</th>
-            <SortHead column="latency" text="Latency" bind:sort number class="hidden md:table-cell" />
+            <SortHead column="latency" text="Health check" bind:sort number class="hidden md:table-cell" />
             <SortHead column="uptime" text="Uptime 24 h" bind:sort number class="hidden lg:table-cell" />
-            <SortHead column="last_active" text="Last active" bind:sort number class="hidden md:table-cell" />
+            <SortHead column="last_active" text="Last response" bind:sort number class="hidden md:table-cell" />
             <th scope="col"><span class="sr-only">Actions</span></th>
           </tr>
         </thead>
         <tbody>
           {#each page.data.items as server (server.name)}
             <tr>
-              <td><StatusBadge status={server.status} detail={server.last_error} /></td>
+              <td><StatusBadge status={cluster.isFailing(server.name) ? "failing" : server.status} detail={server.last_error} /></td>
               <td class="w-full max-w-0 min-w-40 lg:w-[40%]">
                 <a href={address(server.name)} use:link class="hover:text-accent block truncate font-medium">{server.title || server.name}</a>
                 <span class="text-muted block truncate text-xs" title={server.description}>

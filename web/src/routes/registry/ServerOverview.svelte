@@ -7,14 +7,15 @@
   import { poll } from "$lib/poll";
   import { isBuiltIn, protocolOf, registry, SHARING } from "$lib/registry";
   import { Resource } from "$lib/resource.svelte";
-  import type { HealthHistory, ServerDetail } from "$lib/types";
-  import Chart from "../../components/Chart.svelte";
+  import { session } from "$lib/session.svelte";
+  import type { HealthHistory, ServerDetail, VirtualSummary } from "$lib/types";
+  import { virtualServers } from "$lib/virtual/api";
+  import ServerCalls from "../console/calls/ServerCalls.svelte";
   import UptimeBar from "./UptimeBar.svelte";
 
   let { server }: { server: ServerDetail } = $props();
 
   const REFRESH_MS = 15_000;
-  const DAY_MS = 86_400_000;
   const fresh = new Resource<HealthHistory>();
   const history = $derived(fresh.data ?? server.history);
   const transport = $derived(server.operation.transport);
@@ -24,29 +25,15 @@
     return poll(REFRESH_MS, () => fresh.load((signal) => registry.history(name, { signal })), fresh);
   });
 
-  const latency = $derived({
-    times: history.latency.map((point) => Date.parse(point.at)),
-    series: [{ label: "round trip", tone: "accent" as const, values: history.latency.map((point) => point.latency_ms), fill: true }],
-  });
-  const day = $derived({
-    times: history.slots.map((slot) => Date.parse(slot.at)),
-    series: [
-      { label: "average", tone: "accent" as const, values: history.slots.map((slot) => slot.latency_avg_ms), fill: true },
-      { label: "p95", tone: "warn" as const, values: history.slots.map((slot) => slot.latency_p95_ms) },
-    ],
-  });
-  const tiles = $derived([
-    { name: "Latency", value: duration(server.latency_ms) },
-    { name: "Uptime 24 h", value: percent(server.uptime_24h) },
-    { name: "Tools", value: count(server.tools_count) },
-    { name: "Last active", value: ago(server.last_active, now()) },
-  ]);
+  const virtual = new Resource<{ items: VirtualSummary[] }>();
+  void virtual.load(() => virtualServers.list());
   const facts = $derived(
     [
       ["Name", server.name],
       ["Implementation", server.health.implementation],
       ["Protocol", server.health.protocol_version ?? protocolOf(server.era)],
       ["Capabilities", server.capabilities.join(", ")],
+      ["Virtual servers", virtual.data?.items.filter(({ servers }) => servers.includes(server.name)).map(({ name }) => name).join(", ")],
       ["Labels", server.labels.join(", ")],
       ["Owner", server.owner],
       ["Call timeout", server.operation.call_timeout_ms === undefined ? "default" : duration(server.operation.call_timeout_ms)],
@@ -65,39 +52,21 @@
   });
 </script>
 
-<div class="grid grid-cols-1 gap-4 xl:grid-cols-[minmax(0,2fr)_minmax(20rem,1fr)]">
-  <div class="space-y-4">
-    <dl class="grid grid-cols-2 gap-3 sm:grid-cols-4">
-      {#each tiles as tile (tile.name)}
-        <div class="panel px-4 py-3">
-          <dt class="eyebrow">{tile.name}</dt>
-          <dd class="mt-1 text-xl font-semibold tracking-tight tabular-nums">{tile.value}</dd>
-        </div>
-      {/each}
-    </dl>
-    {#if server.last_error && server.status !== "online"}
-      <div class="bg-bad-soft border-bad/40 rounded-xl border p-4 text-sm">
-        <p class="font-semibold">Last error <span class="text-muted font-normal">{ago(server.health.last_error_at, now())}</span></p>
-        <p class="mt-1 break-words">{server.last_error}</p>
-        {#if server.health.last_error_code}<a class="link text-xs" href={here(`/errors/${server.health.last_error_code}`)} target="_blank" rel="noreferrer">About error {server.health.last_error_code}</a>{/if}
-      </div>
-    {/if}
-    <section class="panel">
-      <div class="panel-head"><h2>Latest health checks</h2></div>
-      <div class="p-3">
-        {#if latency.times.length > 0}<Chart label="Latency of the latest health checks; the latest took {duration(server.latency_ms)}" {...latency} />{:else}<p class="text-muted p-6 text-center text-sm">No health checks yet</p>{/if}
-      </div>
-    </section>
-    <section class="panel">
-      <div class="panel-head"><h2>Last 24 hours</h2><span class="text-muted text-xs">{percent(server.uptime_24h)} up</span></div>
-      <div class="space-y-3 p-3">
-        <UptimeBar slots={history.slots} />
-        {#if day.times.length > 0}<Chart label="Latency in the last 24 hours, average and 95th percentile in five-minute steps" {...day} spanMs={DAY_MS} height={160} />{/if}
-      </div>
-    </section>
+{#if server.description}<p class="text-muted mb-4 px-1 text-sm leading-relaxed">{server.description}</p>{/if}
+{#if server.last_error && server.status !== "online"}
+  <div class="bg-bad-soft border-bad/40 mb-4 rounded-xl border p-4 text-sm">
+    <p class="font-semibold">Last error <span class="text-muted font-normal">{ago(server.health.last_error_at, now())}</span></p>
+    <p class="mt-1 break-words">{server.last_error}</p>
+    {#if server.health.last_error_code}<a class="link text-xs" href={here(`/errors/${server.health.last_error_code}`)} target="_blank" rel="noreferrer">About error {server.health.last_error_code}</a>{/if}
   </div>
-  <div class="space-y-4">
-    {#if server.description}<p class="text-muted px-1 text-sm leading-relaxed">{server.description}</p>{/if}
+{/if}
+{#if session.may("operator")}<div class="mb-4 space-y-4"><ServerCalls name={server.name} /></div>{/if}
+<div class="grid grid-cols-1 gap-4 xl:grid-cols-3">
+  <div class="space-y-4 xl:col-span-2">
+    <section class="panel">
+      <div class="panel-head"><h2>Health checks</h2><span class="text-muted text-xs">{percent(server.uptime_24h)} up in the last 24 hours; the last check took {duration(server.latency_ms)}</span></div>
+      <div class="p-3"><UptimeBar slots={history.slots} /></div>
+    </section>
     <section class="panel">
       <div class="panel-head"><h2>Connection</h2></div>
       <div class="space-y-3 p-4 text-sm">
@@ -137,6 +106,8 @@
         {/if}
       </div>
     </section>
+  </div>
+  <div>
     <section class="panel">
       <div class="panel-head"><h2>Details</h2></div>
       <dl class="divide-line divide-y px-4 text-sm">

@@ -3,6 +3,7 @@
   import { link, push } from "svelte-spa-router";
   import { callsAddress } from "$lib/access/calls";
   import { now } from "$lib/clock.svelte";
+  import { cluster } from "$lib/console/cluster.svelte";
   import { live } from "$lib/live.svelte";
   import { isBuiltIn, registry, startText } from "$lib/registry";
   import { Resource } from "$lib/resource.svelte";
@@ -16,6 +17,7 @@
   import Tabs from "../../components/Tabs.svelte";
   import EditServer from "./EditServer.svelte";
   import RemoveServer from "./RemoveServer.svelte";
+  import RestartServer from "./RestartServer.svelte";
   import ServerLog from "./ServerLog.svelte";
   import ServerOverview from "./ServerOverview.svelte";
   import ToolChangeNote from "./ToolChangeNote.svelte";
@@ -28,6 +30,7 @@
   const server = new Resource<ServerDetail>();
   let editing = $state(false);
   let removing = $state(false);
+  let restarting = $state(false);
   let probing = $state(false);
 
   const base = $derived(`/registry/servers/${encodeURIComponent(name)}`);
@@ -102,7 +105,7 @@
     <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
       <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
       {#if server.data}
-        <StatusBadge status={server.data.status} detail={server.data.last_error} />
+        <StatusBadge status={cluster.isFailing(name) ? "failing" : server.data.status} detail={server.data.last_error} />
         {#if server.data.starting}<span class="text-muted text-xs tabular-nums">{startText(server.data.starting, now())}</span>{/if}
       {/if}
       {#if server.data && mayProbe && !isBuiltIn(server.data)}
@@ -111,6 +114,7 @@
             <button type="button" class="btn btn-small btn-primary h-8" onclick={logIn}>Log in to the service</button>
           {/if}
           <button type="button" class="btn btn-small h-8" disabled={probing} onclick={probe}>{probing ? "Checking …" : "Check health"}</button>
+          {#if server.data.enabled}<button type="button" class="btn btn-small h-8" onclick={() => (restarting = true)}>Restart</button>{/if}
           {#if mayEdit}
             <a class="btn btn-small h-8" href={callsAddress({ server: name })} use:link>Call records</a>
             <button type="button" class="btn btn-small h-8" onclick={() => setEnabled(!server.data?.enabled)}>{server.data.enabled ? "Disable" : "Enable"}</button>
@@ -147,4 +151,5 @@
 </div>
 
 {#if editing}<EditServer {name} onclose={() => (editing = false)} onsaved={read} />{/if}
+{#if restarting}<RestartServer {name} onclose={() => (restarting = false)} />{/if}
 {#if removing}<RemoveServer {name} onclose={() => (removing = false)} onremoved={() => push("/registry")} />{/if}

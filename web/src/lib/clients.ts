@@ -1,0 +1,29 @@
+// The configuration with which an MCP client reaches Troupe. Pure.
+
+export type Client = { name: string; /** Where the configuration goes. */ place: string; configuration: (base: string, key: string) => string };
+
+const json = (servers: string, entry: (url: string) => object) => (base: string, key: string) =>
+  JSON.stringify({ [servers]: { troupe: { ...entry(`${base}/mcp`), headers: { Authorization: `Bearer ${key}` } } } }, null, 2);
+const quoted = (word: string) => `'${word.replaceAll("'", "'\\''")}'`;
+const withCommand = (name: string, id: string): Client => ({
+  name,
+  place: "Run this command on the client's machine, where the program troupe must be installed",
+  configuration: (base, key) => `troupe client add ${id} --node ${quoted(base)} --key ${key}`,
+});
+
+export const CLIENTS: [Client, ...Client[]] = [
+  { name: "Claude Code", place: "Run this command", configuration: (base, key) => `claude mcp add --transport http --scope user troupe ${quoted(`${base}/mcp`)} --header 'Authorization: Bearer ${key}'` },
+  withCommand("Claude Desktop", "claude-desktop"),
+  { name: "Codex", place: "Add this to ~/.codex/config.toml", configuration: (base, key) => `[mcp_servers.troupe]\nurl = "${base}/mcp"\nhttp_headers = { Authorization = "Bearer ${key}" }` },
+  { name: "Cursor", place: "Add this to ~/.cursor/mcp.json", configuration: json("mcpServers", (url) => ({ url })) },
+  { name: "Gemini CLI", place: "Add this to ~/.gemini/settings.json", configuration: json("mcpServers", (httpUrl) => ({ httpUrl })) },
+  withCommand("GitHub Copilot", "copilot"),
+  withCommand("Kiro", "kiro"),
+  withCommand("LM Studio", "lm-studio"),
+  withCommand("opencode", "opencode"),
+  { name: "VS Code", place: "Add this to the file that the command “MCP: Open User Configuration” opens", configuration: json("servers", (url) => ({ type: "http", url })) },
+  { name: "Windsurf", place: "Add this to ~/.codeium/windsurf/mcp_config.json", configuration: json("mcpServers", (serverUrl) => ({ serverUrl })) },
+  withCommand("Zed", "zed"),
+  { name: "Other MCP client", place: "Choose Streamable HTTP, with this URL and header", configuration: (base, key) => `${base}/mcp\nAuthorization: Bearer ${key}` },
+  { name: "OpenAI-style client", place: "Choose the model troupe, with these settings", configuration: (base, key) => `OPENAI_BASE_URL=${base}/v1\nOPENAI_API_KEY=${key}` },
+];

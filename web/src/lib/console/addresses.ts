@@ -1,0 +1,37 @@
+// Addresses of the console's pages, and the filter that they share.
+import { type Query, withQuery } from "$lib/api";
+import { param } from "$lib/query";
+
+export const CONDITIONS = { server: "Server", tool: "Tool", client: "Client", node: "Node", outcome: "Outcome" } as const;
+export const PERIODS_S = { "15m": 900, "1h": 3_600, "6h": 21_600, "24h": 86_400, "7d": 604_800 } as const;
+
+/** The filter in the address, as `GET /call-history` takes it. A period is one of the names above, or seconds. */
+export function filter() {
+  const period_s = PERIODS_S[param("period") as keyof typeof PERIODS_S] ?? (Number(param("period")) || PERIODS_S["15m"]);
+  return { server: param("server"), tool: param("tool"), client: param("client"), node: param("node"), outcome: param("outcome"), until: param("until"), period_s };
+}
+
+/** A tab with the current filter. */
+export function tabHref(tab: string, changes: Query = {}): string {
+  const { period_s: _, ...conditions } = filter();
+  return withQuery(tab ? `#/console/${tab}` : "#/console", { ...conditions, period: param("period"), ...changes });
+}
+
+export function periodBetween(fromMs: number, toMs: number): Query {
+  return { period: Math.min(PERIODS_S["7d"], Math.max(1, Math.round((toMs - fromMs) / 1000))), until: new Date(toMs).toISOString() };
+}
+
+export function serverHref(name: string): string {
+  return `#/registry/servers/${encodeURIComponent(name)}`;
+}
+
+/** The page of an actor, by its number or path. */
+export function actorHref(actor: string | number, node: string | null | undefined): string {
+  return `#/console/actors/${encodeURIComponent(actor)}${node ? `@${node}` : ""}`;
+}
+
+/** The reverse. A path may contain `@`, too. */
+export function actorOf(id: string): { actor: string; node: string | undefined } {
+  const [, actor = id, node] = id.match(/^(.*)@([0-9A-Z]{26})$/) ?? [];
+  return { actor, node };
+}

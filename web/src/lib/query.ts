@@ -1,0 +1,17 @@
+// Filters in the address of the page, so that links and the Back button keep them.
+import { replace, router } from "svelte-spa-router";
+import { type Query, withQuery } from "./api";
+
+export function param(name: string): string {
+  return new URLSearchParams(router.querystring).get(name) ?? "";
+}
+
+/** The current address with other parameters; empty ones are removed. A list begins at its first page again. */
+export function withParams(changes: Query): string {
+  return withQuery(router.location, { ...Object.fromEntries(new URLSearchParams(router.querystring)), cursor: "", ...changes });
+}
+
+/** For what is typed: adds no entry to the history. */
+export function setParams(changes: Query): void {
+  void replace(withParams(changes));
+}

@@ -1,0 +1,26 @@
+<script lang="ts">
+  import { withQuery } from "$lib/api";
+  import { periodBetween } from "$lib/console/addresses";
+  import { timeOrMoment } from "$lib/format";
+  import { TONES, toneOf } from "$lib/tone";
+  import type { ClusterEvent } from "$lib/types";
+
+  let { events }: { events: ClusterEvent[] } = $props();
+
+  const AROUND_MS = 60_000;
+
+  function callsAround({ at, kind, subject }: ClusterEvent): string {
+    return withQuery("#/console/calls", { ...periodBetween(Date.parse(at) - AROUND_MS, Date.parse(at) + AROUND_MS), server: kind === "server" ? subject : "" });
+  }
+</script>
+
+<ol class="divide-line divide-y text-sm">
+  {#each events as event (event.id)}
+    <li class="flex items-baseline gap-3 px-4 py-2">
+      <a class="link max-w-24 shrink-0 text-xs tabular-nums" href={callsAround(event)} title="Calls at this time">{timeOrMoment(event.at, Date.now())}</a>
+      <p class={["min-w-0 break-words", event.severity !== "info" && ["font-medium", TONES[toneOf(event.severity)].text]]}>{event.text}</p>
+    </li>
+  {:else}
+    <li class="text-muted px-4 py-3">No events</li>
+  {/each}
+</ol>

@@ -1,0 +1,227 @@
+<script lang="ts">
+  import ArrowLeft from "@lucide/svelte/icons/arrow-left";
+  import { link } from "svelte-spa-router";
+  import { get, path as apiPath, post, withQuery } from "$lib/api";
+  import { now } from "$lib/clock.svelte";
+  import { actorHref, actorOf } from "$lib/console/addresses";
+  import { cluster } from "$lib/console/cluster.svelte";
+  import { exitInWords } from "$lib/console/exit";
+  import { PURPOSES } from "$lib/console/kinds";
+  import { ago, count, duration, micros, moment, plural, rate, timeOrMoment } from "$lib/format";
+  import { differences } from "$lib/json/lines";
+  import { polled } from "$lib/polled.svelte";
+  import { scrollable } from "$lib/scrollable";
+  import { toasts } from "$lib/toasts.svelte";
+  import type { ActorCommand, ActorCommandResponse, ActorDetail } from "$lib/types";
+  import Confirm from "../../../components/Confirm.svelte";
+  import Histogram from "../../../components/Histogram.svelte";
+  import JsonView from "../../../components/JsonView.svelte";
+  import Loading from "../../../components/Loading.svelte";
+  import Problem from "../../../components/Problem.svelte";
+  import StatusBadge from "../../../components/StatusBadge.svelte";
+  import Branches from "./Branches.svelte";
+
+  let { id }: { id: string } = $props();
+  const { actor, node } = $derived(actorOf(id));
+
+  const REFRESH_MS = 2000;
+  const ENDING: { command: ActorCommand; text: string; does: string }[] = [
+    { command: "restart", text: "Restart", does: "The actor finishes its current message and restarts with rebuilt state. Waiting messages stay in its mailbox." },
+    { command: "drain", text: "Drain", does: "The actor handles its queued messages, accepts no new ones, then stops." },
+    { command: "kill", text: "Kill", does: "The actor stops immediately, even while it handles a message. Its supervisor decides whether to restart it." },
+  ];
+
+  let following = $state(true);
+  let confirming = $state.raw<(typeof ENDING)[number] | null>(null);
+  // The state with which the current one is compared.
+  let looked = $state.raw<unknown>(undefined);
+
+  const detail = polled(
+    () => (following ? REFRESH_MS : null),
+    (signal) => get<ActorDetail>(apiPath`/actors/${actor}`, { node }, { signal }),
+  );
+  const read = detail.read;
+  const report = $derived(detail.data?.report);
+  const account = $derived(detail.data?.snapshot.state);
+  const difference = $derived(looked === undefined ? null : differences(looked, account));
+  const below = $derived(detail.data?.children ?? []);
+  const name = $derived(report?.path.split("/").at(-1) ?? "");
+  const crumbs = $derived((report?.path ?? "").split("/").map((text, index, parts) => ({ text, path: parts.slice(0, index + 1).join("/") })));
+  const tiles = $derived(
+    report
+      ? [
+          { name: "Queued messages", value: report.mailbox_messages_max > 0 ? `${count(report.mailbox_depth)} / ${count(report.mailbox_messages_max)}` : "–" },
+          { name: "Longest wait", value: duration(report.oldest_waiting_ms) },
+          { name: "Per second", value: rate(report.per_second) },
+          ...(report.kind === "upstream" ? [{ name: "Calls", value: count(report.calls) }, { name: "Failed calls", value: count(report.calls_failed), bad: report.calls_failed > 0 }] : []),
+          { name: "Handled messages", value: count(report.handled) },
+          { name: "Failed messages", value: count(report.failed), bad: report.failed > 0 },
+          { name: "Refused messages", value: count(report.overloaded), bad: report.overloaded > 0 },
+          { name: "Restarts", value: count(report.restarts), bad: report.restarts > 0 },
+          { name: "Running tasks", value: count(report.tasks) },
+        ]
+      : [],
+  );
+
+  function step() {
+    looked = account ?? null;
+    command("step").catch((error) => toasts.failed("The message was not let in", error));
+  }
+
+  async function command(command: ActorCommand, confirm?: string) {
+    if (!report) return;
+    await post<ActorCommandResponse>(withQuery(apiPath`/actors/${String(report.id)}/${command}`, { node }), confirm === undefined ? {} : { confirm });
+    toasts.ok(`${report.path}: ${command} sent`);
+    read();
+  }
+
+  async function pauseOrResume() {
+    const next = report?.status === "suspended" ? "resume" : "suspend";
+    try {
+      await command(next);
+    } catch (error) {
+      toasts.failed(`Could not ${next} the actor`, error);
+    }
+  }
+</script>
+
+<svelte:head><title>{name || "Actor"} · Console · Troupe</title></svelte:head>
+{#if detail.error && !detail.data}
+  <Problem error={detail.error} what="The actor could not be loaded" again={read} />
+{:else if !report || !detail.data}
+  <Loading label="Loading the actor" />
+{:else}
+  <div class="space-y-4">
+    <header class="flex flex-wrap items-center gap-x-3 gap-y-2">
+      <a href="/console/actors" use:link class="btn btn-quiet btn-small btn-icon" aria-label="All actors"><ArrowLeft class="size-4" aria-hidden="true" /></a>
+      <h2 class="font-mono text-base break-all">
+        {#each crumbs as crumb, index (crumb.path)}{#if index > 0}<span class="text-faint">/</span>{/if}{#if index < crumbs.length - 1}<a class="text-muted hover:text-accent font-normal" href={actorHref(crumb.path, report.node)}>{crumb.text}</a>{:else}{crumb.text}{/if}{/each}
+      </h2>
+      <StatusBadge status={report.status} />
+      <span class="chip">{report.supervisor ? "supervisor" : report.kind}</span>
+      {#if cluster.several}<span class="chip">on {cluster.nameOf(report.node)}</span>{/if}
+      <div class="ml-auto flex flex-wrap gap-2">
+        <button type="button" class="btn btn-small h-8" onclick={() => (following = !following)}>{following ? "Pause updates" : "Resume updates"}</button>
+        <button type="button" class="btn btn-small h-8" onclick={pauseOrResume}>{report.status === "suspended" ? "Resume" : "Suspend"}</button>
+        {#each ENDING as ending (ending.command)}
+          <button type="button" class={["btn btn-small h-8", ending.command !== "restart" && "btn-danger"]} onclick={() => (confirming = ending)}>{ending.text}</button>
+        {/each}
+      </div>
+    </header>
+
+    <p class="text-muted text-sm">{PURPOSES[report.kind]}</p>
+    {#if detail.error}<p class="text-warn text-xs">Last updated {ago(detail.loadedAt, now())}: {detail.error.message}</p>{/if}
+    {#if report.status === "suspended"}
+      <section class="panel" aria-label="Waiting messages">
+        <div class="panel-head">
+          <h2>Waiting messages</h2><span class="text-muted text-xs">oldest first; their content is private</span>
+          <button type="button" class="btn btn-small btn-primary ml-auto" disabled={report.mailbox_depth === 0} onclick={step}>Let one in</button>
+        </div>
+        <ol class="divide-line divide-y text-xs">
+          {#each detail.data.waiting_messages as { message, waited_ms, correlation_id }, index (index)}
+            <li class="flex gap-3 px-4 py-2"><code class="font-mono">{message}</code> <span class="text-muted">for {duration(waited_ms)}</span>{#if correlation_id}<a class="link ml-auto" href="#/console/traces/{correlation_id}">Trace</a>{/if}</li>
+          {:else}
+            <li class="text-muted px-4 py-2">No message waits.</li>
+          {/each}
+        </ol>
+      </section>
+    {/if}
+    {#if report.current}
+      <p class="text-muted text-sm">Handling <code class="text-ink font-mono text-xs">{report.current.message}</code> for {duration(report.current.since_ms)}</p>
+    {/if}
+    {#if report.last_error}
+      <div class="bg-bad-soft border-bad/40 rounded-xl border p-3 text-sm">
+        <p><b class="font-semibold">Last error</b> while handling <code class="font-mono text-xs">{report.last_error.message}</code> <span class="text-muted">{ago(report.last_error.at, now())}</span></p>
+        <p class="mt-0.5 break-words">{report.last_error.error}</p>
+      </div>
+    {/if}
+
+    <dl class="grid grid-cols-2 gap-3 sm:grid-cols-[repeat(auto-fit,minmax(9rem,1fr))]">
+      {#each tiles as tile (tile.name)}
+        <div class="panel px-3 py-2.5"><dt class="eyebrow">{tile.name}</dt><dd class={["mt-0.5 text-lg font-semibold tabular-nums", tile.bad && "text-warn"]}>{tile.value}</dd></div>
+      {/each}
+    </dl>
+
+    <div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-2">
+      <section class="panel" aria-label="State">
+        <div class="panel-head">
+          <h2>State</h2>
+          <StatusBadge status={detail.data.snapshot.answer} />
+          {#if difference}
+            <span class="text-muted text-xs">{plural(difference.changed.size + difference.removed.length, "change")} highlighted</span>
+          {/if}
+          <button type="button" class="btn btn-small ml-auto" onclick={() => (looked = account ?? null)}>{looked === undefined ? "Highlight changes" : "Reset highlights"}</button>
+        </div>
+        <div class="space-y-2 p-4">
+          {#if detail.data.snapshot.answer === "timeout"}<p class="text-warn text-xs">The actor did not respond in time. The last known state is shown.</p>{/if}
+          {#if detail.data.snapshot.answer === "post_mortem"}<p class="text-bad text-xs">The actor has stopped. The last known state is shown.</p>{/if}
+          <JsonView value={account} changed={difference?.changed} label="state" class="max-h-[28rem]" />
+          {#if difference && difference.removed.length > 0}<p class="text-muted text-xs">Removed: <code class="font-mono">{difference.removed.join(", ")}</code></p>{/if}
+        </div>
+      </section>
+
+      <div class="space-y-4">
+        <section class="panel space-y-5 p-4" aria-label="Times">
+          <Histogram title="Handling time" bars={detail.data.handling_histogram} latency={report.handling} />
+          <Histogram title="Waiting time" bars={detail.data.waiting_histogram} latency={report.waiting} />
+        </section>
+        {#if detail.data.children.length > 0}
+          <section class="panel" aria-label="Children">
+            <div class="panel-head"><h2>Supervises {plural(detail.data.children.length, "actor")}</h2></div>
+            <div class="p-3"><Branches node={report.node} parent={report.path} /></div>
+          </section>
+        {/if}
+        <section class="panel" aria-label="Lifecycle">
+          <div class="panel-head"><h2>Lifecycle</h2></div>
+          <ol class="space-y-2 p-4 text-sm">
+            {#each detail.data.exits as exit, index (index)}
+              <li class="flex gap-3">
+                <span class="bg-bad mt-1.5 size-2 shrink-0 rounded-full" aria-hidden="true"></span>
+                <p class="min-w-0 break-words">{exitInWords(exit.reason)} <span class="text-faint text-xs" title={moment(exit.at)}>{ago(exit.at, now())}</span></p>
+              </li>
+            {/each}
+            <li class="flex gap-3"><span class="bg-ok mt-1.5 size-2 shrink-0 rounded-full" aria-hidden="true"></span><p>started <span class="text-faint text-xs">{moment(report.started_at)}</span></p></li>
+          </ol>
+        </section>
+      </div>
+    </div>
+
+    <section class="panel" aria-label="Latest messages">
+      <div class="panel-head"><h2>Latest messages</h2></div>
+      {#if detail.data.recent.length === 0}
+        <p class="text-muted p-4 text-sm">No messages yet</p>
+      {:else}
+        <div class="scroll-x" {@attach scrollable("Latest messages")}>
+          <table class="table">
+            <thead><tr><th scope="col">Message</th><th scope="col" class="num">Time</th><th scope="col" class="num">Waiting time</th><th scope="col" class="num">Handling time</th><th scope="col">Trace</th></tr></thead>
+            <tbody>
+              {#each detail.data.recent as message, index (index)}
+                <tr>
+                  <td class="font-mono text-xs">{message.message}</td>
+                  <td class="num text-muted">{timeOrMoment(message.at, now())}</td>
+                  <td class="num">{micros(message.waited_us)}</td>
+                  <td class="num">{micros(message.handled_us)}</td>
+                  <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="/console/traces/{message.correlation_id}" use:link>{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
+                </tr>
+              {/each}
+            </tbody>
+          </table>
+        </div>
+      {/if}
+    </section>
+  </div>
+
+  {#if confirming}
+    {@const ending = confirming}
+    <Confirm title="{ending.text} {name}" action={ending.text} typed={name} onconfirm={() => command(ending.command, report.path)} onclose={() => (confirming = null)}>
+      <p><code class="font-mono text-xs">{report.path}</code></p>
+      <p>{ending.does}</p>
+      {#if below.length > 0}
+        <p class="text-warn font-medium">This also stops {plural(below.length, "child actor")}, with the actors below:</p>
+        <p class="text-muted max-h-32 overflow-y-auto font-mono text-xs break-all">{below.slice(0, 20).join(", ")}{below.length > 20 ? ", …" : ""}</p>
+      {/if}
+      {#if report.mailbox_depth > 0}<p>{plural(report.mailbox_depth, "message")} {report.mailbox_depth === 1 ? "waits" : "wait"} in the actor's mailbox.</p>{/if}
+      <p class="text-muted text-xs">This action is recorded in the audit log.</p>
+    </Confirm>
+  {/if}
+{/if}

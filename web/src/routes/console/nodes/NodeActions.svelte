@@ -1,0 +1,70 @@
+<script lang="ts">
+  import EllipsisVertical from "@lucide/svelte/icons/ellipsis-vertical";
+  import { del, path, post, withQuery } from "$lib/api";
+  import { count } from "$lib/format";
+  import { session } from "$lib/session.svelte";
+  import { toasts } from "$lib/toasts.svelte";
+  import type { MemberCommand, MemberStatus } from "$lib/types";
+  import Confirm from "../../../components/Confirm.svelte";
+  import Menu from "../../../components/Menu.svelte";
+
+  let { member, ondone }: { member: MemberStatus; ondone: () => void } = $props();
+
+  type Action = { text: string; does: string; done: string; run: (member: MemberStatus) => Promise<unknown> };
+
+  const command = (name: MemberCommand) => (member: MemberStatus) => post(path`/cluster/members/${member.id}/${name}`, { confirm: member.name });
+  const DRAIN: Action = { text: "Drain", does: "The node moves its server processes, conversations and sessions to other nodes. Running calls finish. The node accepts no new work until you undrain or restart it.", done: "is draining", run: command("drain") };
+  const UNDRAIN: Action = { text: "Undrain", does: "The node accepts server processes, conversations and sessions again.", done: "accepts work again", run: command("undrain") };
+  const PROMOTE: Action = { text: "Promote", does: "The node becomes a voter. Each write needs a majority of the voters.", done: "is now a voter", run: command("promote") };
+  const DEMOTE: Action = { text: "Demote", does: "The node becomes a learner: it receives all writes and has no vote.", done: "is now a learner", run: command("demote") };
+  const REMOVE: Action = {
+    text: "Remove",
+    does: "The node leaves the cluster and can rejoin only with an empty data folder. The old data folder still contains the secrets of the cluster. If you no longer control the machine, create a new cluster.",
+    done: "removed",
+    run: (member) => del(withQuery(path`/cluster/members/${member.id}`, { confirm: member.name })),
+  };
+  const DRILL: Action = {
+    text: "Drill",
+    does: "The process of the node is killed, as in a crash. Its running calls are repeated where that is safe, and lost otherwise. The report appears under “Last failovers”. Start the node again afterwards, unless a service manager does that.",
+    done: "is ending",
+    run: command("drill"),
+  };
+
+  let confirming = $state.raw<Action | null>(null);
+  const actions = $derived([member.state === "draining" ? UNDRAIN : DRAIN, member.role === "voter" ? DEMOTE : PROMOTE, ...(member.state === "up" ? [DRILL] : []), ...(session.may("admin") ? [REMOVE] : [])]);
+</script>
+
+<Menu label="Actions for {member.name}">
+  {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
+  {#snippet children(done)}
+    {#each actions as action (action.text)}
+      <button
+        type="button"
+        class={["btn btn-quiet w-full justify-start", action === REMOVE && "text-bad"]}
+        onclick={() => {
+          done();
+          confirming = action;
+        }}>{action.text}</button
+      >
+    {/each}
+  {/snippet}
+</Menu>
+{#if confirming}
+  {@const action = confirming}
+  <Confirm
+    title="{action.text} {member.name}"
+    action={action.text}
+    typed={member.name}
+    danger={action !== UNDRAIN && action !== PROMOTE}
+    onclose={() => (confirming = null)}
+    onconfirm={async () => {
+      await action.run(member);
+      toasts.ok(`${member.name} ${action.done}`);
+      ondone();
+    }}
+  >
+    <p>{action.does}</p>
+    {#if member.placed && [DRAIN, DRILL, REMOVE].includes(action)}<p class="text-warn font-medium">Server processes, health checks, conversations and sessions that move to other nodes: {count(member.placed)}.</p>{/if}
+    <p class="text-muted text-xs">This action is recorded in the audit log.</p>
+  </Confirm>
+{/if}

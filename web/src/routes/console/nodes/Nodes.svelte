@@ -1,0 +1,70 @@
+<script lang="ts">
+  import Plus from "@lucide/svelte/icons/plus";
+  import { get } from "$lib/api";
+  import { now } from "$lib/clock.svelte";
+  import { watchEvents, watchHistory } from "$lib/console/history.svelte";
+  import { ago, count, duration, micros } from "$lib/format";
+  import { polled } from "$lib/polled.svelte";
+  import { scrollable } from "$lib/scrollable";
+  import { session } from "$lib/session.svelte";
+  import type { ClusterStatus } from "$lib/types";
+  import Loaded from "../../../components/Loaded.svelte";
+  import StatusBadge from "../../../components/StatusBadge.svelte";
+  import EventList from "../EventList.svelte";
+  import Backups from "./Backups.svelte";
+  import InviteNode from "./InviteNode.svelte";
+  import NodeActions from "./NodeActions.svelte";
+  import NodeMap from "./NodeMap.svelte";
+
+  const status = polled(2_000, (signal) => get<ClusterStatus>("/cluster", undefined, { signal }));
+  const members = $derived(status.data?.members ?? []);
+  const history = watchHistory();
+  const failovers = watchEvents(() => ({ kind: "failover", subject: "", until: "", limit: 3 }));
+  let isInviting = $state(false);
+</script>
+
+<div><NodeMap calls={history.data?.servers} /></div>
+{#if failovers.data?.items.length}
+  <section class="panel" aria-label="Last failovers" aria-live="polite"><div class="panel-head"><h2>Last failovers</h2></div><EventList events={failovers.data.items} /></section>
+{/if}
+<Loaded resource={status}>
+  <section class="panel" aria-label="Members">
+    <div class="panel-head">
+      <h2>Members</h2>
+      {#if !status.data?.has_quorum}<span class="text-bad text-xs font-medium">majority unreachable</span>{/if}
+      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (isInviting = true)}><Plus class="size-4" aria-hidden="true" />Add a node</button>{/if}
+    </div>
+    <div class="scroll-x" {@attach scrollable("Nodes")}>
+      <table class="table">
+        <thead>
+          <tr>
+            <th scope="col">Node</th><th scope="col">Status</th><th scope="col">Role</th><th scope="col" class="num" title="Number of server processes, health checks, conversations and sessions that the cluster runs on the node">Placed actors</th><th scope="col">Connection</th><th scope="col" class="num">Round trip</th>
+            <th scope="col" class="num">Clock skew</th><th scope="col">Address</th><th scope="col">Version</th><th scope="col" class="num">Joined</th><th scope="col"><span class="sr-only">Actions</span></th>
+          </tr>
+        </thead>
+        <tbody>
+          {#each members as member (member.id)}
+            <tr>
+              <td>
+                <a class="link font-medium" href="#/console/nodes/{member.name}">{member.name}</a>
+                {#if member.is_self}<span class="text-muted block text-xs whitespace-nowrap">this node</span>{/if}
+              </td>
+              <td><StatusBadge status={member.state} bare /></td>
+              <td><span class="chip">{member.is_leader ? "leader" : member.role}</span></td>
+              <td class="num">{count(member.placed)}</td>
+              <td>{#if member.link}<StatusBadge status={member.link.state} bare detail={member.link.last_error} />{:else}<span class="text-faint">–</span>{/if}</td>
+              <td class="num whitespace-nowrap">{micros(member.link?.round_trip_us)}</td>
+              <td class="num whitespace-nowrap">{member.link?.clock_skew_ms == null ? "–" : duration(member.link.clock_skew_ms)}</td>
+              <td class="font-mono text-xs whitespace-nowrap">{member.edge_address || "–"}<span class="text-faint block">{member.cluster_address || "–"}</span></td>
+              <td class="text-muted whitespace-nowrap">{member.version}</td>
+              <td class="num text-muted whitespace-nowrap">{ago(member.joined_at, now())}</td>
+              <td>{#if members.length > 1}<NodeActions {member} ondone={status.read} />{/if}</td>
+            </tr>
+          {/each}
+        </tbody>
+      </table>
+    </div>
+  </section>
+</Loaded>
+<Backups />
+{#if isInviting}<InviteNode {members} onclose={() => (isInviting = false)} />{/if}
