@@ -160,7 +160,7 @@ Chat      {questions}
 Commands  {program} --data {data} status
           Instead of status, try: node list, server list, approval list, key login-link
 Failover  kill -9 {pid}
-          Watch the tab Cluster: the servers of node {name} move, and the node returns after {restart_s} s.
+          Watch the console: the servers of node {name} move, and the node returns after {restart_s} s.
 
 Press Ctrl-C to end the demo and delete its data.",
         nodes = NAMES.len(),
