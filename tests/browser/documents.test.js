@@ -32,6 +32,13 @@ after(async () => {
   await node?.stop();
 });
 
+/** Opens the library and adds files. The chat has a file input, too, and stays until the library has loaded. */
+async function addToLibrary(page, files) {
+  await page.getByRole("link", { name: "Documents" }).click();
+  await page.getByRole("heading", { name: "Documents", level: 1 }).waitFor();
+  await page.locator("input[type=file]").setInputFiles(files);
+}
+
 /** Drops or pastes a file. */
 function give(page, how, name, text) {
   return page.getByRole("textbox", { name: "Message" }).evaluate(
@@ -89,8 +96,7 @@ test("files are dropped and pasted too, and one that cannot be read holds the qu
 
 test("the library searches the texts of documents, and deletes documents", async () => {
   const page = await loggedIn(browser, node);
-  await page.getByRole("link", { name: "Documents" }).click();
-  await page.locator("input[type=file]").setInputFiles(file("recipe.md", "# Pancakes\n\nStir flour, milk and two eggs."));
+  await addToLibrary(page, file("recipe.md", "# Pancakes\n\nStir flour, milk and two eggs."));
   const row = page.getByRole("row", { name: /recipe\.md/ });
   await row.getByText("ready").waitFor();
   await screenshot(page, "documents-library");
@@ -112,8 +118,7 @@ test("a shared document shows its owner, and others cannot delete it", async () 
   await node.cli("document", "collection", "staff", "--share");
   const { key } = await node.cli("key", "add", "bob", "--role", "user");
   const page = await loggedIn(browser, node, {}, key);
-  await page.getByRole("link", { name: "Documents" }).click();
-  await page.locator("input[type=file]").setInputFiles(file("own.md", "Mine alone."));
+  await addToLibrary(page, file("own.md", "Mine alone."));
   const own = page.getByRole("row", { name: /own\.md/ });
   await own.getByText("Private", { exact: true }).waitFor();
   await own.getByRole("button", { name: "Delete" }).waitFor();
@@ -132,9 +137,8 @@ test("the page of a picture shows similar pictures", { skip: whyAbsent("vision")
   const seeing = await TroupeNode.startWithModels();
   try {
     const page = await loggedIn(browser, seeing);
-    await page.getByRole("link", { name: "Documents" }).click();
     const names = ["motorcycle_left.png", "motorcycle_right.png", "coffee.png"];
-    await page.locator("input[type=file]").setInputFiles(names.map((name) => join(PICTURES, name)));
+    await addToLibrary(page, names.map((name) => join(PICTURES, name)));
     for (const name of names) await page.getByRole("row", { name }).getByText("ready").waitFor({ timeout: SEEN_WITHIN_MS });
     await page.getByRole("link", { name: "motorcycle_left.png" }).click();
     await page.getByRole("img", { name: "motorcycle_left.png" }).waitFor();
