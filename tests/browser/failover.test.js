@@ -192,3 +192,22 @@ test("the webhook gets each event signed, and a failover once with its final num
     assert.equal(texts.filter((text) => text === once).length, 1, texts.join("\n"));
   }
 });
+
+test("a crash is reported also if the node is back at once, and a clean restart is no failover", async () => {
+  const node = await TroupeNode.start("--name", "solo");
+  try {
+    const texts = async () => (await node.get("/api/v1/events?subject=solo")).items.map(({ text }) => text).join("\n");
+    await assertEventually(async () => assert.match(await texts(), /solo joined/));
+    node.process.kill("SIGTERM");
+    await once(node.process, "exit");
+    await node.spawn();
+    await assertEventually(async () => assert.match(await texts(), /solo started again/));
+    assert.deepEqual(await failovers(node), []);
+    await node.addServer("crm", servers.troubled);
+    await node.kill();
+    await node.spawn();
+    await assertEventually(async () => assert.match(await texts(), /solo failed. It is back, and keeps its 1 server/));
+  } finally {
+    await node.stop();
+  }
+});

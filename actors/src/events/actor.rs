@@ -11,13 +11,14 @@ use troupe_protocol::cluster::{ClusterFormat, Generation, Member, MemberState, M
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::id::NodeId;
+use troupe_protocol::observe::ExitReason;
 use troupe_protocol::server::Audience;
 use troupe_protocol::text::shortened;
 use troupe_runtime::store::{RecordBatch, WriteError};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
 
 use super::sentences::{self, Announcement};
-use super::{EventsHandle, WRITTEN_AT_ONCE_MAX, failover};
+use super::{EventsHandle, NODE, WRITTEN_AT_ONCE_MAX, failover};
 use crate::audit::AuditHandle;
 use crate::health::HealthHandle;
 use crate::history::HistoryHandle;
@@ -184,6 +185,9 @@ impl Events {
         if !events.leads() {
             return Ok(());
         }
+        let Some(crashed) = events.crashed_unnoticed(&membership).await else {
+            return Ok(());
+        };
         let members = || membership.members.values();
         let states = |announced: &States| {
             let state = |member: &Member| {
@@ -196,18 +200,22 @@ impl Events {
         let describe = |name: &str, before: Option<&str>, after: Option<&str>| {
             let announcement = sentences::of_member(name, before, after);
             let event = event(ClusterEventKind::Node, name, announcement);
-            let failed =
-                members().find(|member| member.name.as_str() == name && member.state == MemberState::Down);
+            let is_down = |member: &Member| {
+                member.state == MemberState::Down && !membership.drain_when_back.contains(&member.id)
+            };
+            let failed = members().find(|member| {
+                member.name.as_str() == name && (is_down(member) || crashed.contains(&member.id))
+            });
             Some(
-                match failed.filter(|member| !membership.drain_when_back.contains(&member.id)) {
-                    Some(member) => {
-                        events.begin_failover(event, member, self.last_up.get(&member.id), &self.sources)
+                match failed.zip(before.and_then(|state| state.strip_prefix("up "))) {
+                    Some((member, run)) => {
+                        events.begin_failover(event, member, run, self.last_up.get(&member.id), &self.sources)
                     }
                     None => event,
                 },
             )
         };
-        events.announce("cluster/node/", states, describe).await?;
+        events.announce(NODE, states, describe).await?;
         let name = events.cluster.name_of(events.cluster.node_id());
         let elected = |_: &str, before: Option<&str>, _: Option<&str>| {
             before.map(|_| {
@@ -325,6 +333,7 @@ impl Actor for Events {
     const KIND: &'static str = "events";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        self.events.mark_running(true).await;
         let (events, sources) = (|| self.events.clone(), &self.sources);
         ctx.spawn("follow changes", events().follow_changes(sources.audit.clone()));
         ctx.spawn(
@@ -367,6 +376,12 @@ impl Actor for Events {
         }
         due.schedule(ctx);
         Ok(())
+    }
+
+    async fn stopped(&mut self, reason: &ExitReason) {
+        if reason.is_clean() {
+            self.events.mark_running(false).await;
+        }
     }
 
     fn snapshot(&self) -> serde_json::Value {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use rustix::process::{Signal, getpid, kill_process};
 use troupe_protocol::cluster::{ClusterFormat, Generation, Member, MemberState, Role};
 use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::{RecordBatch, WriteError};
 
@@ -47,7 +48,12 @@ impl EventsHandle {
         if let Some(reason) = self.obstacle(member) {
             return Err(DrillError::Refused(member.name.to_string(), reason));
         }
-        let order = format!("{}{}", run_of(member), jiff::Timestamp::now().as_second());
+        let order = format!(
+            "{} {} {}",
+            member.id,
+            member.generation,
+            jiff::Timestamp::now().as_second()
+        );
         let mut batch = RecordBatch::default();
         self.states
             .guard_into(&mut batch, ORDER, earlier.map(|earlier| earlier.version));
@@ -98,12 +104,16 @@ impl EventsHandle {
     }
 
     /// Whether this run of the member was just ordered to end.
-    pub(super) fn is_drilled(&self, member: &Member) -> bool {
+    fn is_drilled(&self, member: &Member) -> bool {
+        self.is_run_drilled(member.id, &member.generation.to_string())
+    }
+
+    pub(super) fn is_run_drilled(&self, node: NodeId, generation: &str) -> bool {
         let ordered_s = || {
             self.states
                 .get(ORDER)
                 .ok()??
-                .strip_prefix(&run_of(member))?
+                .strip_prefix(&format!("{node} {generation} "))?
                 .parse::<i64>()
                 .ok()
         };
@@ -133,8 +143,4 @@ impl EventsHandle {
         let _ = kill_process(getpid(), Signal::KILL); // has no effect on the first process of a container
         std::process::exit(KILLED_STATUS);
     }
-}
-
-fn run_of(member: &Member) -> String {
-    format!("{} {} ", member.id, member.generation)
 }

@@ -49,11 +49,12 @@ pub(super) fn serve(cluster: &ClusterHandle, upstreams: WeakUpstreams) {
 }
 
 impl EventsHandle {
-    /// Turns the event of a failed member into a report. `before` is a membership in which the member was up.
+    /// Turns the event of a member that failed in this `generation` into a report. `before` is a membership in which the member was up.
     pub(super) fn begin_failover(
         &self,
         mut event: ClusterEvent,
         member: &Member,
+        generation: &str,
         before: Option<&Arc<Membership>>,
         sources: &EventSources,
     ) -> ClusterEvent {
@@ -68,7 +69,7 @@ impl EventsHandle {
             .filter(|entry| sources.upstreams.node_of(&entry.name, &before) == Some(member.id));
         let mut failover = Failover {
             node: member.id,
-            is_drill: self.is_drilled(member),
+            is_drill: self.is_run_drilled(member.id, generation),
             servers: ran
                 .take(SERVERS_MAX)
                 .map(|entry| entry.name.to_string())
@@ -80,7 +81,10 @@ impl EventsHandle {
             calls_lost: 0,
             is_complete: false,
         };
-        let down_for = self.cluster.links().and_then(|links| links.down_for(member.id));
+        let down_for = self
+            .cluster
+            .links()
+            .and_then(|links| links.since_last_loss(member.id));
         // Without a majority, a node may have been gone for long; its failover begins only now.
         let down_for = down_for
             .filter(|time| *time < OPEN_FOR_MAX / 4)

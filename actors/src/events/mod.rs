@@ -11,6 +11,7 @@
 //! State: replicated (trees `events` and `event_states`), once all nodes have format 3.
 
 mod actor;
+mod crash;
 mod drill;
 mod failover;
 mod sentences;
@@ -37,6 +38,8 @@ const WRITTEN_AT_ONCE_MAX: usize = 200;
 /// With the ID of an event, in `event_states`: a failover whose figures are not final, and an event that the webhook has not taken.
 const OPEN: &str = "open/";
 const UNSENT: &str = "unsent/";
+/// With the name of a member: its announced state.
+const NODE: &str = "cluster/node/";
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> (ReplicatedTree<ClusterEvent>, ReplicatedTree<String>) {
@@ -58,14 +61,16 @@ pub struct EventsHandle {
 impl EventsHandle {
     pub fn new(store: &Store, cluster: ClusterHandle, webhook: Option<Webhook>) -> Self {
         let (events, states) = open_trees(store);
-        Self {
+        let handle = Self {
             store: store.clone(),
             cluster,
             events,
             states,
             webhook,
             webhook_failure: Arc::default(),
-        }
+        };
+        handle.serve_crash();
+        handle
     }
 
     /// A page of events, newest first. Blocks.

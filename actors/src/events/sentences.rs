@@ -10,7 +10,7 @@ use troupe_protocol::time::Timestamp;
 pub type Announcement = (Severity, String);
 
 /// The audited actions that can explain a change in the calls. Operators read these, so `{}` stands only for subjects that they know.
-const CHANGES: [(&str, &str); 25] = [
+const CHANGES: [(&str, &str); 27] = [
     ("server.register", "added the server {}"),
     ("server.import", "imported servers"),
     ("server.change", "changed the server {}"),
@@ -34,6 +34,8 @@ const CHANGES: [(&str, &str); 25] = [
     ("node.undrain", "ended the drain of the node {}"),
     ("actor.restart", "restarted the actor {}"),
     ("actor.suspend", "suspended the actor {}"),
+    ("actor.resume", "resumed the actor {}"),
+    ("tool.expect", "set the expected duration of {}"),
     ("actor.drain", "drained the actor {}"),
     ("actor.kill", "killed the actor {}"),
 ];
@@ -135,6 +137,7 @@ pub fn of_failover(name: &str, failover: &Failover) -> Announcement {
     let servers = counted(failover.servers.len(), "server");
     let mut moved = match (failover.servers.len(), failover.moved_ms) {
         (0, _) => "No server had to move".to_owned(),
+        _ if targets == name => format!("It is back, and keeps its {servers}"),
         (_, Some(ms)) => format!("{servers} moved to {targets} in {:.1} s", f64::from(ms) / 1e3),
         (1, None) => format!("{servers} is moving to {targets}"),
         (_, None) => format!("{servers} are moving to {targets}"),

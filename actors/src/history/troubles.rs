@@ -139,8 +139,11 @@ impl ServerCalls {
             format!(", {} from {client}", if calls == failed { "all" } else { "most" })
         });
         let error = self.most_frequent(|series| shown_error(series.outcome, &series.error, shows_messages));
-        let [from, error] =
-            [from, error.map(|(error, _)| format!(": “{error}”"))].map(Option::unwrap_or_default);
+        let error = error.map(|(error, calls)| match calls == failed {
+            true => format!(": “{error}”"),
+            false => format!(", {calls} with “{error}”"),
+        });
+        let [from, error] = [from, error].map(Option::unwrap_or_default);
         let text = format!(
             "{server}: {percent} % of calls failed in the last {RECENT_MINUTES} minutes ({failed} of {calls}){from}{error}"
         );

@@ -97,6 +97,6 @@ pub async fn drill(
         }
     }
     Err(CliError::Failed(format!(
-        "the cluster reported no failover: {node} may have restarted before its work moved; see `troupe event list`"
+        "the cluster has not reported the failover of {node} yet; see `troupe event list`"
     )))
 }

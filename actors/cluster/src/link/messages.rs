@@ -161,9 +161,11 @@ impl LinksHandle {
 
     /// How long the link to a peer has been down; `None` if it is up.
     pub fn down_for(&self, node: NodeId) -> Option<Duration> {
-        if self.is_up(node) {
-            return None;
-        }
+        self.since_last_loss(node).filter(|_| !self.is_up(node))
+    }
+
+    /// The time since the link to a peer last went down, also if it is up again.
+    pub fn since_last_loss(&self, node: NodeId) -> Option<Duration> {
         let board = self.shared.board.lock();
         board.get(&node).map(|standing| standing.down_since.elapsed())
     }

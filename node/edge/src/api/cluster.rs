@@ -294,7 +294,7 @@ pub fn warnings_of(status: &ClusterStatus) -> Vec<Warning> {
             ClusterWarning::MemberDown { node } => warn(
                 "member_down",
                 Severity::Warning,
-                format!("node {} is unreachable; check the node and its network connection", name_of(*node)),
+                format!("node {} is unreachable; start the node, or check its network connection", name_of(*node)),
             ),
         })
         .collect();

@@ -1,8 +1,10 @@
 //! What the call record keeps of a server's error message. Operators read it, so it must not tell what a person has sent.
 
 use std::collections::HashMap;
+use std::sync::LazyLock;
 use std::time::Duration;
 
+use regex::{Captures, Regex};
 use serde_json::Value;
 use serde_json::value::RawValue;
 use troupe_protocol::guard::SensitiveData::{Card, Email, Iban, Secret};
@@ -18,8 +20,8 @@ use crate::upstream::sources;
 const KEPT_CHARS_MAX: usize = 200;
 /// Far more than is kept, so that the cut divides no secret.
 const SEARCHED_CHARS_MAX: usize = 4_000;
-/// Shorter words of arguments tell nothing, and occur in most messages.
-const WORD_BYTES_MIN: usize = 3;
+/// Single letters tell nothing, and occur in most messages.
+const WORD_BYTES_MIN: usize = 2;
 const ARGUMENT: &str = "[argument]";
 const SECRETS_WITHIN: Duration = Duration::from_secs(1);
 
@@ -71,6 +73,7 @@ fn masked(message: String, params: Option<&RawValue>) -> String {
         wanted: &[Secret, Email, Card, Iban],
         ..Masker::of_secrets(Purpose::Record)
     };
+    let message = unescaped(&message);
     let message = masker.text(&message).unwrap_or(message);
     let message = message.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut is_quoted: HashMap<String, bool> = words(&message)
@@ -78,14 +81,23 @@ fn masked(message: String, params: Option<&RawValue>) -> String {
         .collect();
     let sent = params.map(|params| edit::find(params, ["arguments", "uri"]));
     let read = |raw: &RawValue| serde_json::from_str(raw.get()).unwrap_or_else(|_| Value::from(raw.get()));
-    let mut values: Vec<Value> = sent.into_iter().flatten().flatten().map(read).collect();
+    let sent = sent.into_iter().flatten().flatten().map(read);
+    // The names of arguments are the tool's; deeper names may be data.
+    let mut values: Vec<Value> = sent
+        .map(|sent| match sent {
+            Value::Object(arguments) => arguments.into_values().collect(),
+            uri => uri,
+        })
+        .collect();
     while let Some(value) = values.pop() {
         match value {
             Value::Array(items) => values.extend(items),
-            Value::Object(members) => values.extend(members.into_values()),
+            Value::Object(members) => {
+                values.extend(members.into_iter().flat_map(|(name, value)| [name.into(), value]))
+            }
             Value::Number(number) => values.push(number.to_string().into()),
             Value::String(text) => {
-                for (_, word) in words(&text.to_lowercase()) {
+                for (_, word) in words(&format!("{text} {}", unescaped(&text)).to_lowercase()) {
                     is_quoted
                         .get_mut(word)
                         .into_iter()
@@ -104,6 +116,20 @@ fn masked(message: String, params: Option<&RawValue>) -> String {
         end = at + word.len();
     }
     shortened(&(kept + &message[end..]), KEPT_CHARS_MAX)
+}
+
+/// The text without the escapes of JSON, URLs and HTML, in which servers quote arguments. A word with the code of a character becomes `?`.
+fn unescaped(text: &str) -> String {
+    static ESCAPES: LazyLock<Result<Regex, regex::Error>> = LazyLock::new(|| {
+        Regex::new(
+            r"(\\+[nrt])|[[:alnum:]]*(?:(?:\\+[uUx]\{?[[:xdigit:]]{2,}\}?|%[[:xdigit:]]{2}|&#[[:alnum:]]+;)[[:alnum:]]*)+",
+        )
+    });
+    let plain = |found: &Captures<'_>| if found.get(1).is_some() { " " } else { "?" };
+    ESCAPES
+        .as_ref()
+        .map(|escapes| escapes.replace_all(text, plain).into_owned())
+        .unwrap_or_default()
 }
 
 /// The words of a text with their positions. In scripts without spaces, whose characters have three bytes, each character is a word.
@@ -131,8 +157,7 @@ mod tests {
 
     #[test]
     fn a_message_keeps_its_cause_and_loses_the_data_of_the_call() {
-        let arguments =
-            json!({ "path": "cases/Divorce of Müller.txt", "rows": [{ "salary": 91500 }], "name": "山田" });
+        let arguments = json!({ "path": "cases/Divorce of Müller.txt", "rows": [{ "salary": 91500 }], "name": "山田", "note": "Li\nWu" });
         let params =
             serde_json::value::to_raw_value(&json!({ "name": "read", "arguments": arguments })).unwrap();
         let kept = |message: &str| masked(message.to_owned(), Some(&params));
@@ -145,7 +170,9 @@ mod tests {
                 "cannot read /srv/cases/divorce of MÜLLER.txt!",
                 "cannot read /srv/[argument]!",
             ),
-            ("salary 91500 is too high", "salary [argument] is too high"),
+            ("rows: salary 91500 is too high", "rows: [argument] is too high"),
+            (r"bad note Li\nWu", "bad note [argument]"),
+            (r"no M\u00fcller at /M%C3%BCller", "no ? at /?"),
             ("山田は不明", "[argument]は不明"),
         ] {
             assert_eq!(kept(message), expected);
