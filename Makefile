@@ -97,7 +97,8 @@ web: ## build the UI into web/dist (committed, embedded in the binary)
 web-check: ## type-check and unit-test the UI
 	cd web && npm ci --no-progress --loglevel=error && npm run check && npm test
 
-bench: ## what a proxied call costs beside nginx, memory, start, restarts, first token; three minutes on a quiet machine
+bench: ## what a proxied call costs beside nginx and HAProxy, memory, start, restarts, first token; three minutes on a quiet machine
+	tests/setup nginx haproxy
 	$(CARGO) run --profile dist -- bench gateway
 
 bench-requests: build ## what searches and questions cost beside a plain request; needs setup once

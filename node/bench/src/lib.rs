@@ -4,11 +4,11 @@
 //! `node` links this crate and prints its reports; this crate does not depend on `node`.
 //!
 //! # Layout
-//! - [`gateway`]: a proxied call compared with a direct call and a call through nginx; memory, start, server restarts
+//! - [`gateway`]: a proxied call compared with a direct call and calls through plain proxies; memory, start, server restarts
 //! - [`cluster`]: links, writes, failover, proxied calls and idle load of clusters
 //! - [`company`]: thousands of people with their servers and chats, in a cluster that grows
 //! - [`fixture`]: the MCP server that is called; `target`: how a caller reaches it; `load`: concurrent callers
-//! - `node`: nodes of the benchmarks; `nginx`: the reverse proxy for comparison
+//! - `node`: nodes of the benchmarks; `proxy`: the reverse proxies for comparison
 //! - [`report`]: figures, their limits, and text
 
 #![forbid(unsafe_code)]
@@ -18,8 +18,8 @@ pub mod company;
 pub mod fixture;
 pub mod gateway;
 mod load;
-mod nginx;
 mod node;
+mod proxy;
 pub mod report;
 mod target;
 

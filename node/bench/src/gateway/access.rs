@@ -115,11 +115,7 @@ async fn start(checks: Checks, folder: &Path, fixture: &HttpFixture) -> Result<C
     node.register(&json!({ "name": SERVER, "url": fixture.url }))
         .await?;
     if checks == Checks::RecordsRuleAndLimit {
-        let rule = json!({ "effect": "allow", "callers": ["everyone"], "servers": [SERVER] });
-        node.send(Method::POST, "/api/v1/access/rules", Some(&rule))
-            .await?;
-        let limit = json!({ "calls": 1_000_000_000, "per": "minute", "server": SERVER });
-        node.send(Method::PUT, "/api/v1/limits/all", Some(&limit)).await?;
+        add_rule_and_limit(&node, SERVER).await?;
     }
     let url = format!("{}/mcp/servers/{SERVER}", node.url);
     let target = Target::http(HttpTarget::new(&url, Some(&node.key), Era::Modern)?);
@@ -134,6 +130,17 @@ async fn start(checks: Checks, folder: &Path, fixture: &HttpFixture) -> Result<C
         target,
         processes,
     })
+}
+
+/// Adds an access rule and a limit that all calls to a server pass.
+pub async fn add_rule_and_limit(node: &BenchNode, server: &str) -> Result<(), BenchError> {
+    let rule = json!({ "effect": "allow", "callers": ["everyone"], "servers": [server] });
+    node.send(Method::POST, "/api/v1/access/rules", Some(&rule))
+        .await?;
+    let limit = json!({ "calls": 1_000_000_000, "per": "minute", "server": server });
+    node.send(Method::PUT, &format!("/api/v1/limits/{server}"), Some(&limit))
+        .await
+        .map(drop)
 }
 
 /// CPU time of a call in the node with these checks; NaN if not measured.

@@ -1,19 +1,20 @@
-//! Calls: directly, through nginx and through a node, in turn.
+//! Calls: directly, through plain proxies and through a node, in turn. The node checks a key, a rule and a limit, and records each call.
 
 use std::{path::Path, time::Duration};
 
+use reqwest::Method;
 use serde::Serialize;
 use serde_json::json;
 use troupe_protocol::mcp::Era;
 
-use super::{GatewayArgs, call_statistics::CallStatistics};
+use super::{GatewayArgs, access::add_rule_and_limit, call_statistics::CallStatistics};
 use crate::{
     BenchError, Progress,
     fixture::{HttpFixture, Transport, fixture_arguments},
     load::{self, LoadResult, MeasuredProcesses},
-    nginx::{Nginx, UpstreamConnections},
     node::{BenchNode, NodeSetup},
     program,
+    proxy::{Proxy, ProxyKind},
     report::{Limit, Section, Table},
     target::{HttpTarget, StdioTarget, Target},
 };
@@ -26,11 +27,10 @@ const LARGE_BYTES: [usize; 2] = [10_000, 1_000_000];
 const CALLERS_OF_LARGE: usize = 16;
 
 /// The case with limits: many callers, small results, a server over HTTP.
-const CALLERS_WITH_LIMITS: usize = 64;
-/// CPU time of a call in a node, relative to nginx as a plain reverse proxy.
-const CPU_BY_NGINX_MAX: f64 = 1.5;
-/// Rate of calls through a node, relative to direct calls on the same machine.
-const OF_DIRECT_MIN_PERCENT: f64 = 35.0;
+const CALLERS_WITH_LIMITS: usize = 32;
+/// CPU time of a call in a node and rate of calls, relative to the cheaper proxy that keeps its connections.
+const CPU_BY_PROXY_MAX: f64 = 2.0;
+const RATE_OF_PROXY_MIN_PERCENT: f64 = 60.0;
 
 /// What is between client and server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -43,6 +43,7 @@ pub enum Gateway {
     /// nginx with reused connections to the server.
     #[serde(rename = "nginx_kept")]
     NginxKeepAlive,
+    Haproxy,
     Troupe,
 }
 
@@ -52,6 +53,7 @@ impl Gateway {
             Self::None => "nothing",
             Self::Nginx => "nginx",
             Self::NginxKeepAlive => "nginx, kept",
+            Self::Haproxy => "haproxy, kept",
             Self::Troupe => "troupe",
         }
     }
@@ -75,6 +77,7 @@ pub struct CallRow {
 pub struct CallReport {
     /// Whether nginx is installed.
     has_nginx: bool,
+    has_haproxy: bool,
     rows: Vec<CallRow>,
 }
 
@@ -88,7 +91,7 @@ struct Route {
 /// A server, the routes to it, and the processes that the routes need.
 struct MeasuredServer {
     routes: Vec<Route>,
-    nginx: Vec<Nginx>,
+    proxies: Vec<Proxy>,
     _fixture: Option<HttpFixture>,
 }
 
@@ -111,6 +114,7 @@ async fn with_node(
 ) -> Result<CallReport, BenchError> {
     let mut report = CallReport {
         has_nginx: true,
+        has_haproxy: true,
         rows: Vec::new(),
     };
     for (transport, era) in [
@@ -125,10 +129,14 @@ async fn with_node(
         }
         progress(&format!("calls: {name}"));
         let server = start_server(&name, transport, era, folder, node).await?;
-        report.has_nginx &= transport == Transport::Stdio || !server.nginx.is_empty();
+        let has = |gateway| {
+            transport == Transport::Stdio || server.routes.iter().any(|route| route.gateway == gateway)
+        };
+        report.has_nginx &= has(Gateway::Nginx);
+        report.has_haproxy &= has(Gateway::Haproxy);
         let rows = measure_server(args, transport, era, &server.routes).await;
-        for nginx in server.nginx {
-            nginx.stop().await;
+        for proxy in server.proxies {
+            proxy.stop().await;
         }
         report.rows.extend(rows?);
     }
@@ -143,7 +151,7 @@ async fn start_server(
     node: &BenchNode,
 ) -> Result<MeasuredServer, BenchError> {
     let mut routes = Vec::new();
-    let (mut nginxes, mut http_fixture) = (Vec::new(), None);
+    let (mut proxies, mut http_fixture) = (Vec::new(), None);
     match transport {
         Transport::Http => {
             let fixture = HttpFixture::start(era).await?;
@@ -151,14 +159,15 @@ async fn start_server(
                 .await?;
             let direct = Target::http(HttpTarget::new(&fixture.url, None, era)?);
             routes.push(Route::new(Gateway::None, direct, Vec::new()).await?);
-            for (gateway, connections) in [
-                (Gateway::Nginx, UpstreamConnections::PerRequest),
-                (Gateway::NginxKeepAlive, UpstreamConnections::KeepAlive),
+            for (gateway, kind) in [
+                (Gateway::Nginx, ProxyKind::Nginx),
+                (Gateway::NginxKeepAlive, ProxyKind::NginxKeepAlive),
+                (Gateway::Haproxy, ProxyKind::Haproxy),
             ] {
-                if let Some(nginx) = Nginx::start(folder, &fixture.url, connections).await? {
-                    let target = Target::http(HttpTarget::new(&nginx.url, None, era)?);
-                    routes.push(Route::new(gateway, target, nginx.pids.clone()).await?);
-                    nginxes.push(nginx);
+                if let Some(proxy) = Proxy::start(folder, &fixture.url, kind).await? {
+                    let target = Target::http(HttpTarget::new(&proxy.url, None, era)?);
+                    routes.push(Route::new(gateway, target, proxy.pids.clone()).await?);
+                    proxies.push(proxy);
                 }
             }
             http_fixture = Some(fixture);
@@ -171,12 +180,20 @@ async fn start_server(
             routes.push(Route::new(Gateway::None, direct, Vec::new()).await?);
         }
     }
+    add_rule_and_limit(node, name).await?;
+    let key = node
+        .send(
+            Method::POST,
+            "/api/v1/keys",
+            Some(&json!({ "name": name, "role": "user" })),
+        )
+        .await?;
     let url = format!("{}/mcp/servers/{name}", node.url);
-    let proxied = Target::http(HttpTarget::new(&url, Some(&node.key), era)?);
+    let proxied = Target::http(HttpTarget::new(&url, key["key"].as_str(), era)?);
     routes.push(Route::new(Gateway::Troupe, proxied, vec![node.pid]).await?);
     Ok(MeasuredServer {
         routes,
-        nginx: nginxes,
+        proxies,
         _fixture: http_fixture,
     })
 }
@@ -233,7 +250,7 @@ async fn measure_server(
 }
 
 impl CallReport {
-    /// CPU time relative to nginx, and rate relative to direct calls.
+    /// CPU time and rate, relative to the cheaper proxy.
     pub fn limits(&self) -> Vec<Limit> {
         [Era::Modern, Era::Legacy]
             .into_iter()
@@ -252,24 +269,32 @@ impl CallReport {
         let Some(troupe) = statistics(Gateway::Troupe) else {
             return Vec::new();
         };
-        let case = format!("{era}, {SMALL_BYTES} B, {CALLERS_WITH_LIMITS} callers");
-        let by_nginx =
-            statistics(Gateway::Nginx).map_or(f64::NAN, |nginx| troupe.cpu_gateway_us / nginx.cpu_gateway_us);
-        let of_direct = statistics(Gateway::None)
-            .map_or(f64::NAN, |direct| troupe.calls_per_s * 100.0 / direct.calls_per_s);
+        let answers = if era == Era::Modern {
+            "JSON"
+        } else {
+            "event streams"
+        };
+        let case = format!(
+            "relative to the cheaper proxy ({answers}, {SMALL_BYTES} B, {CALLERS_WITH_LIMITS} callers)"
+        );
+        let proxies = [Gateway::NginxKeepAlive, Gateway::Haproxy]
+            .into_iter()
+            .filter_map(statistics);
+        let cheaper = proxies.min_by(|one, other| one.cpu_gateway_us.total_cmp(&other.cpu_gateway_us));
+        let (cpu_us, per_s) = cheaper.map_or((f64::NAN, f64::NAN), |proxy| {
+            (proxy.cpu_gateway_us, proxy.calls_per_s)
+        });
         vec![
             Limit::at_most(
-                format!("CPU time of a proxied call in the node, relative to nginx ({case})"),
-                by_nginx,
-                CPU_BY_NGINX_MAX,
+                format!("CPU time of a call in the node, {case}"),
+                troupe.cpu_gateway_us / cpu_us,
+                CPU_BY_PROXY_MAX,
                 "x",
             ),
             Limit::at_least(
-                format!(
-                    "rate of calls through the node, relative to direct calls on the same cores ({case})"
-                ),
-                of_direct,
-                OF_DIRECT_MIN_PERCENT,
+                format!("rate of calls through the node, {case}"),
+                troupe.calls_per_s * 100.0 / per_s,
+                RATE_OF_PROXY_MIN_PERCENT,
                 "%",
             ),
         ]
@@ -321,11 +346,13 @@ impl CallReport {
             "calls; the last three columns are CPU time per call\n".into(),
             Table { headings, rows }.into(),
         ];
-        if !self.has_nginx {
-            text.push(
-                "nginx was not found, so calls through nginx were not measured; to install nginx, run tests/setup nginx\n"
-                    .into(),
-            );
+        for (is_found, name) in [(self.has_nginx, "nginx"), (self.has_haproxy, "haproxy")] {
+            if !is_found {
+                text.push(
+                    format!("{name} was not found and not measured; to install it, run tests/setup {name}\n")
+                        .into(),
+                );
+            }
         }
         text
     }

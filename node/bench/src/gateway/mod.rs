@@ -1,6 +1,6 @@
 //! `troupe bench gateway`: the cost of Troupe between a client and a server.
 //!
-//! The same call is made directly, through nginx as a plain reverse proxy, and through a node, in turn within one run, so that
+//! The same call is made directly, through nginx and HAProxy, and through a node, in turn within one run, so that
 //! other load on the machine affects all routes alike. Callers, gateway and server are separate processes with separate CPU
 //! times. Limits apply to ratios, which depend less on the machine.
 //!
@@ -35,7 +35,7 @@ pub struct GatewayArgs {
     /// Parts of the benchmark to run, comma-separated [default: all, which takes about three minutes].
     #[arg(long, value_delimiter = ',', value_name = "PART")]
     only: Vec<Part>,
-    /// Measuring time in seconds, for each case and each route to the server (direct, through the node, through nginx).
+    /// Measuring time in seconds, for each case and each route to the server (direct, through the node, through a proxy).
     #[arg(long, default_value_t = 2.0, value_name = "SECONDS")]
     seconds: f64,
     /// Number of rounds into which the measuring time is divided. Each round measures every route once.
@@ -46,7 +46,7 @@ pub struct GatewayArgs {
     #[arg(long, default_value = "", value_name = "TEXT")]
     cases: String,
     /// Numbers of concurrent callers to measure, comma-separated.
-    #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 64], value_name = "NUMBER")]
+    #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 32], value_name = "NUMBER")]
     callers: Vec<usize>,
     /// For the part memory: numbers of open sessions to measure, comma-separated.
     #[arg(long, value_delimiter = ',', default_values_t = [64, 10_000], value_name = "NUMBER")]

@@ -1,4 +1,4 @@
-//! nginx as a plain reverse proxy, for comparison with Troupe.
+//! nginx and HAProxy as plain reverse proxies, for comparison with Troupe.
 
 use std::{net::SocketAddr, path::Path, process::Stdio, time::Duration};
 
@@ -16,53 +16,54 @@ use crate::{BenchError, failed};
 /// One for each core of the machine on which the limits were set.
 const WORKERS: usize = 2;
 const READY_TIMEOUT: Duration = Duration::from_secs(5);
-/// Debian's path, which is not in the search path of every user.
-const DEBIAN_PATH: &str = "/usr/sbin/nginx";
+/// Where Debian has both; not in the search path of every user.
+const DEBIAN_FOLDER: &str = "/usr/sbin";
 
-/// Connections from nginx to the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum UpstreamConnections {
-    /// One for each request, the default of `proxy_pass`.
-    PerRequest,
-    KeepAlive,
+pub enum ProxyKind {
+    /// With a connection to the server for each request, the default of `proxy_pass`. The others keep their connections.
+    Nginx,
+    NginxKeepAlive,
+    Haproxy,
 }
 
-/// A running nginx. It is killed when dropped.
-pub struct Nginx {
+/// A running proxy. It is killed when dropped.
+pub struct Proxy {
     pub url: String,
     pub pids: Vec<u32>,
     process: Child,
 }
 
-impl Nginx {
-    /// Starts nginx in front of a server (`http://HOST:PORT/PATH`). Returns `None` if nginx is not installed.
-    pub async fn start(
-        folder: &Path,
-        upstream: &str,
-        connections: UpstreamConnections,
-    ) -> Result<Option<Self>, BenchError> {
+impl Proxy {
+    /// Starts a proxy in front of a server (`http://HOST:PORT/PATH`). Returns `None` if it is not installed.
+    pub async fn start(folder: &Path, upstream: &str, kind: ProxyKind) -> Result<Option<Self>, BenchError> {
         let authority = upstream
             .strip_prefix("http://")
             .and_then(|rest| rest.split_once('/'));
         let (authority, path) =
-            authority.ok_or_else(|| failed("nginx")(format!("{upstream} has no path")))?;
+            authority.ok_or_else(|| failed("proxy")(format!("{upstream} has no path")))?;
         let address = free_address()?;
-        let prefix = folder.join(format!("nginx-{}", address.port()));
-        std::fs::create_dir_all(&prefix).map_err(failed("nginx"))?;
-        let configuration = prefix.join("nginx.conf");
-        std::fs::write(
-            &configuration,
-            configuration_file(address, authority, connections, &prefix),
-        )
-        .map_err(failed("nginx"))?;
+        let prefix = folder.join(format!("proxy-{}", address.port()));
+        std::fs::create_dir_all(&prefix).map_err(failed("proxy"))?;
+        let (name, options, text) = match kind {
+            ProxyKind::Haproxy => (
+                "haproxy",
+                &["-db", "-f"][..],
+                haproxy_configuration(address, authority),
+            ),
+            _ => (
+                "nginx",
+                &["-e", "stderr", "-c"][..],
+                nginx_configuration(address, authority, kind, &prefix),
+            ),
+        };
+        let configuration = prefix.join("proxy.conf");
+        std::fs::write(&configuration, text).map_err(failed(name))?;
         let mut started = Err(std::io::ErrorKind::NotFound.into());
-        for program in ["nginx", DEBIAN_PATH] {
+        for program in [name, &format!("{DEBIAN_FOLDER}/{name}")] {
             started = Command::new(program)
-                .arg("-p")
-                .arg(&prefix)
-                .arg("-c")
+                .args(options)
                 .arg(&configuration)
-                .args(["-e", "stderr"])
                 .stdin(Stdio::null())
                 .stdout(Stdio::null())
                 .kill_on_drop(true)
@@ -74,14 +75,14 @@ impl Nginx {
         let Ok(process) = started else {
             return Ok(None);
         };
-        let pid = process.id().ok_or_else(|| failed("nginx")("it ended at once"))?;
+        let pid = process.id().ok_or_else(|| failed("proxy")("it ended at once"))?;
         wait_for(address).await?;
         let pids = [vec![pid], descendants(pid)].concat();
         let url = format!("http://{address}/{path}");
         Ok(Some(Self { url, pids, process }))
     }
 
-    /// Stops nginx with its workers, which would survive a killed master.
+    /// Stops the proxy with its workers, which would survive a killed master.
     pub async fn stop(mut self) {
         let _ = stop(&mut self.process, READY_TIMEOUT).await;
     }
@@ -95,20 +96,31 @@ async fn wait_for(address: SocketAddr) -> Result<(), BenchError> {
     };
     tokio::time::timeout(READY_TIMEOUT, listening)
         .await
-        .map_err(|_| failed("nginx")("it does not listen; its messages are above"))
+        .map_err(|_| failed("proxy")("it does not listen; its messages are above"))
+}
+
+fn haproxy_configuration(address: SocketAddr, upstream: &str) -> String {
+    format!(
+        "global
+    nbthread {WORKERS}
+listen proxy
+    mode http
+    bind {address}
+    http-reuse always
+    timeout connect 5s
+    timeout client 1m
+    timeout server 1m
+    server server {upstream}
+"
+    )
 }
 
 /// A proxy only: no log, client connections reused, answers buffered in memory.
-fn configuration_file(
-    address: SocketAddr,
-    upstream: &str,
-    connections: UpstreamConnections,
-    prefix: &Path,
-) -> String {
+fn nginx_configuration(address: SocketAddr, upstream: &str, kind: ProxyKind, prefix: &Path) -> String {
     let prefix = prefix.display();
-    let (kept, proxied) = match connections {
-        UpstreamConnections::PerRequest => ("", ""),
-        UpstreamConnections::KeepAlive => (
+    let (kept, proxied) = match kind {
+        ProxyKind::Nginx => ("", ""),
+        _ => (
             "keepalive 128; keepalive_requests 1000000000;",
             "proxy_http_version 1.1; proxy_set_header Connection \"\";",
         ),
