@@ -330,6 +330,8 @@ pub struct UpstreamConfig {
     pub connections_per_server_max: BoundedOrZero<1, 65_536>,
     /// Minimum time for which a process stays on the node that took it over, after its former node has returned.
     pub move_back_after_ms: Bounded<0, { 24 * HOUR_MS }>,
+    /// Time without any response after which a process is replaced; 0 for never.
+    pub hang_timeout_ms: Bounded<0, { 24 * HOUR_MS }>,
     /// Idle timeout of these connections, and of those for clients with special capabilities.
     pub connection_idle_ms_max: Bounded<100, { 24 * HOUR_MS }>,
     /// Limit for the address space of a server process; 0: the limit of the node.
@@ -353,6 +355,7 @@ impl Default for UpstreamConfig {
             list_age_ms_max: const { Bounded::new(5 * MINUTE_MS) },
             connections_per_server_max: BoundedOrZero::default(),
             move_back_after_ms: const { Bounded::new(5 * MINUTE_MS) },
+            hang_timeout_ms: const { Bounded::new(30_000) },
             connection_idle_ms_max: const { Bounded::new(10 * MINUTE_MS) },
             process_address_space_bytes_max: const { Bounded::new(0) },
             process_open_files_max: const { Bounded::new(0) },

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio_util::io::ReaderStream;
+use troupe_protocol::jsonrpc::edit::with_valid_escapes;
 use troupe_protocol::{
     api::UNCONFIRMED_NODES_HEADER,
     error::{Code, Problem},
@@ -456,7 +457,7 @@ async fn new_private_file(path: &Path) -> io::Result<tokio::fs::File> {
 }
 
 fn read_json(bytes: &[u8]) -> Result<Value, CliError> {
-    serde_json::from_slice(bytes).map_err(|error| {
+    serde_json::from_str(&with_valid_escapes(&String::from_utf8_lossy(bytes))).map_err(|error| {
         CliError::Failed(format!(
             "the node returned invalid JSON ({error}); check the address of the node"
         ))

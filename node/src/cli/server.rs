@@ -4,6 +4,7 @@
 
 mod grpc;
 mod import;
+mod local_files;
 pub(super) mod log;
 mod login;
 mod openapi_document;
@@ -121,6 +122,13 @@ pub struct AddArgs {
     /// value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
     #[arg(long = "secret", value_name = "SCHEME=VALUE", value_parser = key_value, requires = "openapi")]
     secrets: Vec<(String, String)>,
+    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
+    /// can be repeated [default: all].
+    #[arg(long, value_name = "TAG|ID|PATH", requires = "openapi")]
+    operations: Vec<String>,
+    /// File with certificates in PEM format to trust for this server: that of its authority, or its own.
+    #[arg(long, value_name = "FILE", conflicts_with = "command")]
+    ca_file: Option<String>,
     #[command(flatten)]
     grpc: grpc::GrpcArgs,
     /// HTTP header or gRPC metadata for requests to the server, such as X-Team=sales; can be repeated. Troupe stores
@@ -131,7 +139,8 @@ pub struct AddArgs {
     /// To insert a secret, write ${secret:NAME}; see `troupe secret`.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
     env: Vec<(String, String)>,
-    /// Working directory of COMMAND [default: the node's working directory].
+    /// Working directory of COMMAND [default: the current directory if COMMAND has a relative path, otherwise the
+    /// node's].
     #[arg(long, value_name = "DIR")]
     cwd: Option<String>,
     /// Label to group servers, for example by team; can be repeated.
@@ -155,6 +164,10 @@ pub struct AddArgs {
     /// the same user or key; per_session: calls in the same MCP session [default: shared].
     #[arg(long, value_name = "MODE", value_parser = sharing)]
     sharing: Option<Sharing>,
+    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
+    /// state [default: all clients use the same process].
+    #[arg(long, requires = "command")]
+    process_per_capabilities: bool,
     /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account
     /// with `troupe account connect` [default: personal if another option contains ${secret:mine/NAME}, otherwise
     /// shared].
@@ -271,7 +284,7 @@ impl AddArgs {
         self.url.is_some() || self.openapi.is_some() || self.grpc.has_url() || !self.command.is_empty()
     }
 
-    async fn into_server(self, output: Output) -> Result<NewServer, CliError> {
+    async fn into_server(mut self, client: &Client, output: Output) -> Result<NewServer, CliError> {
         if !self.has_source() {
             return Err(CliError::Usage(format!(
                 "server {name} needs a command or URL; add `-- COMMAND ARGS…`, --url URL, --openapi FILE or \
@@ -280,6 +293,7 @@ impl AddArgs {
             )));
         }
         let openapi = openapi_document::source(self.openapi.as_deref(), output).await?;
+        local_files::resolve(client, &mut self.command, &mut self.env, &mut self.cwd, output);
         let mut words = self.command.into_iter();
         let templates = |pairs: Vec<(String, String)>| -> BTreeMap<_, _> {
             pairs
@@ -297,6 +311,7 @@ impl AddArgs {
             transport: self.sse.then_some(TransportKind::Sse),
             openapi: openapi.map(|source| OpenApiSource {
                 base_url: self.base_url,
+                operations: Some(self.operations).filter(|chosen| !chosen.is_empty()),
                 security: credentials.collect(),
                 ..source
             }),
@@ -313,6 +328,8 @@ impl AddArgs {
             tool_timeouts_ms: self.tool_timeouts_ms.into_iter().collect(),
             calls_max: self.calls_max,
             sharing: self.sharing,
+            process_per_capabilities: self.process_per_capabilities.then_some(true),
+            ca_certificate: local_files::certificates(self.ca_file.as_deref())?,
             accounts: self.accounts,
             token_audience: self.token_audience,
             ..NewServer::default()
@@ -322,7 +339,7 @@ impl AddArgs {
 
 async fn add(client: &Client, args: AddArgs, output: Output) -> Result<ExitCode, CliError> {
     let (name, wait) = (args.name.clone(), args.wait);
-    let server = args.into_server(output).await?;
+    let server = args.into_server(client, output).await?;
     let detail = client.post(&["servers"], &server).await?;
     let ended = start::show_server(client, &name, "registered", detail, wait, output).await;
     let tools = server.tool_timeouts_ms.keys().cloned().collect();
@@ -379,7 +396,7 @@ async fn test(client: &Client, args: AddArgs, output: Output) -> Result<ExitCode
     if !args.has_source() {
         return probe(client, &name, output).await;
     }
-    let server = args.into_server(output).await?;
+    let server = args.into_server(client, output).await?;
     let testing = client.post_within(&["servers", "test"], &server, TEST_WITHIN);
     let report = wait_for_test(&name, testing, output).await?;
     let ok = report["ok"] == true;

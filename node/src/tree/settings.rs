@@ -146,6 +146,7 @@ pub fn upstreams(config: &Config, data: &Path) -> UpstreamSettings {
         list_age_ms_max: settings.list_age_ms_max.get(),
         connections_per_server_max: settings.connections_per_server_max.get().map(|max| max as usize),
         move_back_after_ms: settings.move_back_after_ms.get(),
+        hang_timeout_ms: Some(settings.hang_timeout_ms.get()).filter(|ms| *ms > 0),
         connection_idle_ms_max: settings.connection_idle_ms_max.get(),
         process_limits: ProcessLimits {
             address_space_bytes_max: unless_zero(settings.process_address_space_bytes_max.get()),

@@ -9,7 +9,10 @@ use troupe_actors::{
     openapi::{DocumentError, Documents},
     registry::{self, RegistryEvent, RegistryHandle},
     runtime::Deadline,
-    upstream::{RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource},
+    upstream::{
+        ConnectOptions, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange,
+        ServerSource,
+    },
     vault::VaultHandle,
 };
 use troupe_protocol::{
@@ -61,6 +64,14 @@ impl ServerSource for RegisteredServers {
         let view = self.0.view();
         let mut servers = view.enabled();
         servers.any(|entry| entry.operation.token_audience.is_some())
+    }
+
+    fn connect_options(&self, name: &ServerName) -> ConnectOptions {
+        let view = self.0.load();
+        let entry = view.entry(name.as_str());
+        entry
+            .map(|entry| ConnectOptions::of(&entry.operation))
+            .unwrap_or_default()
     }
 
     fn start_timeout(&self, name: &ServerName) -> Option<Duration> {

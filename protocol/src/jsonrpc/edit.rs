@@ -308,3 +308,33 @@ fn members(text: &str) -> Option<Vec<Member<'_>>> {
     }
     Some(members)
 }
+
+/// The text with `\ufffd` for each half of a surrogate pair that stands alone: strict readers take that for invalid JSON.
+pub fn with_valid_escapes(text: &str) -> Cow<'_, str> {
+    if !text.contains("\\ud") && !text.contains("\\uD") {
+        return Cow::Borrowed(text);
+    }
+    let code_at = |at: usize| {
+        let digits = text.get(at..at + 6)?.strip_prefix("\\u")?;
+        u16::from_str_radix(digits, 16).ok()
+    };
+    let (mut valid, mut copied, mut at) = (String::new(), 0, 0);
+    while let Some(escape) = text.get(at..).and_then(|rest| rest.find('\\')) {
+        at += escape;
+        let pair = (code_at(at), code_at(at + 6));
+        at += match pair {
+            (Some(0xd800..=0xdbff), Some(0xdc00..=0xdfff)) => 12,
+            (Some(0xd800..=0xdfff), _) => {
+                valid.push_str(&text[copied..at]);
+                valid.push_str("\\ufffd");
+                copied = at + 6;
+                6
+            }
+            _ => 2,
+        };
+    }
+    match copied {
+        0 => Cow::Borrowed(text),
+        _ => Cow::Owned(valid + &text[copied..]),
+    }
+}

@@ -180,6 +180,7 @@ fn outline(transport: &Transport) -> Transport {
         } => Transport::OpenApi {
             document: OpenApiDocument {
                 url: None,
+                operations: Vec::new(),
                 notes: Vec::new(),
                 text: None,
                 ..document.clone()

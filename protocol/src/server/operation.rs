@@ -57,12 +57,26 @@ pub struct Operation {
     /// Maximum number of concurrent calls per connection. Default: the node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
+    /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>")]
+    pub process_per_capabilities: bool,
+    /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_certificate: Option<String>,
     /// Time of the last request to restart the server. Every node then replaces its connections to the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restarted_at: Option<Timestamp>,
 }
 
 impl Operation {
+    /// Whether clients use the same process, whatever their capabilities are.
+    pub fn has_one_process(&self) -> bool {
+        matches!(self.transport, Some(Transport::Stdio { .. }))
+            && !self.process_per_capabilities
+            && self.sharing != Sharing::PerSession
+    }
+
     /// The call timeout in this entry, if any: that of the tool, or that of the server.
     pub fn call_time_max(&self, tool: Option<&str>) -> Option<Duration> {
         let of_tool = tool.and_then(|tool| self.tool_timeouts_ms.get(tool));
@@ -216,6 +230,10 @@ pub struct OpenApiDocument {
     /// URL from which the document was fetched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
+    /// Tags, beginnings of paths and IDs of the operations that become tools. Default: all.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<String>>")]
+    pub operations: Vec<String>,
     /// Notes on missing credentials, and the first 20 on parts of the document that were left out or changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>")]
@@ -260,8 +278,17 @@ impl Transport {
         }
     }
 
-    /// Whether an argument of the command line looks like a credential, and is no reference to a secret.
+    /// Whether a part of the URL or of the command line looks like a credential, and is no reference to a secret.
     pub fn has_clear_credentials(&self) -> bool {
+        if let Self::StreamableHttp { url, .. } | Self::Sse { url, .. } = self
+            && let Ok(parsed) = url::Url::parse(url)
+        {
+            let is_clear = |value: &str| !value.is_empty() && !SecretTemplate::is_meant_by(value);
+            return (parsed.password().is_some() && is_clear(url))
+                || parsed
+                    .query_pairs()
+                    .any(|(name, value)| hidden_args::names_credential(&name) && is_clear(&value));
+        }
         let (Self::Stdio { args, .. }, Self::Stdio { args: shown, .. }) =
             (self, self.without_named_credentials())
         else {

@@ -135,6 +135,12 @@ pub struct NewServer {
     /// Maximum number of concurrent calls per connection.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
+    /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process_per_capabilities: Option<bool>,
+    /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_certificate: Option<String>,
 }
 
 /// An OpenAPI document (Swagger 2.0, OpenAPI 3.0 to 3.2), with the URL and credentials of the service that it describes.
@@ -157,6 +163,9 @@ pub struct OpenApiSource {
     /// The base URL of the service. Default: the URL in the document.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base_url: Option<String>,
+    /// Tags, beginnings of paths and IDs of the operations that become tools; empty for all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operations: Option<Vec<String>>,
     /// Credentials for the security schemes of the document, by the names of the schemes: a key, a token, or
     /// `USER:PASSWORD`. `null` removes a credential.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -262,6 +271,12 @@ pub struct ServerPatch {
     /// Maximum number of concurrent calls per connection; 0 for the node's default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
+    /// Whether a command runs once more for each set of client capabilities.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process_per_capabilities: Option<bool>,
+    /// Certificates in PEM format that are trusted for this server: of its authority, or its own; empty for none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_certificate: Option<String>,
 }
 
 /// Format of an import.
@@ -302,6 +317,9 @@ pub struct ImportSource {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<ServerName>>")]
     pub replace: Vec<ServerName>,
+    /// Absolute path of the project's folder on the node's machine, to which relative paths in the file refer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
 }
 
 fn optional_text_or_json<'de, D: serde::Deserializer<'de>>(

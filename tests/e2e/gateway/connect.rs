@@ -218,3 +218,18 @@ async fn a_client_reaches_the_node_with_the_entry_that_client_add_writes() {
     let settings: Value = serde_json::from_slice(&std::fs::read(&file).unwrap()).unwrap();
     assert_eq!(settings, json!({ "mcpServers": {} }));
 }
+
+#[tokio::test]
+async fn lines_that_follow_initialize_at_once_are_in_its_session() {
+    let node = Node::start().await;
+    let mut client = Bare::start(connect(&node, &[]));
+    let params = json!({ "protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": { "name": "pipe", "version": "1" } });
+    let lines = [
+        json!({ "jsonrpc": "2.0", "id": 1, "method": "initialize", "params": params }),
+        json!({ "jsonrpc": "2.0", "method": "notifications/initialized" }),
+        json!({ "jsonrpc": "2.0", "id": 2, "method": "tools/list" }),
+    ];
+    client.write(&lines.map(|line| line.to_string()).join("\n")).await;
+    let listed = client.answer_to(2).await;
+    assert!(listed["result"]["tools"].is_array(), "{listed}");
+}

@@ -398,7 +398,8 @@ async fn tools_that_need_client_capabilities_are_listed_only_for_such_clients() 
         return;
     };
     let node = Node::start().await;
-    node.add_server("everything", &everything).await;
+    node.add_server_with("everything", &["--process-per-capabilities"], &everything)
+        .await;
     let names = async |capabilities: Value| {
         let session = Session::open_as(&node.api, "/mcp", capabilities).await;
         session.ask(2, "tools/list", json!({})).await["result"]["tools"].to_string()
@@ -424,8 +425,12 @@ async fn tools_that_need_client_capabilities_are_listed_only_for_such_clients() 
 async fn tools_that_a_call_adds_are_listed_for_clients_with_their_own_process() {
     let node = Node::start().await;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/growing.py");
-    node.add_server("growing", &["python3".to_owned(), script.to_owned()])
-        .await;
+    node.add_server_with(
+        "growing",
+        &["--process-per-capabilities"],
+        &["python3".to_owned(), script.to_owned()],
+    )
+    .await;
     let session = Session::open_as(&node.api, "/mcp", json!({ "elicitation": {} })).await;
     let tools = async || session.ask(2, "tools/list", json!({})).await["result"]["tools"].to_string();
     assert!(!tools().await.contains("growing__extra"));

@@ -242,6 +242,25 @@ async fn a_service_with_tls_is_registered_with_its_proto_file_and_metadata() {
     let tool = tools.iter().find(|tool| tool.name == "Orders_GetOrder").unwrap();
     assert_eq!(tool.description.as_deref(), Some("Returns an order."));
 
+    let other = Node::start().await;
+    other
+        .cli(&[
+            "server",
+            "add",
+            "shop",
+            "--grpc",
+            &url,
+            "--header=X-User=${caller:name}",
+            "--ca-file",
+            certificate.to_str().unwrap(),
+        ])
+        .await
+        .ok();
+    let metadata = other
+        .call_tool("shop", "Diagnostics_GetMetadata", json!({}))
+        .await;
+    assert_eq!(metadata["structuredContent"]["x-user"], "key:admin");
+
     // Back to server reflection, where comments are missing.
     node.cli(&["server", "set", "shop", "--descriptors", ""])
         .await
@@ -325,5 +344,25 @@ async fn a_service_is_killed_and_restarted_under_load() {
         for answer in failed {
             answer.problem(502, "T3002");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_response_with_a_type_that_the_service_does_not_import_is_kept() {
+    let Some((node, _service)) = start().await else {
+        return;
+    };
+    for (name, field, value) in [
+        ("grpc.health.v1.HealthCheckRequest", "service", "x"),
+        ("other.Unknown", "value", "CgF4"),
+    ] {
+        let url = format!("type.googleapis.com/{name}");
+        let echo = node
+            .call_tool("shop", "Diagnostics_Echo", json!({ "text": url }))
+            .await;
+        assert_eq!(
+            echo["structuredContent"]["any"],
+            json!({ "@type": url, field: value })
+        );
     }
 }

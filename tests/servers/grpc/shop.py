@@ -111,6 +111,8 @@ class Diagnostics(services.DiagnosticsServicer):
         self.cancelled = 0
 
     def Echo(self, request, context):
+        if request.text.startswith("type."):
+            request.any.CopyFrom(any_pb2.Any(type_url=request.text, value=health_pb2.HealthCheckRequest(service="x").SerializeToString()))
         return request
 
     def Fail(self, request, context):
@@ -160,6 +162,7 @@ class Diagnostics(services.DiagnosticsServicer):
 def main(port, certificate=None, key=None):
     server = grpc.server(
         futures.ThreadPoolExecutor(WORKERS_MAX),
+        compression=grpc.Compression.Deflate if certificate else grpc.Compression.Gzip,
         options=[("grpc.so_reuseport", 0), ("grpc.max_send_message_length", -1)],
     )
     healthy = health.HealthServicer()

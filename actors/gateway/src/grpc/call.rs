@@ -10,6 +10,7 @@ use tonic::Status;
 
 use super::channel::Service;
 use super::codec::DynamicCodec;
+use super::foreign_types::ForeignTypes;
 use super::method::Method;
 use super::status::{in_words, is_from_service};
 use crate::openapi::{failed, text_block};
@@ -32,17 +33,22 @@ pub(super) async fn unary(
     message: DynamicMessage,
     call: &LocalCall,
 ) -> Result<Value, Status> {
-    let request = service.request(message, call.timeout());
+    let request = service.request(message, call.timeout(), call.caller.as_deref());
     let codec = DynamicCodec(method.output.clone());
     let answer = service.unary(request, method.path.clone(), codec).await?;
     let bytes_max = service.message_bytes_max;
-    Ok(match json_of(&answer, bytes_max)? {
-        Some(json) => result_of(&json),
-        None => failed(&format!(
-            "the response exceeds {bytes_max} bytes as JSON. Request less data, or raise \
+    Ok(
+        match ForeignTypes::new(service, method)
+            .json_of(answer, bytes_max)
+            .await?
+        {
+            Some(json) => result_of(&json),
+            None => failed(&format!(
+                "the response exceeds {bytes_max} bytes as JSON. Request less data, or raise \
              upstream.message_bytes_max in cluster.toml"
-        )),
-    })
+            )),
+        },
+    )
 }
 
 /// Calls a server-streaming method, and collects the messages of the stream.
@@ -52,10 +58,11 @@ pub(super) async fn stream(
     message: DynamicMessage,
     call: &LocalCall,
 ) -> Result<Value, Status> {
-    let request = service.request(message, call.deadline.remaining());
+    let request = service.request(message, call.deadline.remaining(), call.caller.as_deref());
     let codec = DynamicCodec(method.output.clone());
     let mut stream = service.stream(request, method.path.clone(), codec).await?;
     let (mut messages, mut bytes_left) = (Vec::new(), service.message_bytes_max);
+    let mut types = ForeignTypes::new(service, method);
     let mut reported_at = Instant::now();
     let end = loop {
         let next = stream.message();
@@ -83,7 +90,7 @@ pub(super) async fn stream(
             }
             Err(status) => return Err(status),
         };
-        let Some(json) = json_of(&message, bytes_left)? else {
+        let Some(json) = types.json_of(message, bytes_left).await? else {
             let limit = service.message_bytes_max;
             break Some(format!(
                 "the messages exceed the limit of {limit} bytes (upstream.message_bytes_max)"

@@ -7,7 +7,7 @@ use http::uri::PathAndQuery;
 use http::{HeaderMap, Uri};
 use secrecy::SecretString;
 use tonic::client::Grpc;
-use tonic::codec::Codec;
+use tonic::codec::{Codec, CompressionEncoding};
 use tonic::metadata::MetadataMap;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint};
 use tonic::{Code, Request, Status, Streaming};
@@ -19,7 +19,7 @@ use troupe_protocol::error::innermost;
 use url::Url;
 
 use super::status::{is_from_service, without_panic};
-use crate::upstream::http_client;
+use crate::upstream::{caller_name, http_client, trust};
 
 const AGENT: &str = concat!("troupe/", env!("CARGO_PKG_VERSION"));
 /// Timeout of a connection, TLS included.
@@ -72,7 +72,11 @@ pub(super) struct Service {
 
 impl Service {
     /// Must be called within the runtime. Connects to nothing yet.
-    pub fn new(access: &Access, message_bytes_max: usize) -> Result<Self, String> {
+    pub fn new(
+        access: &Access,
+        ca_certificate: Option<&str>,
+        message_bytes_max: usize,
+    ) -> Result<Self, String> {
         let url = checked_url(&access.url).map_err(|why| format!("the URL {why}"))?;
         let address = url.as_str().trim_end_matches('/').to_owned();
         let in_words = |error: tonic::transport::Error| innermost(&error).to_string();
@@ -83,8 +87,11 @@ impl Service {
             .tcp_keepalive(Some(TCP_KEEPALIVE))
             .tcp_nodelay(true);
         if url.scheme() == "https" {
-            let tls = ClientTlsConfig::new().with_native_roots();
-            endpoint = endpoint.tls_config(tls).map_err(in_words)?;
+            let encrypted = match ca_certificate {
+                Some(pem) => endpoint.tls_config_with_verifier(ClientTlsConfig::new(), trust::verifier(pem)?),
+                None => endpoint.tls_config(ClientTlsConfig::new().with_native_roots()),
+            };
+            endpoint = encrypted.map_err(in_words)?;
         }
         Ok(Self {
             origin: endpoint.uri().clone(),
@@ -95,9 +102,10 @@ impl Service {
     }
 
     /// A request with the metadata of the service, and a deadline shortly after this timeout.
-    pub fn request<T>(&self, message: T, timeout: Duration) -> Request<T> {
+    pub fn request<T>(&self, message: T, timeout: Duration, caller: Option<&str>) -> Request<T> {
         let mut request = Request::new(message);
-        *request.metadata_mut() = MetadataMap::from_headers(self.metadata.clone());
+        *request.metadata_mut() =
+            MetadataMap::from_headers(caller_name::filled_in(self.metadata.clone(), caller));
         request.set_timeout(timeout.saturating_add(DEADLINE_MARGIN));
         request
     }
@@ -105,6 +113,8 @@ impl Service {
     /// A client that can send one request.
     pub async fn client(&self) -> Result<Grpc<Channel>, Status> {
         let mut client = Grpc::with_origin(self.channel.clone(), self.origin.clone())
+            .accept_compressed(CompressionEncoding::Gzip)
+            .accept_compressed(CompressionEncoding::Deflate)
             .max_decoding_message_size(self.message_bytes_max)
             .max_encoding_message_size(self.message_bytes_max);
         let ready = client.ready().await;
@@ -148,7 +158,7 @@ impl Service {
 
     /// The status of the whole service. Services without health checks are taken for healthy, as they answer.
     pub async fn health(&self) -> Result<ServingStatus, Status> {
-        let request = self.request(HealthCheckRequest::default(), HEALTH_TIMEOUT);
+        let request = self.request(HealthCheckRequest::default(), HEALTH_TIMEOUT, None);
         let codec = ProstCodec::<HealthCheckRequest, HealthCheckResponse>::default();
         let checking = self.unary(request, PathAndQuery::from_static(HEALTH_CHECK), codec);
         match answer_within(HEALTH_TIMEOUT, checking).await {

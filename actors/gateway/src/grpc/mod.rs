@@ -19,6 +19,7 @@ mod codec;
 mod comments;
 mod error;
 mod files;
+mod foreign_types;
 mod method;
 mod prepare;
 mod proto;

@@ -29,6 +29,20 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) async fn files_of(service: &Service) -> Result<(Files, Vec<String>), String> {
     let (version, mut names) = services(service).await?;
     names.retain(|name| !is_infrastructure(name));
+    files_with(service, version, &names).await
+}
+
+/// The files that define these messages, as far as the service knows them.
+pub(super) async fn files_of_types(service: &Service, names: &[String]) -> Result<Files, String> {
+    let (version, _) = services(service).await?;
+    Ok(files_with(service, version, names).await?.0)
+}
+
+async fn files_with(
+    service: &Service,
+    version: &'static str,
+    names: &[String],
+) -> Result<(Files, Vec<String>), String> {
     let (mut files, mut notes) = (Files::default(), Vec::new());
     let questions = names.iter().cloned().map(MessageRequest::FileContainingSymbol);
     let answers = ask(service, version, questions.collect()).await;
@@ -97,7 +111,7 @@ async fn exchange(
         ..ServerReflectionRequest::default()
     });
     let requests: Vec<ServerReflectionRequest> = requests.collect();
-    let request = service.request(tokio_stream::iter(requests), TIMEOUT);
+    let request = service.request(tokio_stream::iter(requests), TIMEOUT, None);
     let codec = ProstCodec::<ServerReflectionRequest, ServerReflectionResponse>::default();
     let mut client = service.client().await?;
     let response = client

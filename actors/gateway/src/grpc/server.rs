@@ -47,9 +47,10 @@ impl GrpcServer {
     pub async fn connect(
         descriptors: Option<&str>,
         access: &Access,
+        ca_certificate: Option<&str>,
         message_bytes_max: usize,
     ) -> Result<Self, String> {
-        let service = Service::new(access, message_bytes_max)?;
+        let service = Service::new(access, ca_certificate, message_bytes_max)?;
         let methods = match descriptors {
             Some(text) => {
                 service.health().await.map_err(|status| as_cause(&status))?;

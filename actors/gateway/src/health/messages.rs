@@ -13,7 +13,7 @@ use super::board::Board;
 use super::placed;
 use super::reach::{Answer, Failure};
 use crate::registry::Health;
-use crate::upstream::{UpstreamError, UpstreamEvent, UpstreamsHandle};
+use crate::upstream::{ConnectOptions, UpstreamError, UpstreamEvent, UpstreamsHandle};
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
 
@@ -212,7 +212,12 @@ impl HealthHandle {
 
     /// Connects to a server that is not registered (yet), asks what it offers, and disconnects. Without a start timeout, the
     /// node's default counts.
-    pub async fn test(&self, transport: &Transport, start_timeout: Option<Duration>) -> TestReport {
+    pub async fn test(
+        &self,
+        transport: &Transport,
+        options: ConnectOptions,
+        start_timeout: Option<Duration>,
+    ) -> TestReport {
         let permit = tokio::time::timeout(TEST_QUEUE_TIMEOUT, self.tests.acquire()).await;
         if !matches!(permit, Ok(Ok(_))) {
             return TestReport {
@@ -224,7 +229,10 @@ impl HealthHandle {
         let Ok(name) = ServerName::new("test") else {
             return TestReport::default();
         };
-        let trial = self.upstreams.try_out(&name, transport, start_timeout).await;
+        let trial = self
+            .upstreams
+            .try_out(&name, transport, options, start_timeout)
+            .await;
         let log = trial
             .log
             .iter()

@@ -113,9 +113,22 @@ async fn exchange(
         Era::Legacy => method::PING,
         Era::Modern => method::DISCOVER,
     };
-    let began = Instant::now();
-    let reply = server.request(method, None, CallOptions::own(deadline)).await?;
-    let latency = began.elapsed();
+    let server = &server;
+    let timed = |method: &'static str| async move {
+        let began = Instant::now();
+        let reply = server.request(method, None, CallOptions::own(deadline)).await?;
+        Ok::<_, UpstreamError>((reply, began.elapsed()))
+    };
+    // Some working servers ignore a ping.
+    let listed = async {
+        tokio::time::sleep(deadline.remaining() / 2).await;
+        timed(method::TOOLS_LIST).await
+    };
+    let (reply, latency) = tokio::select! {
+        biased;
+        answered = timed(method) => answered?,
+        Ok(answered) = listed, if info.era == Era::Legacy => answered,
+    };
     let mut answer = Answer {
         latency,
         tool_names: None,

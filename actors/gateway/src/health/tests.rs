@@ -14,6 +14,7 @@ use troupe_protocol::server::{ServerName, Transport};
 
 use super::keeper::{EnabledServers, Parts, Servers, build};
 use super::messages::{HealthHandle, HealthSettings};
+use crate::upstream::ConnectOptions;
 use crate::upstream::tests::bed::{Bed, LEGACY, MODERN, name, text};
 use troupe_cluster::testkit::alone;
 use troupe_runtime::{ActorPath, Root, System, SystemConfig, testkit};
@@ -129,7 +130,9 @@ async fn a_killed_server_is_noticed_and_restarted() {
 async fn a_connection_is_tested_before_it_is_saved() {
     let bed = Bed::new().await;
     let (health, _root) = health_of(&bed, &[]).await;
-    let report = health.test(&bed.script(LEGACY), None).await;
+    let report = health
+        .test(&bed.script(LEGACY), ConnectOptions::default(), None)
+        .await;
     assert!(report.ok, "{report:?}");
     assert_eq!((report.era, report.tools_count), (Some(Era::Legacy), Some(1)));
     assert!(
@@ -138,7 +141,11 @@ async fn a_connection_is_tested_before_it_is_saved() {
     );
 
     let report = health
-        .test(&bed.script("echo going down >&2; exit 3"), None)
+        .test(
+            &bed.script("echo going down >&2; exit 3"),
+            ConnectOptions::default(),
+            None,
+        )
         .await;
     let error = report.error.as_deref().unwrap_or_default();
     assert!(

@@ -4,13 +4,80 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use reqwest::Response;
 use reqwest::header::{CONTENT_TYPE, LOCATION};
+use secrecy::ExposeSecret;
 use serde_json::{Value, json};
 
 use super::charset::{decoded, is_text};
+use super::request::encoded;
+use super::security::Credential;
 use super::tool::essence;
+use crate::upstream::http_client::check_decoded;
 
-/// Reads the response. Refusals and responses that are too large are results too, with `isError`.
-pub(super) async fn result_of(response: Response, bytes_max: usize) -> Value {
+/// Headers that name a new resource, further pages or a pause. Few documents declare them.
+const USUAL_HEADERS: [&str; 10] = [
+    "location",
+    "operation-location",
+    "link",
+    "content-range",
+    "retry-after",
+    "x-next-cursor",
+    "x-next-page",
+    "x-total",
+    "x-total-count",
+    "x-total-pages",
+];
+/// Headers that belong to the connection or to the shared account, even if they are declared.
+const HIDDEN_HEADERS: [&str; 5] = [
+    "authorization",
+    "set-cookie",
+    "content-length",
+    "content-type",
+    "date",
+];
+
+/// Reads the response, with the usual and the `declared` headers. Refusals and responses that are too large are results too, with
+/// `isError`.
+pub(super) async fn result_of(
+    response: Response,
+    bytes_max: usize,
+    declared: &[String],
+    credentials: &[&Credential],
+) -> Value {
+    let is_shown = |name: &str| {
+        (USUAL_HEADERS.contains(&name) || declared.iter().any(|declared| declared == name))
+            && !HIDDEN_HEADERS.contains(&name)
+    };
+    let shown = response
+        .headers()
+        .iter()
+        .filter(|(name, _)| is_shown(name.as_str()) && !response.status().is_redirection());
+    let mut lines: Vec<String> = shown
+        .map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())))
+        .collect();
+    // The link to the next page repeats the query.
+    for secret in credentials
+        .iter()
+        .map(|credential| credential.value.expose_secret())
+        .filter(|secret| !secret.is_empty())
+    {
+        for form in [
+            secret.to_owned(),
+            encoded(secret),
+            url::form_urlencoded::byte_serialize(secret.as_bytes()).collect(),
+        ] {
+            lines
+                .iter_mut()
+                .for_each(|line| *line = line.replace(&form, "[secret]"));
+        }
+    }
+    let mut result = result_of_body(response, bytes_max, &lines).await;
+    if let Some(content) = result["content"].as_array_mut().filter(|_| !lines.is_empty()) {
+        content.push(text_block(&lines.join("\n")));
+    }
+    result
+}
+
+async fn result_of_body(response: Response, bytes_max: usize, headers: &[String]) -> Value {
     let status = response.status();
     let header = |name| {
         let value = response.headers().get(name)?;
@@ -57,10 +124,13 @@ pub(super) async fn result_of(response: Response, bytes_max: usize) -> Value {
             .then(|| serde_json::from_str::<Value>(&text).ok())
             .flatten();
         let mut result = json!({ "content": [text_block(&text)] });
-        // Structured content has to be an object.
-        if let Some(value @ Value::Object(_)) = value {
-            result["structuredContent"] = value;
-        }
+        // Structured content has to be an object. Some clients read nothing else, and some make it from the text if it is missing.
+        result["structuredContent"] = match value {
+            None => return result,
+            Some(object @ Value::Object(_)) => object,
+            Some(value) if headers.is_empty() => json!({ "result": value }),
+            Some(value) => json!({ "result": value, "headers": headers }),
+        };
         return result;
     }
     let media_type = if media_type.is_empty() {
@@ -88,6 +158,7 @@ async fn whole(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, Stri
              in cluster.toml"
         )
     };
+    check_decoded(response.headers())?;
     let announced = response.content_length();
     if announced.is_some_and(|bytes| bytes > bytes_max as u64) {
         return Err(too_large());

@@ -16,6 +16,7 @@ use super::tool::{Arguments, describe, essence};
 
 /// Fields of a form.
 const FIELDS_MAX: usize = 500;
+const JSON_PATCH: &str = "application/json-patch+json";
 const FILE_HINT: &str =
     "Base64, or a data URL, whose name parameter is the file name (data:image/png;name=a.png;base64,…)";
 
@@ -24,7 +25,11 @@ const FILE_HINT: &str =
 pub(super) struct Body {
     /// The argument that is the whole body.
     pub argument: String,
-    pub media_type: String,
+    media_type: String,
+    /// The argument that chooses the kind of a patch, and the media types that it takes.
+    patch_types: Option<(String, Vec<String>)>,
+    /// In a patch, null removes a value; elsewhere it may mean "not given".
+    is_patch: bool,
     pub format: BodyFormat,
     pub required: bool,
     /// Arguments that are members of the body. Without any, the body is one argument.
@@ -75,6 +80,7 @@ impl Body {
     pub fn read<'a>(
         document: &'a Document,
         body: &'a Value,
+        is_patch: bool,
         schemas: &mut Schemas<'a>,
         arguments: &mut Arguments,
     ) -> Result<Option<Self>, String> {
@@ -100,6 +106,8 @@ impl Body {
         let mut body = Self {
             argument: free_argument("body", "request", &arguments.properties),
             media_type: sent_media_type(media_type, format),
+            patch_types: None,
+            is_patch,
             format,
             required: resolved["required"] == Value::Bool(true),
             members: Vec::new(),
@@ -113,6 +121,7 @@ impl Body {
                 object.others = Some(Value::Bool(true));
             }
             body.spread(object, arguments);
+            body.offer_patch_types(&resolved["content"], arguments);
             return Ok(Some(body));
         }
         match format {
@@ -128,7 +137,63 @@ impl Body {
         if default.is_some() {
             arguments.required.push(argument);
         }
+        body.offer_patch_types(&resolved["content"], arguments);
         Ok(Some(body))
+    }
+
+    /// Adds the argument for the media type of a patch that has several, each of which gives the body another meaning.
+    fn offer_patch_types(&mut self, content: &Value, arguments: &mut Arguments) {
+        // JSON is also YAML.
+        let is_json = |name: &&String| {
+            !name.contains('*') && ["json", "yaml"].iter().any(|end| essence(name).ends_with(end))
+        };
+        let types: Vec<String> = content
+            .as_object()
+            .into_iter()
+            .flat_map(Map::keys)
+            .filter(is_json)
+            .cloned()
+            .collect();
+        if !self.is_patch || self.format != BodyFormat::Json || types.len() < 2 {
+            return;
+        }
+        let mut description = format!("Media type of the body. Default: {}", self.media_type);
+        if types.iter().any(|name| essence(name) == JSON_PATCH) {
+            description.push_str(&format!("; for a list {JSON_PATCH}"));
+            let list = json!({ "type": "array", "items": { "type": "object" }, "description": "Operations of a JSON Patch" });
+            let schema = arguments.properties.entry(&self.argument).or_insert(list.clone());
+            if !admits(schema, "array") && self.members.is_empty() {
+                *schema = json!({ "anyOf": [schema, list] });
+            }
+        }
+        let argument = free_argument("content_type", "request", &arguments.properties);
+        arguments.add(
+            &argument,
+            json!({ "type": "string", "enum": types, "description": description }),
+            false,
+        );
+        self.patch_types = Some((argument, types));
+    }
+
+    /// The media type for this value. `Err` describes the invalid argument.
+    pub fn media_type(&self, arguments: &Map<String, Value>, value: &Value) -> Result<&str, String> {
+        let Some((argument, types)) = &self.patch_types else {
+            return Ok(&self.media_type);
+        };
+        let Some(chosen) = arguments.get(argument).filter(|chosen| !chosen.is_null()) else {
+            let of_list = types
+                .iter()
+                .find(|name| value.is_array() && essence(name) == JSON_PATCH);
+            return Ok(of_list.unwrap_or(&self.media_type));
+        };
+        let found = types.iter().find(|name| chosen == *name).map(String::as_str);
+        found.ok_or_else(|| format!("the argument `{argument}` must be one of {}", types.join(", ")))
+    }
+
+    pub fn chooses_media_type(&self, argument: &str) -> bool {
+        self.patch_types
+            .as_ref()
+            .is_some_and(|(name, _)| name == argument)
     }
 
     /// Makes the members of the body arguments.
@@ -171,7 +236,7 @@ impl Body {
     /// elsewhere.
     ///
     /// # Errors
-    /// The required argument that is missing.
+    /// The argument that is missing, or that cannot be sent.
     pub fn value(
         &self,
         arguments: &Map<String, Value>,
@@ -182,15 +247,35 @@ impl Body {
         let is_member = self.members.iter().any(|member| member.argument == self.argument);
         let whole = whole.filter(|whole| !is_member || whole.is_object());
         if self.members.is_empty() || whole.is_some_and(|whole| !whole.is_object()) {
+            let is_given = |member: &&Member| {
+                arguments
+                    .get(&member.argument)
+                    .is_some_and(|given| !given.is_null())
+            };
+            if let Some(member) = self.members.iter().find(is_given) {
+                return Err(format!(
+                    "the argument `{}` cannot be combined with `{}`, which is the whole body",
+                    member.argument, self.argument
+                ));
+            }
             return match whole {
                 None if self.required => missing(&self.argument),
                 whole => Ok(whole.cloned()),
             };
         }
         let mut value = whole.and_then(Value::as_object).cloned().unwrap_or_default();
+        // RFC 7396 lets null remove any member.
+        let is_merged = self.media_type(arguments, &Value::Null)?.contains("merge-patch");
         for member in &self.members {
             let given = arguments.get(&member.argument);
-            let given = given.filter(|given| member.admits_null || !given.is_null());
+            let sends_null = self.format == BodyFormat::Json && (member.admits_null || is_merged);
+            if self.is_patch && !sends_null && given.is_some_and(Value::is_null) {
+                return Err(format!(
+                    "the argument `{}` must not be null; to keep its value, leave the argument out",
+                    member.argument
+                ));
+            }
+            let given = given.filter(|given| member.admits_null || sends_null || !given.is_null());
             let given = given.filter(|_| whole.is_none() || member.argument != self.argument);
             if let Some(given) = given {
                 value.insert(member.name.clone(), given.clone());
@@ -285,7 +370,7 @@ impl ObjectSchema {
 }
 
 /// Whether a schema admits a value of this type.
-fn admits(schema: &Value, kind: &str) -> bool {
+pub(super) fn admits(schema: &Value, kind: &str) -> bool {
     let is_one = |list: &Value| {
         list.as_array()
             .is_some_and(|kinds| kinds.iter().any(|one| one == kind))

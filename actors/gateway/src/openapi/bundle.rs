@@ -8,8 +8,11 @@ use futures::future::join_all;
 use serde_json::{Map, Value, json};
 use url::Url;
 
-use super::document::{DOCUMENT_BYTES_MAX, DocumentError, REFERENCES_MAX, continued, pointer_of};
+use super::document::{
+    DOCUMENT_BYTES_MAX, DocumentError, REFERENCES_MAX, continued, headers_of_responses, pointer_of,
+};
 use super::parse::parse;
+use super::style::SLASH_EXTENSIONS;
 
 /// Files to which a document may refer, directly or through others.
 const FILES_MAX: usize = 2_000;
@@ -20,17 +23,10 @@ const FILES: &str = "x-files";
 /// Members that no tool needs; the notes say that they are left out.
 const OUTLINED: [&str; 2] = ["callbacks", "webhooks"];
 /// Members that no tool needs.
-const UNNEEDED: [&str; 6] = [
-    "responses",
-    "links",
-    "externalDocs",
-    "xml",
-    "discriminator",
-    "tags",
-];
+const UNNEEDED: [&str; 5] = ["responses", "links", "externalDocs", "xml", "discriminator"];
 /// Members that hold data, in which `$ref` is no reference.
-const DATA: [&str; 8] = [
-    "example", "examples", "default", "enum", "const", "security", "servers", "info",
+const DATA: [&str; 9] = [
+    "tags", "example", "examples", "default", "enum", "const", "security", "servers", "info",
 ];
 /// Members whose own members have names that the document's author chose.
 const NAMED: [&str; 17] = [
@@ -267,6 +263,11 @@ impl<'a> Bundler<'a> {
                 for (name, value) in members {
                     if has_names {
                         copy.insert(name.clone(), self.value(value, url, false));
+                    } else if name == "responses" {
+                        copy.extend(
+                            headers_of_responses(&self.files.root, value)
+                                .map(|headers| (name.clone(), headers)),
+                        );
                     } else if !is_unneeded(name, value) {
                         copy.insert(name.clone(), self.member(name, value, url));
                     }
@@ -341,7 +342,7 @@ impl<'a> Bundler<'a> {
 }
 
 fn is_unneeded(name: &str, value: &Value) -> bool {
-    let is_extension = name.starts_with("x-") && name != "x-nullable";
+    let is_extension = name.starts_with("x-") && name != "x-nullable" && !SLASH_EXTENSIONS.contains(&name);
     // In a schema, examples are a list of values.
     UNNEEDED.contains(&name) || is_extension || (name == "examples" && value.is_object())
 }

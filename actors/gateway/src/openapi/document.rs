@@ -24,6 +24,10 @@ pub enum DocumentError {
     Other(String),
     #[error("the OpenAPI document has no operation that Troupe supports")]
     NoOperations,
+    #[error(
+        "{wanted:?} in `operations` is no tag, path or operation ID of the OpenAPI document. Its first tags: {tags}"
+    )]
+    Selection { wanted: String, tags: String },
     /// It does not say where its service is.
     #[error(
         "the OpenAPI document names no server with an absolute http or https URL; set base_url (--base-url \
@@ -227,6 +231,16 @@ impl Version {
             ))),
         }
     }
+}
+
+/// An operation's `responses` with only the names of their headers; nothing if they declare none.
+pub(super) fn headers_of_responses(root: &Value, responses: &Value) -> Option<Value> {
+    let responses = members(responses).filter_map(|(_, response)| resolved(root, response));
+    let names = responses.flat_map(|response| members(&response["headers"]));
+    let headers: Map<String, Value> = names
+        .map(|(name, _)| (name.to_ascii_lowercase(), json!({})))
+        .collect();
+    (!headers.is_empty()).then(|| json!({ "default": { "headers": headers } }))
 }
 
 fn members(value: &Value) -> impl Iterator<Item = (&str, &Value)> {

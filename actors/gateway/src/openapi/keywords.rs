@@ -3,6 +3,8 @@
 
 use serde_json::{Map, Value, json};
 
+use super::body::admits;
+
 /// Turns the keywords of OpenAPI 3.0 into those of JSON Schema. Documents of 3.1 often have them too.
 pub(super) fn lift(schema: &mut Map<String, Value>) {
     for (exclusive, bound) in [("exclusiveMinimum", "minimum"), ("exclusiveMaximum", "maximum")] {
@@ -31,6 +33,13 @@ pub(super) fn lift(schema: &mut Map<String, Value>) {
         Some(kind @ Value::String(_)) => *kind = json!([kind, "null"]),
         Some(Value::Array(kinds)) if !kinds.contains(&json!("null")) => kinds.push(json!("null")),
         _ => {}
+    }
+    for keyword in ["anyOf", "oneOf"] {
+        if let Some(Value::Array(alternatives)) = schema.get_mut(keyword)
+            && !alternatives.iter().any(|schema| admits(schema, "null"))
+        {
+            alternatives.push(json!({ "type": "null" }));
+        }
     }
     if let Some(Value::Array(values)) = schema.get_mut("enum")
         && !values.contains(&Value::Null)

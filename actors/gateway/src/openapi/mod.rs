@@ -8,7 +8,7 @@
 //!   - `swagger`: Swagger 2.0 as OpenAPI 3.0
 //! - `storage`: the documents of registered servers, replicated
 //! - `document`: a document and its references
-//! - `tool`, `body`, `names`: operations as tools, with their arguments
+//! - `tool`, `body`, `names`: operations as tools, with their arguments; `selection`: which of them
 //! - `schema`, `keywords`: schemas as self-contained JSON Schema 2020-12
 //! - `server`: the service as a server that is called like those that are part of the node
 //! - `request`, `payload`, `style`, `security`: a call as an HTTP request: body, parameters, credentials
@@ -33,6 +33,7 @@ mod prepare;
 mod request;
 mod schema;
 mod security;
+mod selection;
 mod server;
 mod storage;
 mod style;
@@ -44,8 +45,8 @@ pub use charset::decoded;
 pub use document::{DOCUMENT_BYTES_MAX, Document, DocumentError};
 pub(crate) use names::free_name;
 pub(crate) use parse::value_of_yaml;
-pub(crate) use prepare::bounded;
-pub use prepare::{Prepared, check_credentials, in_one_piece, prepare};
+pub use prepare::{Fetching, Prepared, check_credentials, in_one_piece, prepare};
+pub(crate) use prepare::{bounded, token_url};
 pub(crate) use schema::{SCHEMA_BYTES_MAX, Schemas};
 pub(crate) use security::{is_missing_credential_note, missing_credential_note};
 pub use server::{Access, OpenApiServer};

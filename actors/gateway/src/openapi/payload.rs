@@ -17,6 +17,7 @@ const ANY_BYTES: &str = "application/octet-stream";
 pub(super) fn with_body(
     request: RequestBuilder,
     body: &Body,
+    media_type: &str,
     value: &Value,
 ) -> Result<RequestBuilder, String> {
     let bytes = match body.format {
@@ -26,7 +27,7 @@ pub(super) fn with_body(
         BodyFormat::Bytes => File::read(&body.argument, value)?.bytes,
         BodyFormat::Text => text_of(value).into_bytes(),
     };
-    Ok(request.header(CONTENT_TYPE, &body.media_type).body(bytes))
+    Ok(request.header(CONTENT_TYPE, media_type).body(bytes))
 }
 
 fn members<'a>(body: &Body, value: &'a Value) -> Result<&'a Map<String, Value>, String> {

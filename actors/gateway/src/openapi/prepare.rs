@@ -1,8 +1,10 @@
 //! A document to register, completed and checked before anything is written.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use reqwest::header::CONTENT_TYPE;
+use reqwest::header::{CONTENT_TYPE, HeaderMap};
 use secrecy::SecretString;
 use serde_json::Value;
 use troupe_protocol::server::OpenApiSource;
@@ -14,6 +16,7 @@ use super::charset::decoded;
 use super::document::{DOCUMENT_BYTES_MAX, Document, DocumentError, Version, checked_base, value_of};
 use super::security::{Credentials, takes_credential};
 use super::server::{Access, OpenApiServer};
+use crate::upstream::caller_name;
 use crate::upstream::http_client::{self, NotFetched, in_words};
 
 /// Time to fetch a document with all its files.
@@ -33,31 +36,54 @@ pub struct Prepared {
     pub description: Option<String>,
 }
 
+/// What the service's own host may require for its document.
+#[derive(Default)]
+pub struct Fetching {
+    pub headers: BTreeMap<String, SecretString>,
+    /// Trusted certificates in PEM format.
+    pub ca_certificate: Option<String>,
+}
+
 /// Fetches the document if only its URL is given, with the files to which it refers. Checks that it has operations and the
 /// security schemes for which there are credentials, and takes the URL of the service from it unless one is given.
 ///
 /// # Errors
 /// [`DocumentError`].
-pub async fn prepare(source: &mut OpenApiSource) -> Result<Prepared, DocumentError> {
+pub async fn prepare(source: &mut OpenApiSource, fetching: &Fetching) -> Result<Prepared, DocumentError> {
     let deadline = Deadline::within(FETCH_WITHIN);
     let mut document_url = source.url.as_deref().and_then(|url| Url::parse(url).ok());
+    // Without a base URL, the document's host decides anyway where the credentials go.
+    let service = source
+        .base_url
+        .as_ref()
+        .or(source.url.as_ref())
+        .and_then(|url| Url::parse(url).ok());
+    let headers = http_client::headers_of(&fetching.headers)
+        .map_err(|why| DocumentError::Client(format!("the {why}")))?;
+    let fetcher = &Fetcher {
+        service,
+        headers: caller_name::filled_in(headers, None),
+        ca_certificate: fetching.ca_certificate.as_deref(),
+        deadline,
+    };
     let text = match (source.document.take(), &source.url) {
         (Some(text), _) => text,
         (None, Some(url)) => {
-            let (text, from) = fetch_document(url, deadline).await?;
+            let (text, from) = fetch_document(url, fetcher).await?;
             document_url = Some(from);
             text
         }
         (None, None) => return Ok(Prepared::default()),
     };
     let load = move |url: Url| async move {
-        let fetched = fetch(url, deadline).await;
+        let fetched = fetcher.fetch(url).await;
         fetched.map(|(text, _)| text).map_err(|error| error.to_string())
     };
     let (text, mut notes) = in_one_piece(text, document_url.clone(), load).await?;
     let (base_url, schemes) = (source.base_url.clone(), schemes_with_credentials(source));
+    let operations = source.operations.clone().unwrap_or_default();
     let reading = tokio::task::spawn_blocking(move || {
-        let read = read(&text, base_url, document_url.as_ref(), schemes)?;
+        let read = read(&text, base_url, document_url.as_ref(), schemes, operations)?;
         Ok::<_, DocumentError>((text, read))
     });
     let (text, read) = reading.await.map_err(|_| DocumentError::Internal)??;
@@ -116,6 +142,25 @@ pub async fn check_credentials(text: String, source: &OpenApiSource) -> Result<(
     checking.map_err(|_| DocumentError::Internal)?
 }
 
+/// The token endpoint of a document's flow with client credentials. The error is the reason why there is none.
+pub(crate) async fn token_url(text: Arc<str>, base_url: &str) -> Result<Url, String> {
+    let read = tokio::task::spawn_blocking(move || Document::read(&text)).await;
+    let document = read
+        .unwrap_or(Err(DocumentError::Internal))
+        .map_err(|error| error.to_string())?;
+    let stated = document
+        .security_schemes()
+        .find_map(|(_, scheme)| match scheme["flow"] == "application" {
+            true => scheme["tokenUrl"].as_str(), // Swagger 2.0
+            false => scheme["flows"]["clientCredentials"]["tokenUrl"].as_str(),
+        });
+    let url = stated.and_then(|stated| Url::parse(base_url).ok()?.join(stated).ok());
+    url.ok_or_else(|| {
+        "the OpenAPI document has no flow `clientCredentials` with a `tokenUrl`; set a token with --secret"
+            .to_owned()
+    })
+}
+
 fn schemes_with_credentials(source: &OpenApiSource) -> Vec<String> {
     let set = source
         .security
@@ -156,6 +201,7 @@ fn read(
     base_url: Option<String>,
     document_url: Option<&Url>,
     schemes: Vec<String>,
+    operations: Vec<String>,
 ) -> Result<ReadDocument, DocumentError> {
     let document = Document::read(text)?;
     let base_url = match base_url {
@@ -170,6 +216,7 @@ fn read(
     check_schemes(&document, schemes)?;
     let access = Access {
         security: given,
+        operations,
         base_url: Some(base_url.to_string()),
         document_url: document_url.map(Url::to_string),
         ..Access::default()
@@ -207,7 +254,7 @@ pub(crate) fn bounded(notes: Vec<String>) -> Vec<String> {
 }
 
 /// The document at a URL, and its URL after redirects.
-async fn fetch_document(address: &str, deadline: Deadline) -> Result<(String, Url), DocumentError> {
+async fn fetch_document(address: &str, fetcher: &Fetcher<'_>) -> Result<(String, Url), DocumentError> {
     let unreachable = |reason: String| {
         let mut url = Url::parse(address).ok();
         if let Some(url) = &mut url {
@@ -222,26 +269,46 @@ async fn fetch_document(address: &str, deadline: Deadline) -> Result<(String, Ur
     if !matches!(url.scheme(), "http" | "https") {
         return Err(unreachable("the URL must begin with http or https".to_owned()));
     }
-    fetch(url, deadline).await.map_err(|error| match error {
+    fetcher.fetch(url).await.map_err(|error| match error {
         NotFetched::TooLarge { bytes, .. } => DocumentError::TooLarge(bytes),
         error => unreachable(error.to_string()),
     })
 }
 
-/// The text at a URL, and its URL after redirects.
-async fn fetch(url: Url, deadline: Deadline) -> Result<(String, Url), NotFetched> {
-    let client = http_client::for_address(&url).map_err(NotFetched::Unreachable)?;
-    let response = client.get(url).timeout(deadline.remaining()).send().await;
-    let response = response.map_err(|error| NotFetched::Unreachable(in_words(&error)))?;
-    if !response.status().is_success() {
-        return Err(NotFetched::Unreachable(format!("HTTP {}", response.status())));
+struct Fetcher<'a> {
+    service: Option<Url>,
+    headers: HeaderMap,
+    ca_certificate: Option<&'a str>,
+    deadline: Deadline,
+}
+
+impl Fetcher<'_> {
+    /// The text at a URL, and its URL after redirects.
+    async fn fetch(&self, url: Url) -> Result<(String, Url), NotFetched> {
+        let client = http_client::for_server(&url, self.ca_certificate).map_err(NotFetched::Unreachable)?;
+        let get = || client.get(url.clone()).timeout(self.deadline.remaining());
+        let failed = |error| NotFetched::Unreachable(http_client::with_remedy(in_words(&error)));
+        // A public document may be on a foreign host, so the first request has no credentials.
+        let mut response = get().send().await.map_err(failed)?;
+        let is_refused = matches!(response.status().as_u16(), 401 | 403);
+        if is_refused
+            && self
+                .service
+                .as_ref()
+                .is_some_and(|service| service.origin() == url.origin())
+        {
+            response = get().headers(self.headers.clone()).send().await.map_err(failed)?;
+        }
+        if !response.status().is_success() {
+            return Err(NotFetched::Unreachable(format!("HTTP {}", response.status())));
+        }
+        let from = response.url().clone();
+        let content_type = response
+            .headers()
+            .get(CONTENT_TYPE)
+            .and_then(|value| value.to_str().ok());
+        let content_type = content_type.map(str::to_owned);
+        let body = http_client::body_of(response, DOCUMENT_BYTES_MAX).await?;
+        Ok((decoded(&body, content_type.as_deref()), from))
     }
-    let from = response.url().clone();
-    let content_type = response
-        .headers()
-        .get(CONTENT_TYPE)
-        .and_then(|value| value.to_str().ok());
-    let content_type = content_type.map(str::to_owned);
-    let body = http_client::body_of(response, DOCUMENT_BYTES_MAX).await?;
-    Ok((decoded(&body, content_type.as_deref()), from))
 }

@@ -32,6 +32,10 @@ impl Making<'_> {
         let is_parameter = |name: &str| {
             let mut parameters = operation.parameters.iter();
             parameters.any(|parameter| parameter.argument == name)
+                || operation
+                    .body
+                    .as_ref()
+                    .is_some_and(|body| body.chooses_media_type(name))
         };
         let is_known =
             |name: &str| is_parameter(name) || operation.body.as_ref().is_some_and(|body| body.takes(name));
@@ -90,7 +94,7 @@ impl Making<'_> {
             .request(operation.method.clone(), url)
             .headers(headers);
         match body {
-            Some((body, value)) => with_body(request, body, &value),
+            Some((body, value)) => with_body(request, body, body.media_type(arguments, &value)?, &value),
             None => Ok(request),
         }
     }
@@ -125,7 +129,7 @@ impl Making<'_> {
             .filter(|(parameter, _)| parameter.place == ParameterLocation::Path)
         {
             let written = parameter.style.in_path(&parameter.name, value);
-            if written.is_empty() {
+            if written.trim_matches('/').is_empty() {
                 return Err(format!("the argument `{}` must not be empty", parameter.argument));
             }
             if is_step(&written) {
@@ -184,7 +188,7 @@ fn given<'a>(
     Ok(given)
 }
 
-fn encoded(text: &str) -> String {
+pub(super) fn encoded(text: &str) -> String {
     utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 

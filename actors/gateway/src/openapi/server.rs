@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
-use reqwest::Client;
-use reqwest::header::HeaderMap;
+use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
+use reqwest::{Client, StatusCode};
 use secrecy::SecretString;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
@@ -20,14 +20,14 @@ use super::request::Making;
 use super::security::{Credentials, command_to_set};
 use super::tool::{Operation, Tools};
 use crate::upstream::http_client::{self, in_words};
-use crate::upstream::{BuiltinError, BuiltinServer};
+use crate::upstream::{Bearer, BuiltinError, BuiltinServer, LocalCall, caller_name};
 use troupe_runtime::Deadline;
 
 /// Security schemes without a credential that are named.
 const MISSING_CREDENTIALS_MAX: usize = 5;
 
 /// The URL of a service and its credentials, in clear.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Access {
     /// The name of the registered server, for commands in messages.
     pub server: Option<String>,
@@ -39,6 +39,12 @@ pub struct Access {
     pub headers: BTreeMap<String, SecretString>,
     /// The credentials of the document's security schemes, by their names there.
     pub security: BTreeMap<String, SecretString>,
+    /// The token of a login.
+    pub(crate) bearer: Option<Arc<Bearer>>,
+    /// Trusted certificates in PEM format.
+    pub ca_certificate: Option<String>,
+    /// The selected operations; empty for all.
+    pub operations: Vec<String>,
 }
 
 /// A service whose operations are tools.
@@ -51,6 +57,7 @@ pub struct OpenApiServer {
     target: Target,
     headers: HeaderMap,
     credentials: Credentials,
+    bearer: Option<Arc<Bearer>>,
     notes: Vec<String>,
     result_bytes_max: usize,
 }
@@ -63,8 +70,9 @@ struct Target {
 }
 
 impl Target {
-    fn new(base_url: Url) -> Result<Self, DocumentError> {
-        let client = http_client::for_address(&base_url).map_err(DocumentError::Client)?;
+    fn new(base_url: Url, access: &Access) -> Result<Self, DocumentError> {
+        let client = http_client::for_server(&base_url, access.ca_certificate.as_deref())
+            .map_err(DocumentError::Client)?;
         Ok(Self { base_url, client })
     }
 }
@@ -89,11 +97,11 @@ impl OpenApiServer {
         };
         // A base URL of the user's own holds for all operations.
         let has_own_servers = of_document.as_ref() == Ok(&base_url);
-        let target = Target::new(base_url)?;
+        let target = Target::new(base_url, access)?;
         let Tools {
             operations,
             mut notes,
-        } = Tools::of(document)?;
+        } = Tools::of(document, &access.operations)?;
         let (credentials, unknown) = Credentials::new(document, &access.security);
         let unknown = unknown.iter().map(|name| {
             format!("the OpenAPI document has no security scheme `{name}` that takes a credential")
@@ -111,7 +119,7 @@ impl OpenApiServer {
                     if url.origin() != target.base_url.origin() {
                         elsewhere.insert(url.origin().ascii_serialization());
                     }
-                    Target::new(url)?
+                    Target::new(url, access)?
                 }
                 None => target.clone(),
             };
@@ -141,6 +149,7 @@ impl OpenApiServer {
             headers: http_client::headers_of(&access.headers)
                 .map_err(|why| DocumentError::Client(format!("the {why}")))?,
             credentials,
+            bearer: access.bearer.clone(),
             notes,
             result_bytes_max: MESSAGE_BYTES_MAX,
         })
@@ -173,6 +182,7 @@ impl OpenApiServer {
         &self,
         (operation, target): &(Operation, Target),
         arguments: Value,
+        call: &LocalCall,
     ) -> Result<Value, BuiltinError> {
         let Value::Object(arguments) = arguments else {
             return Err(BuiltinError::InvalidArguments("expected an object".to_owned()));
@@ -181,17 +191,32 @@ impl OpenApiServer {
             Ok(credentials) => (credentials, Vec::new()),
             Err(missing) => (Vec::new(), missing),
         };
-        let making = Making {
-            client: &target.client,
-            base_url: &target.base_url,
-            headers: &self.headers,
-            operation,
-            credentials: &credentials,
+        let request = |token: Option<HeaderValue>| {
+            let mut headers = caller_name::filled_in(self.headers.clone(), call.caller.as_deref());
+            headers.extend(token.map(|token| (AUTHORIZATION, token)));
+            let making = Making {
+                client: &target.client,
+                base_url: &target.base_url,
+                headers: &headers,
+                operation,
+                credentials: &credentials,
+            };
+            making.request(&arguments).map_err(BuiltinError::InvalidArguments)
         };
-        let request = making
-            .request(&arguments)
-            .map_err(BuiltinError::InvalidArguments)?;
-        let response = match request.send().await {
+        let token = self.bearer.as_ref().and_then(|bearer| bearer.header());
+        let mut sent = request(token.clone())?.send().await;
+        // The service has not processed a request whose token it rejects.
+        if let Some(bearer) = &self.bearer
+            && sent
+                .as_ref()
+                .is_ok_and(|response| response.status() == StatusCode::UNAUTHORIZED)
+            && bearer
+                .renewed(token.as_ref(), Deadline::within(call.timeout() / 2))
+                .await
+        {
+            sent = request(bearer.header())?.send().await;
+        }
+        let response = match sent {
             Ok(response) => response,
             Err(error) => {
                 return Ok(failed(&format!(
@@ -201,8 +226,14 @@ impl OpenApiServer {
             }
         };
         let is_refused = matches!(response.status().as_u16(), 401 | 403);
-        let mut result = result_of(response, self.result_bytes_max).await;
-        if is_refused && !missing.is_empty() {
+        let mut result = result_of(
+            response,
+            self.result_bytes_max,
+            &operation.response_headers,
+            &credentials,
+        )
+        .await;
+        if is_refused && self.bearer.is_none() && !missing.is_empty() {
             let advice = format!(
                 "the server has no credential for the security scheme `{}`. An administrator can set the \
                  credential with `{}`",
@@ -230,12 +261,25 @@ impl BuiltinServer for OpenApiServer {
         &'a self,
         tool: &'a str,
         arguments: Value,
+        principal: &'a Principal,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<Value, BuiltinError>> {
+        Box::pin(async move {
+            self.call_with_progress(tool, arguments, principal, &LocalCall::within(deadline))
+                .await
+        })
+    }
+
+    fn call_with_progress<'a>(
+        &'a self,
+        tool: &'a str,
+        arguments: Value,
         _: &'a Principal,
-        _: Deadline,
+        call: &'a LocalCall,
     ) -> BoxFuture<'a, Result<Value, BuiltinError>> {
         Box::pin(async move {
             match self.operations.get(tool) {
-                Some(operation) => self.run(operation, arguments).await,
+                Some(operation) => self.run(operation, arguments, call).await,
                 None => Err(BuiltinError::ToolNotFound(tool.to_owned())),
             }
         })
@@ -245,7 +289,9 @@ impl BuiltinServer for OpenApiServer {
     fn reach(&self) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let asked = self.target.client.head(self.target.base_url.clone()).send().await;
-            asked.map(|_| ()).map_err(|error| in_words(&error))
+            asked
+                .map(|_| ())
+                .map_err(|error| http_client::with_remedy(in_words(&error)))
         })
     }
 }

@@ -24,6 +24,11 @@ const SPLITTING: &AsciiSet = &RESERVED
     .remove(b',')
     .remove(b';');
 
+/// The marks of Azure and GitHub for a parameter that is several segments of a path.
+pub(super) const SLASH_EXTENSIONS: [&str; 2] = ["x-ms-skip-url-encoding", "x-multi-segment"];
+/// What has to be encoded in such a parameter.
+const IN_SEGMENTS: &AsciiSet = &SPLITTING.add(b'?').add(b';');
+
 /// Where a parameter goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
@@ -54,7 +59,7 @@ pub(super) struct Style {
     kind: Kind,
     explode: bool,
     is_json: bool,
-    allows_reserved: bool,
+    pub allows_reserved: bool,
 }
 
 impl Style {
@@ -79,7 +84,10 @@ impl Style {
             kind,
             explode: explode.unwrap_or(matches!(kind, Kind::Form | Kind::DeepObject)),
             is_json: media_type.is_some_and(|media_type| media_type.contains("json")),
-            allows_reserved: parameter["allowReserved"] == Value::Bool(true),
+            allows_reserved: SLASH_EXTENSIONS
+                .iter()
+                .chain(&["allowReserved"])
+                .any(|name| parameter[name] == true),
         }
     }
 
@@ -120,7 +128,12 @@ impl Style {
 
     /// The value as a part of a path, encoded.
     pub fn in_path(self, name: &str, value: &Value) -> String {
-        let encoded = |text: &str| utf8_percent_encode(text, RESERVED).to_string();
+        let set = if self.allows_reserved {
+            IN_SEGMENTS
+        } else {
+            RESERVED
+        };
+        let encoded = |text: &str| utf8_percent_encode(text, set).to_string();
         if self.is_json {
             return encoded(&value.to_string());
         }

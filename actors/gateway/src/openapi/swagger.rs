@@ -2,7 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
-use super::document::resolved;
+use super::document::{headers_of_responses, resolved};
+use super::style::SLASH_EXTENSIONS;
 use super::tool::METHODS;
 
 /// Members of a parameter that are not part of its schema.
@@ -98,6 +99,10 @@ fn path_item(root: &Value, item: &Value) -> Value {
 fn converted_operation(root: &Value, item: &Value, operation: &Map<String, Value>) -> Value {
     let mut converted = operation.clone();
     converted.retain(|name, _| !matches!(name.as_str(), "responses" | "consumes" | "produces" | "schemes"));
+    let headers = operation
+        .get("responses")
+        .and_then(|responses| headers_of_responses(root, responses));
+    converted.extend(headers.map(|headers| ("responses".to_owned(), headers)));
     let consumes = operation.get("consumes").unwrap_or(&root["consumes"]);
     let consumes = strings(consumes);
     let (mut parameters, mut fields) = (Vec::new(), Vec::new());
@@ -185,6 +190,12 @@ fn converted_parameter(parameter: &Value) -> Value {
         "required": parameter["required"],
         "schema": schema_of(parameter),
     });
+    for name in SLASH_EXTENSIONS
+        .into_iter()
+        .filter(|name| parameter[name] == true)
+    {
+        converted[name] = true.into();
+    }
     if parameter["in"] == "query" && parameter["type"] == "array" {
         let (style, explode) = style(parameter);
         converted["style"] = style.into();

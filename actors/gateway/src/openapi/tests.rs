@@ -19,6 +19,7 @@ use crate::upstream::{BuiltinError, BuiltinServer};
 use troupe_runtime::Deadline;
 
 mod documents;
+mod exactness;
 
 /// Says what it was asked: method, address, some headers, body.
 async fn echo(request: Request) -> Response {
@@ -45,6 +46,19 @@ async fn echo(request: Request) -> Response {
             let host = parts.headers["host"].to_str().unwrap();
             let location = format!("http://{}/1", host.replace("127.0.0.1", "localhost"));
             return (StatusCode::FOUND, [("location", location)]).into_response();
+        }
+        "/v1/page" => {
+            let link = format!("<{}&page=2>", parts.uri);
+            return (
+                [
+                    ("link", link.as_str()),
+                    ("x-cursor", "c8"),
+                    ("x-host", "db7"),
+                    ("set-cookie", "a=b"),
+                ],
+                axum::Json(json!([1])),
+            )
+                .into_response();
         }
         "/v1/list" => return axum::Json(json!([1, 2])).into_response(),
         _ => {}

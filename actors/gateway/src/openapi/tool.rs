@@ -9,10 +9,11 @@ use serde_json::{Map, Value, json};
 use troupe_protocol::mcp::ToolDescriptor;
 
 use super::body::Body;
-use super::document::{Document, DocumentError};
+use super::document::{Document, DocumentError, headers_of_responses};
 use super::names::{free_argument, free_name};
 use super::schema::{SCHEMA_BYTES_MAX, Schemas};
 use super::security::Demands;
+use super::selection::Selection;
 use super::style::{ParameterLocation, Style};
 
 /// Tools of one document.
@@ -42,6 +43,8 @@ pub(super) struct Operation {
     pub parameters: Vec<Parameter>,
     pub body: Option<Body>,
     pub demands: Demands,
+    /// The headers that its responses declare, in lower case.
+    pub response_headers: Vec<String>,
 }
 
 /// A parameter of an operation.
@@ -91,8 +94,8 @@ pub(super) struct Tools {
 
 impl Tools {
     /// # Errors
-    /// [`DocumentError::NoOperations`].
-    pub fn of(document: &Document) -> Result<Self, DocumentError> {
+    /// When the document has no operations, or not the selected ones.
+    pub fn of(document: &Document, selected: &[String]) -> Result<Self, DocumentError> {
         let mut reader = Reader {
             document,
             names: HashSet::new(),
@@ -103,7 +106,9 @@ impl Tools {
             needs_authorization: false,
             has_callbacks: false,
         };
-        reader.read();
+        let mut selection = Selection::new(selected);
+        reader.read(&mut selection);
+        selection.check()?;
         if reader.operations.is_empty() {
             return Err(DocumentError::NoOperations);
         }
@@ -130,7 +135,8 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn read(&mut self) {
+    fn read(&mut self, selection: &mut Selection<'a>) {
+        let mut left_out = 0;
         let document = self.document;
         for (path, item) in document.paths().filter(|(path, _)| !path.starts_with("x-")) {
             let Some(resolved) = document.resolved(item) else {
@@ -144,10 +150,12 @@ impl<'a> Reader<'a> {
                 let Some(operation) = operation.filter(|operation| operation.is_object()) else {
                     continue;
                 };
+                if !selection.takes(path, document.resolved(operation).unwrap_or(operation)) {
+                    continue;
+                }
                 if self.operations.len() == TOOLS_MAX {
-                    let note = format!("only the first {TOOLS_MAX} operations are available as tools");
-                    self.notes.push(note);
-                    return;
+                    left_out += 1;
+                    continue;
                 }
                 let label = format!("{} {path}", method.to_uppercase());
                 match document.resolved(operation) {
@@ -155,6 +163,9 @@ impl<'a> Reader<'a> {
                     None => self.note_unresolved(operation, &label),
                 }
             }
+        }
+        if left_out > 0 {
+            self.notes.insert(0, format!("only the first {TOOLS_MAX} operations are available as tools, and {left_out} are left out; choose by tag or path with --operations"));
         }
     }
 
@@ -237,7 +248,7 @@ impl<'a> Reader<'a> {
             parameters.extend(read);
         }
         let body = match operation.get("requestBody") {
-            Some(body) => Body::read(self.document, body, schemas, &mut arguments)?,
+            Some(body) => Body::read(self.document, body, method == "patch", schemas, &mut arguments)?,
             None => None,
         };
         let verb = Method::from_bytes(method.to_uppercase().as_bytes())
@@ -252,10 +263,17 @@ impl<'a> Reader<'a> {
                 .is_some_and(|servers| !servers.is_empty())
                 .then(|| servers.clone())
         });
+        let headers = headers_of_responses(self.document.root(), &operation["responses"]).unwrap_or_default();
         Ok(Operation {
             descriptor,
             method: verb,
-            path: path.to_owned(),
+            path: with_plain_placeholders(path, &mut parameters),
+            response_headers: headers["default"]["headers"]
+                .as_object()
+                .into_iter()
+                .flat_map(Map::keys)
+                .cloned()
+                .collect(),
             servers,
             parameters,
             body,
@@ -330,6 +348,29 @@ impl<'a> Reader<'a> {
             default,
         }))
     }
+}
+
+/// The path with `{name}` for placeholders that stand for several segments, such as `{+name}`, `{name+}` and `{name=shelves/*}`. Their
+/// parameters then keep slashes.
+fn with_plain_placeholders(path: &str, parameters: &mut [Parameter]) -> String {
+    let placeholders = path.split('{').skip(1).filter_map(|rest| rest.split('}').next());
+    let mut plain = path.to_owned();
+    for placeholder in placeholders.filter(|placeholder| placeholder.contains(['+', '*'])) {
+        let name = placeholder
+            .split('=')
+            .next()
+            .unwrap_or_default()
+            .trim_matches(['+', '*']);
+        let is_meant = |parameter: &&mut Parameter| {
+            parameter.place == ParameterLocation::Path
+                && [name, placeholder].contains(&parameter.name.as_str())
+        };
+        if let Some(parameter) = parameters.iter_mut().find(is_meant) {
+            parameter.style.allows_reserved |= !placeholder.ends_with("=*");
+            plain = plain.replace(&format!("{{{placeholder}}}"), &format!("{{{}}}", parameter.name));
+        }
+    }
+    plain
 }
 
 fn input_schema(arguments: Arguments, definitions: Map<String, Value>) -> Map<String, Value> {

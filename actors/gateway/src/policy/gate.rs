@@ -166,6 +166,19 @@ impl fmt::Debug for CallGate {
 }
 
 impl CallGate {
+    /// The name that servers get. People name their own keys, so a key's name must not pass for a user's.
+    pub(crate) fn caller_name(&self, principal: &Principal) -> String {
+        let policy = self.policy.get().map(PolicyHandle::load);
+        match policy
+            .as_ref()
+            .and_then(|policy| policy.user_of(&principal.identity()))
+        {
+            Some(user) => user.name.clone(),
+            None if principal.key_id.is_some() => format!("key:{}", principal.name),
+            None => principal.name.clone(),
+        }
+    }
+
     /// Decides by this policy from now on. Only the first one counts.
     pub fn follow(&self, policy: PolicyHandle) {
         // A node has one set of records.

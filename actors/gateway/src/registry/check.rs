@@ -13,6 +13,7 @@ use url::Url;
 use super::draft::{DraftTransport, DraftValue, DraftValues};
 use super::error::RegistryError;
 use crate::grpc;
+use crate::upstream::trust;
 
 /// The most arguments of a command, and the most headers or variables of a server.
 const VALUES_MAX: usize = 256;
@@ -330,6 +331,14 @@ pub(crate) fn check_accounts(
         }
     }
     Ok(())
+}
+
+pub(crate) fn checked_ca_certificate(pem: Option<&str>) -> Result<Option<String>, RegistryError> {
+    let Some(pem) = pem.filter(|pem| !pem.is_empty()) else {
+        return Ok(None);
+    };
+    trust::certificates_in(pem).map_err(|detail| RegistryError::field("ca_certificate", detail))?;
+    Ok(Some(pem.to_owned()))
 }
 
 pub(crate) fn checked_calls_max(calls_max: Option<u32>) -> Result<Option<u32>, RegistryError> {

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::check::{
-    checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout, checked_tool_timeouts,
+    checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout,
+    checked_tool_timeouts,
 };
 use super::derive::{self, SuppliedValues};
 use super::error::RegistryError;
@@ -92,6 +93,8 @@ pub(crate) struct Draft {
     pub token_audience: Option<String>,
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     pub calls_max: Option<u32>,
+    pub process_per_capabilities: bool,
+    pub ca_certificate: Option<String>,
 }
 
 impl Draft {
@@ -107,6 +110,8 @@ impl Draft {
         let token_audience = new.token_audience.clone();
         let tool_timeouts_ms = checked_tool_timeouts(BTreeMap::new(), &new.tool_timeouts_ms)?;
         let calls_max = checked_calls_max(new.calls_max)?;
+        let process_per_capabilities = new.process_per_capabilities.unwrap_or_default();
+        let ca_certificate = checked_ca_certificate(new.ca_certificate.as_deref())?;
         let manifest = match &new.manifest {
             Some(manifest) => (**manifest).clone(),
             None => local_manifest(&name, new.title.clone(), new.description.clone()),
@@ -142,6 +147,8 @@ impl Draft {
             token_audience,
             tool_timeouts_ms,
             calls_max,
+            process_per_capabilities,
+            ca_certificate,
         })
     }
 }
@@ -363,6 +370,7 @@ fn document_of(source: &OpenApiSource) -> Result<Option<OpenApiDocument>, Regist
         digest: Documents::digest(text),
         bytes: text.len() as u64,
         url: source.url.clone(),
+        operations: source.operations.clone().unwrap_or_default(),
         notes: source.notes.clone(),
         text: Some(Arc::from(text.as_str())),
     }))

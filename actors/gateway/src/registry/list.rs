@@ -109,6 +109,11 @@ impl RegistryView {
         let transport = entry.operation.transport.as_ref();
         let operation = Operation {
             transport: transport.map(|transport| audience.transport(transport)),
+            ca_certificate: entry
+                .operation
+                .ca_certificate
+                .clone()
+                .filter(|_| audience == Audience::Administrators),
             ..entry.operation.clone()
         };
         Some(ServerDetail {

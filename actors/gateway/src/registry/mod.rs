@@ -26,6 +26,7 @@ mod list;
 mod messages;
 mod missing;
 mod official;
+pub mod paths;
 mod record;
 mod seal;
 mod search;

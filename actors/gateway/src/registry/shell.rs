@@ -171,6 +171,8 @@ impl RegistryActor {
             token_audience: draft.token_audience,
             tool_timeouts_ms: draft.tool_timeouts_ms,
             calls_max: draft.calls_max,
+            process_per_capabilities: draft.process_per_capabilities,
+            ca_certificate: draft.ca_certificate,
             restarted_at: None,
         };
         let registration = Registration {

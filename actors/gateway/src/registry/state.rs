@@ -13,14 +13,15 @@ use troupe_protocol::server::{Operation, ServerJson, ServerName, ServerPatch, Tr
 use troupe_protocol::time::Timestamp;
 
 use super::check::{
-    check_accounts, checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout,
-    checked_tool_timeouts, replace_transport,
+    check_accounts, checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels,
+    checked_start_timeout, checked_tool_timeouts, replace_transport,
 };
 use super::draft::LOCAL_NAMESPACE;
 use super::error::RegistryError;
 use super::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord};
 use super::seal;
 use super::version;
+use crate::upstream::ConnectOptions;
 
 /// Removed servers that are remembered for clients that follow the registry.
 pub(crate) const DELETED_MAX: usize = 1_000;
@@ -222,6 +223,7 @@ impl RegistryState {
         if let Some(start_timeout_ms) = patch.start_timeout_ms {
             operation.start_timeout_ms = checked_start_timeout(Some(start_timeout_ms))?;
         }
+        let options = ConnectOptions::of(operation);
         if let Some(sharing) = patch.sharing {
             operation.sharing = sharing;
         }
@@ -235,6 +237,15 @@ impl RegistryState {
         if !patch.tool_timeouts_ms.is_empty() {
             let before = std::mem::take(&mut operation.tool_timeouts_ms);
             operation.tool_timeouts_ms = checked_tool_timeouts(before, &patch.tool_timeouts_ms)?;
+        }
+        if let Some(is_separate) = patch.process_per_capabilities {
+            operation.process_per_capabilities = is_separate;
+        }
+        if patch.ca_certificate.is_some() {
+            operation.ca_certificate = checked_ca_certificate(patch.ca_certificate.as_deref())?;
+        }
+        if ConnectOptions::of(operation) != options {
+            request_restart(operation, now);
         }
         if let Some(calls_max) = patch.calls_max {
             operation.calls_max = checked_calls_max(Some(calls_max))?;
@@ -262,10 +273,7 @@ impl RegistryState {
         if !record.operation.enabled {
             return Err(RegistryError::Disabled { name: name.clone() });
         }
-        // Later than the last request, whatever the clocks of the nodes say.
-        let last = record.operation.restarted_at;
-        let after_last = last.map(|last| Timestamp::from_unix_ms(last.unix_ms() + 1));
-        record.operation.restarted_at = after_last.max(Some(now));
+        request_restart(&mut record.operation, now);
         Ok(updated(record, now))
     }
 
@@ -368,6 +376,14 @@ fn push_version(record: &mut ServerRecord, manifest: ServerJson, now: Timestamp)
     record.versions.push(PublishedVersion::new(manifest, now));
     record.mark_latest(now);
     record.forget_old_versions();
+}
+
+fn request_restart(operation: &mut Operation, now: Timestamp) {
+    // Later than the last request, whatever the clocks of the nodes say.
+    let after_last = operation
+        .restarted_at
+        .map(|last| Timestamp::from_unix_ms(last.unix_ms() + 1));
+    operation.restarted_at = after_last.max(Some(now));
 }
 
 fn updated(mut record: ServerRecord, now: Timestamp) -> Change {

@@ -141,7 +141,7 @@ type Checked = Result<Option<String>, String>;
 /// # Errors
 /// What is wrong with a descriptor that cannot be repaired.
 pub fn conforming<'a>(kind: ListKind, client: Era, descriptor: &'a RawValue) -> Result<Cow<'a, str>, String> {
-    let readable = with_valid_escapes(descriptor.get());
+    let readable = edit::with_valid_escapes(descriptor.get());
     let completed = completed(kind, client, &readable);
     let text = completed.map_or(readable, Cow::Owned);
     let shape = match kind {
@@ -376,36 +376,6 @@ fn is_time(text: &str) -> bool {
         None => false,
     };
     text.as_bytes().get(10) == Some(&b'T') && has_offset() && text.parse::<jiff::Timestamp>().is_ok()
-}
-
-/// The text with `\ufffd` for each half of a surrogate pair that stands alone: strict readers take that for invalid JSON.
-fn with_valid_escapes(text: &str) -> Cow<'_, str> {
-    if !text.contains("\\ud") && !text.contains("\\uD") {
-        return Cow::Borrowed(text);
-    }
-    let code_at = |at: usize| {
-        let digits = text.get(at..at + 6)?.strip_prefix("\\u")?;
-        u16::from_str_radix(digits, 16).ok()
-    };
-    let (mut valid, mut copied, mut at) = (String::new(), 0, 0);
-    while let Some(escape) = text.get(at..).and_then(|rest| rest.find('\\')) {
-        at += escape;
-        let pair = (code_at(at), code_at(at + 6));
-        at += match pair {
-            (Some(0xd800..=0xdbff), Some(0xdc00..=0xdfff)) => 12,
-            (Some(0xd800..=0xdfff), _) => {
-                valid.push_str(&text[copied..at]);
-                valid.push_str("\\ufffd");
-                copied = at + 6;
-                6
-            }
-            _ => 2,
-        };
-    }
-    match copied {
-        0 => Cow::Borrowed(text),
-        _ => Cow::Owned(valid + &text[copied..]),
-    }
 }
 
 #[cfg(test)]

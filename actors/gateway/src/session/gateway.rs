@@ -18,7 +18,6 @@ use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
 
 use super::bridge;
-use super::client_lists::Comparisons;
 use super::endpoint::Endpoint;
 use super::exchange::source_of;
 use super::exposed_list::ExposedLists;
@@ -104,7 +103,6 @@ pub(super) struct Parts {
     pub late_lists: LateLists,
     pub last_lists: LastLists,
     pub exposed_lists: ExposedLists,
-    pub comparisons: Comparisons,
 }
 
 impl Gateway {
@@ -135,7 +133,6 @@ impl Gateway {
                 late_lists,
                 last_lists: LastLists::default(),
                 exposed_lists: ExposedLists::default(),
-                comparisons: Comparisons::default(),
             }),
         }
     }

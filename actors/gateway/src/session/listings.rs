@@ -195,7 +195,7 @@ impl Gateway {
                 let own = upstreams.for_clients(upstream, &own, deadline).await?;
                 return own.list(kind, deadline).await;
             }
-            let own = self.own_list(&upstream, kind, &items, client, deadline).await;
+            let own = self.own_list(&upstream, kind, client, deadline).await;
             Ok(own.unwrap_or(items))
         };
         let items: Result<_, UpstreamError> = reading.await;

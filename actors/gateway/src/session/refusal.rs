@@ -186,6 +186,7 @@ impl Refusal {
                 | UpstreamError::ConnectionsFull { .. }
                 | UpstreamError::LimitReached { .. },
             ) => Some(NotBegun::NoRoom { after_s }),
+            Self::Upstream(UpstreamError::Throttled { .. }) => Some(NotBegun::NoRoom { after_s }),
             Self::Upstream(UpstreamError::CircuitOpen { .. }) => Some(NotBegun::LeftAlone { after_s }),
             _ => None,
         }

@@ -22,6 +22,7 @@ use super::connect::{ConnectFailure, ConnectionDependencies, connect};
 use super::connection::Connection;
 use super::connection_context::Notice;
 use super::error::UpstreamError;
+use super::hang;
 use super::messages::{UpstreamEvent, UpstreamMessage, connect_error};
 use super::oauth::Bearers;
 use super::placed::UpstreamNews;
@@ -41,6 +42,7 @@ pub(super) struct UpstreamActor {
     lifecycle: Lifecycle,
     /// The current attempt to connect, or the last one.
     attempt: Option<AbortHandle>,
+    hang_watch: Option<AbortHandle>,
     last_error: Option<UpstreamError>,
 }
 
@@ -62,6 +64,7 @@ impl UpstreamActor {
             events,
             lifecycle,
             attempt: None,
+            hang_watch: None,
             last_error: None,
         }
     }
@@ -123,6 +126,7 @@ impl UpstreamActor {
                 }),
                 settings: Arc::clone(&pooled_server.settings),
                 profile: pooled_server.connection_key.profile,
+                options: pooled_server.options.lock().clone(),
                 startup: Arc::new(startup),
             };
             let resolved =
@@ -225,6 +229,7 @@ impl UpstreamActor {
             connection.connection_context.connection,
             connection.connection_context.reason(),
         );
+        self.watch_for_hangs(&connection, ctx);
         self.pooled_server.publish(ConnectionState::Ready(connection));
         self.pooled_server.subscriptions_lost();
         self.emit(UpstreamEvent::Up {
@@ -240,6 +245,22 @@ impl UpstreamActor {
                 },
                 ctx,
             );
+        }
+    }
+
+    fn watch_for_hangs(&mut self, connection: &Arc<Connection>, ctx: &Context<Self>) {
+        if let Some(former) = self.hang_watch.take() {
+            former.abort();
+        }
+        if connection.is_process()
+            && let Some(silence_ms) = self.pooled_server.settings.hang_timeout_ms
+        {
+            let watching = hang::watch(
+                Arc::clone(&self.pooled_server),
+                Arc::clone(&connection.connection_context),
+                Duration::from_millis(silence_ms),
+            );
+            self.hang_watch = Some(ctx.spawn_untraced("watch for a hang", watching));
         }
     }
 
@@ -370,6 +391,7 @@ impl Actor for UpstreamActor {
             // The connection outlives a crash of this actor, because the pooled server owns it.
             ConnectionState::Ready(connection) => {
                 self.lifecycle.adopt(Instant::now());
+                self.watch_for_hangs(&connection, ctx);
                 if connection.connection_context.is_gone() {
                     let (connection, reason) = (
                         connection.connection_context.connection,

@@ -330,6 +330,10 @@ impl CallTable {
         }
     }
 
+    pub fn principal_of(&self, id: u64) -> Option<Arc<Principal>> {
+        self.entries.lock().get(&id)?.call.principal.clone()
+    }
+
     /// Number of calls since the node started.
     pub fn begun(&self) -> u64 {
         self.begun.load(Ordering::Relaxed)

@@ -321,6 +321,7 @@ mod tests {
     #[test]
     fn only_transport_failures_count() {
         let refused = |status| Failure::Refused {
+            retry_after: None,
             status,
             body: String::new(),
         };

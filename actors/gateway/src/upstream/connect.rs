@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use secrecy::ExposeSecret;
 use troupe_protocol::mcp::{Era, Profile};
 use troupe_protocol::upstream::UpstreamInfo;
 
@@ -13,8 +14,9 @@ use super::endpoint::{Endpoint, UpstreamSettings};
 use super::error::Failure;
 use super::frame::Dialect;
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
-use super::http::{HttpLink, SseLink};
+use super::http::{HttpLink, SseLink, caller_name, client};
 use super::log::LogRing;
+use super::sources::ConnectOptions;
 use super::startup::Startup;
 use super::stdio::StdioLink;
 use super::stdio::environment::inherited_passwords;
@@ -83,6 +85,7 @@ pub(super) struct ConnectionDependencies {
     pub settings: Arc<UpstreamSettings>,
     /// The capabilities of the clients that use the connection.
     pub profile: Profile,
+    pub options: ConnectOptions,
     pub startup: Arc<Startup>,
 }
 
@@ -116,7 +119,7 @@ pub(super) async fn connect(
             (outcome, _) => outcome,
         }
     };
-    let connected = dependencies
+    let mut connected = dependencies
         .startup
         .within_timeout(connecting)
         .await
@@ -132,7 +135,10 @@ pub(super) async fn connect(
             };
             Err(Failure::NotSent(format!("{}{said}", dependencies.startup.timeout_reason())).into())
         });
-    if connected.is_ok() {
+    if let Ok(connection) = &mut connected {
+        connection.names_caller = endpoint
+            .secrets()
+            .any(|value| caller_name::is_in(value.expose_secret().as_bytes()));
         dependencies.startup.installed();
     }
     connected.map_err(|failure| match failure {
@@ -233,7 +239,7 @@ async fn try_connect(
             }
         }
         Endpoint::StreamableHttp { .. } => {
-            let link = HttpLink::new(endpoint, &dependencies.settings, &connection_context)
+            let link = HttpLink::new(endpoint, dependencies, &connection_context)
                 .map_err(|failure| fatal(failure.into()))?;
             match greet_http(&link, dependencies, hint, refusal).await {
                 Ok((dialect, info)) => {
@@ -288,8 +294,15 @@ async fn connect_grpc(
     access: &grpc::Access,
     dependencies: &ConnectionDependencies,
 ) -> Result<GrpcServer, Failure> {
-    let connecting = GrpcServer::connect(descriptors, access, dependencies.settings.message_bytes_max);
-    let server = connecting.await.map_err(Failure::NotSent)?;
+    let connecting = GrpcServer::connect(
+        descriptors,
+        access,
+        dependencies.options.ca_certificate.as_deref(),
+        dependencies.settings.message_bytes_max,
+    );
+    let server = connecting
+        .await
+        .map_err(|cause| Failure::NotSent(client::with_remedy(cause)))?;
     for note in server.notes().iter().take(NOTES_MAX) {
         dependencies.log.note(note);
     }
@@ -302,7 +315,11 @@ async fn read_openapi(
     access: &Arc<Access>,
     dependencies: &ConnectionDependencies,
 ) -> Result<OpenApiServer, Failure> {
-    let (document, access) = (Arc::clone(document), Arc::clone(access));
+    let document = Arc::clone(document);
+    let access = Access {
+        ca_certificate: dependencies.options.ca_certificate.clone(),
+        ..Access::clone(access)
+    };
     let reading =
         tokio::task::spawn_blocking(move || OpenApiServer::new(&Document::read(&document)?, &access));
     let read = reading
@@ -332,7 +349,7 @@ async fn connect_sse(
     dependencies: &ConnectionDependencies,
     connection_context: Arc<ConnectionContext>,
 ) -> Result<Connection, Failure> {
-    let link = SseLink::open(endpoint, &dependencies.settings, &connection_context).await?;
+    let link = SseLink::open(endpoint, dependencies, &connection_context).await?;
     match initialize_sse(&link, dependencies).await {
         Ok((dialect, info)) => Ok(Connection::new(
             Link::Sse(link),

@@ -41,6 +41,8 @@ pub(super) enum Link {
 pub(super) struct Connection {
     pub connection_context: Arc<ConnectionContext>,
     pub info: Arc<UpstreamInfo>,
+    /// Whether a header contains the caller's name.
+    pub names_caller: bool,
     link: Link,
     dialect: Dialect,
     /// The `subscriptions/listen` request for resources at a modern server over stdio.
@@ -87,6 +89,8 @@ pub(super) struct Call<'a> {
     pub deadline: Deadline,
     /// The span of the request, if traces are exported.
     pub trace: Option<TraceParent>,
+    /// The caller's name, if a header contains it.
+    pub caller: Option<&'a str>,
 }
 
 impl Connection {
@@ -102,6 +106,7 @@ impl Connection {
         let connection = Self {
             connection_context,
             info: Arc::new(info),
+            names_caller: false,
             link,
             dialect,
             resources: Mutex::default(),
@@ -135,7 +140,7 @@ impl Connection {
         );
         let answered = match &self.link {
             Link::Stdio(link) => link.call(call.id, line).await,
-            Link::Sse(link) => link.call(call.id, line).await,
+            Link::Sse(link) => link.call(call.id, call.caller, line).await,
             Link::Local(_) => Err(Failure::NotSent("the server has no connection".to_owned())),
             Link::Http(link) => {
                 let mirrored = match (call.mirrors, call.params) {
@@ -155,6 +160,7 @@ impl Connection {
                     name,
                     mirrored,
                     trace,
+                    caller: call.caller,
                     line: line.into(),
                 })
                 .await
@@ -171,6 +177,7 @@ impl Connection {
             call.id,
             call.deadline,
             call.timeout,
+            call.caller,
         );
         let answered = async {
             match call.method {
@@ -217,12 +224,29 @@ impl Connection {
         matches!(self.link, Link::Http(_)) && self.dialect.era() == Era::Modern
     }
 
+    /// Sends two requests to a process, because some servers ignore one of them.
+    pub fn ask_for_any_response(&self) {
+        let Link::Stdio(link) = &self.link else { return };
+        for method in [method::PING, method::TOOLS_LIST] {
+            let line = self.dialect.request(
+                calls::next_call_id(),
+                method,
+                None,
+                &ClientCapabilities::default(),
+                false,
+            );
+            // This fails if the server is gone or does not read.
+            let _ = link.send(line, None);
+        }
+    }
+
     /// Notifies the server that the call was cancelled.
     pub fn abandon(&self, id: u64, reason: &str) {
         match &self.link {
             Link::Stdio(link) => {
                 // This fails if the server is gone or does not read.
                 let _ = link.send(self.dialect.cancelled(id, reason), None);
+                self.connection_context.abandoned.notify_one();
             }
             Link::Http(link) => link.cancelled(id, reason),
             Link::Sse(link) => link.send_in_background(self.dialect.cancelled(id, reason)),

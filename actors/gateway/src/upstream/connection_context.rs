@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
-use tokio::sync::oneshot;
+use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError, RawReply};
@@ -52,6 +52,10 @@ pub(super) struct ConnectionContext {
     pub profile: Profile,
     /// The protocol generation of this connection, after the handshake.
     pub era: OnceLock<Era>,
+    /// Notified when a caller no longer waits for a process.
+    pub abandoned: Notify,
+    /// Set by each response and each report of progress.
+    pub has_responded: AtomicBool,
     forbidden: ForbiddenRequests,
     on_notice: OnNotice,
     flood: Flood,
@@ -79,6 +83,8 @@ impl ConnectionContext {
             log,
             profile,
             era: OnceLock::new(),
+            abandoned: Notify::new(),
+            has_responded: AtomicBool::new(false),
             forbidden: ForbiddenRequests::default(),
             on_notice,
             flood: Flood::default(),
@@ -106,6 +112,8 @@ impl ConnectionContext {
         self.tell_missed_lists();
         match decide(message) {
             Incoming::Response(id) => {
+                self.has_responded.store(true, Ordering::Relaxed);
+
                 // The caller may have cancelled the call meanwhile.
                 if let Some(reply) = reply_of(message) {
                     self.calls.complete(id, Ok(reply));
@@ -113,7 +121,10 @@ impl ConnectionContext {
                     return ended.map(cancelled);
                 }
             }
-            Incoming::Progress(id) => self.calls.progress(id, message),
+            Incoming::Progress(id) => {
+                self.has_responded.store(true, Ordering::Relaxed);
+                self.calls.progress(id, message);
+            }
             Incoming::Answer(line) => return Some(line),
             // Some servers request roots when they start. They receive an empty list.
             Incoming::Question

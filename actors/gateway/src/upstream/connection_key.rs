@@ -1,6 +1,6 @@
 //! Identifies who shares a connection to a server: the capabilities of the clients, and their identity. Pure.
 //!
-//! Most servers have one shared connection, and a legacy server has one more for each set of client capabilities
+//! Most servers have one shared connection, and a legacy HTTP server has one more for each set of client capabilities
 //! ([`Profile`]). If the server's entry requires it ([`Sharing`]), each principal or session has its own connection,
 //! so that the server keeps no state for several of them.
 //!

@@ -128,6 +128,7 @@ impl UpstreamError {
             | Self::Held { server, .. }
             | Self::Withheld { server, .. }
             | Self::Rejected { server, .. }
+            | Self::Throttled { server, .. }
             | Self::InvalidNodeMessage { server, .. } => Some(server),
             Self::CommandNotFound { .. } | Self::CallNotFound(_) => None,
         }
@@ -154,6 +155,7 @@ impl UpstreamError {
         | Self::NoOwner { reason, .. }
         | Self::Starting { output: reason, .. }
         | Self::Rejected { reason, .. }
+        | Self::Throttled { reason, .. }
         | Self::InvalidNodeMessage { reason, .. } = &mut self
         {
             *reason = change(std::mem::take(reason));

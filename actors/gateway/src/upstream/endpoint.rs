@@ -85,7 +85,8 @@ impl Endpoint {
     pub(super) fn bearer(&self) -> Option<&Arc<Bearer>> {
         match self {
             Self::StreamableHttp { bearer, .. } | Self::Sse { bearer, .. } => bearer.as_ref(),
-            Self::Stdio { .. } | Self::OpenApi { .. } | Self::Grpc { .. } => None,
+            Self::OpenApi { access, .. } => access.bearer.as_ref(),
+            Self::Stdio { .. } | Self::Grpc { .. } => None,
         }
     }
 
@@ -149,6 +150,8 @@ pub struct UpstreamSettings {
     pub probe_timeout_ms: u64,
     /// Time for a process to end after its input was closed, in milliseconds.
     pub stop_timeout_ms: u64,
+    /// Time without any response after which a process is replaced, in milliseconds.
+    pub hang_timeout_ms: Option<u64>,
     /// Maximum time for which calls wait for a server to come back, in milliseconds.
     pub restart_wait_ms_max: u64,
     /// The longest pause between attempts to connect, in milliseconds.
@@ -192,6 +195,7 @@ impl Default for UpstreamSettings {
             start_timeout_ms: 60_000,
             probe_timeout_ms: 3_000,
             stop_timeout_ms: 2_000,
+            hang_timeout_ms: Some(30_000),
             restart_wait_ms_max: 15_000,
             backoff_ms_max: 30_000,
             list_age_ms_max: 300_000,

@@ -1,5 +1,7 @@
 //! Errors between a caller and a server.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::{Code, Coded};
@@ -238,6 +240,15 @@ pub enum UpstreamError {
          release"
     )]
     InvalidNodeMessage { server: ServerName, reason: String },
+    /// The server rejected a request with HTTP 429 or 503, and requested a pause.
+    #[error("server {server} rejected {method}: {reason}{}", retry_in(*retry_in_ms))]
+    Throttled {
+        server: ServerName,
+        /// The method of the request.
+        method: String,
+        reason: String,
+        retry_in_ms: u64,
+    },
 }
 
 impl UpstreamError {
@@ -262,6 +273,21 @@ impl UpstreamError {
 
     /// The error in a form that nodes with this cluster format can decode.
     pub(super) fn for_format(mut self, format: ClusterFormat) -> Self {
+        if format < ClusterFormat::V3
+            && let Self::Throttled {
+                server,
+                method,
+                reason,
+                ..
+            } = self
+        {
+            self = Self::Rejected {
+                server,
+                method,
+                reason,
+                code: Code::UpstreamUnreachable,
+            };
+        }
         if format < ClusterFormat::V2 {
             self = self.for_first_release();
         }
@@ -303,7 +329,9 @@ impl Coded for UpstreamError {
             Self::Disabled(_) => Code::ServerDisabled,
             Self::NoTransport(_) => Code::NoTransport,
             Self::CommandNotFound { .. } => Code::CommandNotFound,
-            Self::Unreachable { .. } | Self::Starting { .. } => Code::UpstreamUnreachable,
+            Self::Unreachable { .. } | Self::Starting { .. } | Self::Throttled { .. } => {
+                Code::UpstreamUnreachable
+            }
             Self::Secret { code, .. } => *code,
             Self::Died { .. } => Code::UpstreamDied,
             Self::DeadlineExceeded { .. } => Code::UpstreamTimeout,
@@ -331,9 +359,9 @@ impl Coded for UpstreamError {
                 retry_in_ms: u64::MAX,
                 ..
             } => None,
-            Self::CircuitOpen { retry_in_ms, .. } | Self::LimitReached { retry_in_ms, .. } => {
-                Some(retry_in_ms.div_ceil(1_000).max(1))
-            }
+            Self::CircuitOpen { retry_in_ms, .. }
+            | Self::Throttled { retry_in_ms, .. }
+            | Self::LimitReached { retry_in_ms, .. } => Some(retry_in_ms.div_ceil(1_000).max(1)),
             other => other.code().is_for_load().then_some(1),
         }
     }
@@ -354,6 +382,7 @@ impl UpstreamError {
             | Self::Starting { .. }
             | Self::NoOwner { .. }
             | Self::CircuitOpen { .. }
+            | Self::Throttled { .. }
             | Self::ConnectionsFull { .. } => true,
             Self::LimitReached { retry_in_ms, .. } => *retry_in_ms < u64::MAX,
             _ => false,
@@ -378,8 +407,12 @@ pub(super) enum Failure {
     NeedsLogin,
     /// An HTTP server requires a token with these scopes.
     NeedsScopes(String),
-    /// An HTTP error: the status, and the beginning of the body.
-    Refused { status: u16, body: String },
+    /// An HTTP error: the status, the beginning of the body, and the pause that the server requests.
+    Refused {
+        status: u16,
+        body: String,
+        retry_after: Option<Duration>,
+    },
 }
 
 impl Failure {
@@ -409,8 +442,13 @@ impl Failure {
             Self::Lost(reason) => Self::Lost(log.clean(&reason)),
             Self::Overloaded(reason) => Self::Overloaded(log.clean(&reason)),
             Self::Protocol(reason) => Self::Protocol(log.clean(&reason)),
-            Self::Refused { status, body } => Self::Refused {
+            Self::Refused {
                 status,
+                body,
+                retry_after,
+            } => Self::Refused {
+                status,
+                retry_after,
                 body: log.clean(&body),
             },
             same @ (Self::TooLarge(_) | Self::NeedsLogin | Self::NeedsScopes(_)) => same,
@@ -434,13 +472,23 @@ impl Failure {
             Self::Overloaded(reason) => UpstreamError::Overloaded { server, reason },
             Self::Protocol(reason) => UpstreamError::Protocol { server, reason },
             // The server, possibly behind a proxy, may have processed the request.
-            Self::Refused { status, body } if status >= 500 && status != 503 => UpstreamError::Died {
+            Self::Refused { status, body, .. } if status >= 500 && status != 503 => UpstreamError::Died {
                 server,
                 retryable: retry::is_harmless(&method),
                 method,
                 reason: refusal_in_words(status, &body),
             },
-            Self::Refused { status, body } => UpstreamError::Rejected {
+            Self::Refused {
+                status: status @ (429 | 503),
+                body,
+                retry_after: Some(pause),
+            } => UpstreamError::Throttled {
+                server,
+                method,
+                reason: http_error(status, &body),
+                retry_in_ms: u64::try_from(pause.as_millis()).unwrap_or(u64::MAX),
+            },
+            Self::Refused { status, body, .. } => UpstreamError::Rejected {
                 server,
                 method,
                 reason: http_error(status, &body),
@@ -461,7 +509,7 @@ impl Failure {
             }
             Self::NeedsLogin => "the server requires a login".to_owned(),
             Self::NeedsScopes(scopes) => format!("the server requires a login with the scopes {scopes}"),
-            Self::Refused { status, body } => refusal_in_words(*status, body),
+            Self::Refused { status, body, .. } => refusal_in_words(*status, body),
         }
     }
 }
@@ -475,7 +523,12 @@ mod tests {
 
     fn rejected(status: u16) -> UpstreamError {
         let body = "slow down".to_owned();
-        Failure::Refused { status, body }.into_error(&ServerName::new("shop").unwrap(), method::TOOLS_CALL)
+        Failure::Refused {
+            status,
+            body,
+            retry_after: None,
+        }
+        .into_error(&ServerName::new("shop").unwrap(), method::TOOLS_CALL)
     }
 
     #[test]

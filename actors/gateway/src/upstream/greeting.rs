@@ -110,8 +110,8 @@ async fn initialize_stdio(
     Ok((dialect, info))
 }
 
-/// Sends `initialize` with the capabilities of the clients. If the server rejects the request, it is repeated without
-/// the capabilities that the first revisions do not know.
+/// Sends `initialize` with the capabilities of the clients; a process for all clients gets all capabilities. If the server
+/// rejects the request, it is repeated with fewer.
 async fn initialize_for<Sending>(
     dependencies: &ConnectionDependencies,
     initialize: impl Fn(u64, Profile, ProtocolVersion) -> Sending,
@@ -119,15 +119,21 @@ async fn initialize_for<Sending>(
 where
     Sending: Future<Output = Result<RawReply, Failure>>,
 {
-    let (profile, older) = (dependencies.profile, dependencies.profile.of_first_revisions());
-    match initialize_once(dependencies, profile, &initialize).await {
-        Err(failure) if older != profile && failure.is_rejection() => {
-            let outcome = initialize_once(dependencies, older, &initialize).await;
-            // The first failure explains more.
-            outcome.map_err(|_| failure)
+    let (all, own) = (Profile::all_shared(), dependencies.profile);
+    let (profile, fewer) = match own.is_none() && dependencies.options.has_one_process {
+        true => (all, vec![all.of_first_revisions(), Profile::NONE]),
+        false => (own, vec![own.of_first_revisions()]),
+    };
+    let first = initialize_once(dependencies, profile, &initialize).await;
+    if first.as_ref().is_err_and(Failure::is_rejection) {
+        for fewer in fewer.into_iter().filter(|fewer| *fewer != profile) {
+            if let Ok(greeted) = initialize_once(dependencies, fewer, &initialize).await {
+                return Ok(greeted);
+            }
         }
-        outcome => outcome,
     }
+    // The first failure explains most.
+    first
 }
 
 async fn initialize_once<Sending>(
@@ -215,6 +221,8 @@ async fn discover_http(
     let outgoing = Outgoing::plain(call.id, method::DISCOVER, line);
     match timeout(probe_timeout, link.call(outgoing)).await {
         Ok(Ok(reply)) => Ok(Some(judge_discover(&reply))),
+        // A filter in front of the server may refuse a method that it does not know.
+        Ok(Err(Failure::Refused { .. })) => Ok(Some(Probe::Legacy)),
         Ok(Err(failure)) if is_worth_another(&failure) => Ok(Some(Probe::Legacy)),
         Ok(Err(failure)) => Err((None, failure)),
         Err(_) => Ok(None),
@@ -242,7 +250,7 @@ pub(super) async fn initialize_sse(
     link: &SseLink,
     dependencies: &ConnectionDependencies,
 ) -> Result<(Dialect, UpstreamInfo), Failure> {
-    let initialize = move |id, profile, version| link.call(id, frame::initialize(id, profile, version));
+    let initialize = move |id, profile, version| link.call(id, None, frame::initialize(id, profile, version));
     let (dialect, info) = initialize_for(dependencies, initialize).await?;
     link.send(dialect.notification(method::INITIALIZED, None)).await?;
     Ok((dialect, info))

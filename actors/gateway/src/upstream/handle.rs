@@ -29,7 +29,7 @@ use super::log::{LogRing, ServerLogs};
 use super::messages::{UpstreamEvent, connect_error};
 use super::oauth::{Bearers, Logins};
 use super::placed::{self, FinishingServers, PlacedServer, RemoteStatuses, UpstreamsHost};
-use super::sources::{self, SecretSource, ServerSource};
+use super::sources::{self, ConnectOptions, SecretSource, ServerSource};
 use super::starter::Starter;
 use super::startup::{StartTimeout, Startup};
 use super::watch::{Watch, WatchError};
@@ -262,8 +262,8 @@ impl UpstreamsHandle {
     }
 
     /// Returns the handle for this caller. A legacy server learns the capabilities of its clients from the handshake,
-    /// so it has one connection per set of capabilities. A server whose callers do not share a connection has one per
-    /// principal or session.
+    /// so it has one connection per set of capabilities, unless it is one process for all. A server whose callers do not
+    /// share a connection has one per principal or session.
     ///
     /// # Errors
     /// As [`Self::get`]; [`UpstreamError::ConnectionsFull`].
@@ -323,6 +323,12 @@ impl UpstreamsHandle {
         let identity = Identity::of(self.connection_pool.servers.sharing(name), on_behalf_of);
         let profile = match era {
             Era::Legacy if identity.is_one_client() => on_behalf_of.profile.of_one_client(),
+            Era::Legacy
+                if !on_behalf_of.profile.is_none()
+                    && self.connection_pool.servers.connect_options(name).has_one_process =>
+            {
+                Profile::NONE
+            }
             Era::Legacy => on_behalf_of.profile,
             // Servers of 2026-07-28 receive the client's capabilities with each request.
             Era::Modern => Profile::NONE,
@@ -355,22 +361,11 @@ impl UpstreamsHandle {
         &self,
         name: &ServerName,
         transport: &Transport,
-        start_timeout: Option<Duration>,
-    ) -> Trial {
-        self.try_out_for(name, transport, Profile::NONE, start_timeout)
-            .await
-    }
-
-    /// As [`Self::try_out`], for clients with these capabilities.
-    pub(super) async fn try_out_for(
-        &self,
-        name: &ServerName,
-        transport: &Transport,
-        profile: Profile,
+        options: ConnectOptions,
         start_timeout: Option<Duration>,
     ) -> Trial {
         let (secrets, bearers) = (&*self.connection_pool.secrets, &*self.connection_pool.bearers);
-        self.try_out_with((secrets, bearers), name, transport, profile, start_timeout)
+        self.try_out_with((secrets, bearers), name, transport, options, start_timeout)
             .await
     }
 
@@ -380,7 +375,7 @@ impl UpstreamsHandle {
         (secrets, bearers): (&dyn SecretSource, &Bearers),
         name: &ServerName,
         transport: &Transport,
-        profile: Profile,
+        options: ConnectOptions,
         start_timeout: Option<Duration>,
     ) -> Trial {
         let default = Duration::from_millis(self.connection_pool.settings.start_timeout_ms);
@@ -405,7 +400,8 @@ impl UpstreamsHandle {
                 log: Arc::clone(&log),
                 on_notice: Arc::new(|_| {}),
                 settings: Arc::clone(&self.connection_pool.settings),
-                profile,
+                profile: Profile::NONE,
+                options,
                 startup: Arc::new(Startup::new(
                     transport,
                     start_timeout,

@@ -19,14 +19,17 @@ use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, method};
 use troupe_protocol::trace::TraceParent;
 use url::Url;
 
+use super::connect::ConnectionDependencies;
 use super::connection_context::ConnectionContext;
-use super::endpoint::{Endpoint, UpstreamSettings};
+use super::endpoint::Endpoint;
 use super::error::Failure;
 use super::frame::Dialect;
 
 mod answer;
 mod call_stream;
+pub mod caller_name;
 pub mod client;
+mod cookies;
 mod exchange;
 mod http1_pool;
 mod listen;
@@ -35,6 +38,7 @@ mod response;
 mod sse;
 mod step_up;
 mod transport;
+pub mod trust;
 mod unknown_session;
 
 use exchange::{HttpLinkState, PROTOCOL_VERSION, SESSION_ID};
@@ -60,6 +64,8 @@ pub(super) struct Outgoing<'a> {
     pub mirrored: HeaderMap,
     /// The span of the request, if traces are exported.
     pub trace: Option<TraceParent>,
+    /// The caller's name, if a header contains it.
+    pub caller: Option<&'a str>,
     /// Shared, because the request may be repeated in a new session.
     pub line: Bytes,
 }
@@ -73,6 +79,7 @@ impl<'a> Outgoing<'a> {
             name: None,
             mirrored: HeaderMap::new(),
             trace: None,
+            caller: None,
             line,
         }
     }
@@ -93,13 +100,13 @@ impl HttpLink {
     /// Creates the connection. Sends nothing yet.
     pub fn new(
         endpoint: &Endpoint,
-        settings: &UpstreamSettings,
+        dependencies: &ConnectionDependencies,
         connection_context: &Arc<ConnectionContext>,
     ) -> Result<Self, Failure> {
-        let target = target_of(endpoint)?;
+        let target = target_of(endpoint, dependencies)?;
         let link_state = Arc::new_cyclic(|itself| HttpLinkState {
             target,
-            message_bytes_max: settings.message_bytes_max,
+            message_bytes_max: dependencies.settings.message_bytes_max,
             connection_context: Arc::clone(connection_context),
             dialect: RwLock::new(Dialect::MODERN),
             session: ArcSwapOption::empty(),
@@ -208,7 +215,7 @@ impl HttpLink {
                 headers.append(PROTOCOL_VERSION, self.link_state.version());
                 headers
             };
-            let farewell = target.send(Method::DELETE, headers, Bytes::new());
+            let farewell = target.send(None, Method::DELETE, headers, Bytes::new());
             // Servers need not support this, so a failure is ignored.
             let _ = tokio::time::timeout(FAREWELL_TIMEOUT, farewell).await;
         }
@@ -219,7 +226,7 @@ impl HttpLink {
 }
 
 /// The server's URL and the headers from its entry.
-fn target_of(endpoint: &Endpoint) -> Result<Target, Failure> {
+fn target_of(endpoint: &Endpoint, dependencies: &ConnectionDependencies) -> Result<Target, Failure> {
     let (Endpoint::StreamableHttp {
         url, headers, bearer, ..
     }
@@ -237,5 +244,10 @@ fn target_of(endpoint: &Endpoint) -> Result<Target, Failure> {
         )));
     }
     let headers = client::headers_of(headers).map_err(Failure::NotSent)?;
-    Target::new(url, headers, bearer.clone())
+    Target::new(
+        url,
+        headers,
+        bearer.clone(),
+        dependencies.options.ca_certificate.clone(),
+    )
 }

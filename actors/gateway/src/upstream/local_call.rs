@@ -16,6 +16,8 @@ pub struct LocalCall {
     pub deadline: Deadline,
     /// Timeout without a response or progress.
     pub idle_timeout: Option<Duration>,
+    /// The caller's name, if a header contains it.
+    pub caller: Option<String>,
     reports_to: Option<(Arc<CallTable>, u64)>,
 }
 
@@ -25,6 +27,7 @@ impl LocalCall {
         Self {
             deadline,
             idle_timeout: None,
+            caller: None,
             reports_to: None,
         }
     }
@@ -35,10 +38,12 @@ impl LocalCall {
         id: u64,
         deadline: Deadline,
         idle_timeout: Option<Duration>,
+        caller: Option<&str>,
     ) -> Self {
         Self {
             deadline,
             idle_timeout,
+            caller: caller.map(str::to_owned),
             reports_to: Some((Arc::clone(table), id)),
         }
     }

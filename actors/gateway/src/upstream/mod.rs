@@ -5,7 +5,7 @@
 //! - `starter`: the actor that starts and stops the others, on demand and as the registry changes
 //! - `actor`: the actor of one server, which connects and reconnects; `state` decides when
 //! - `pooled_server`: one connection as its callers see it; `calls`: the calls in flight; `lists`: cached lists; `log`
-//! - `call_timeout`: how long calls may take
+//! - `call_timeout`: how long calls may take; `hang`: replaces a process that no longer responds
 //! - `connection_key`: who shares a connection
 //! - `connect`, `era`: connecting, protocol detection and handshake; `older_era`: servers of both protocol generations
 //! - `connection` over `stdio` or `http`: sends requests; `frame` encodes them, `incoming` interprets messages,
@@ -51,6 +51,7 @@ mod forbidden;
 mod frame;
 mod greeting;
 mod handle;
+mod hang;
 mod http;
 mod incoming;
 mod inline_secrets;
@@ -89,15 +90,19 @@ pub(crate) use error::retry_in;
 pub use handle::{OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
 pub use http::ParamHeaders;
 pub use http::client as http_client;
+pub(crate) use http::{caller_name, trust};
 pub use local_call::LocalCall;
 pub use log::{LOG_LINE_BYTES_MAX, LOG_LINES_MAX};
 pub use messages::{CallOptions, UpstreamEvent};
+pub(crate) use oauth::Bearer;
 pub use oauth::{CompletedLogin, LoginError, client_document};
 #[cfg(test)]
 pub(crate) use questions::tests::question as question_for_test;
 pub use questions::{Question, QuestionsTo};
 pub(crate) use retry::is_harmless;
-pub use sources::{RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource};
+pub use sources::{
+    ConnectOptions, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
+};
 pub use stdio::installations::Installations;
 pub use stdio::process::ProcessLimits;
 pub use watch::{Watch, WatchError};

@@ -2,7 +2,8 @@
 //!
 //! A server of 2026-07-28 cannot send requests to a client. Many such servers also support 2025-11-25, where they
 //! can. So a client of the older era that accepts requests (elicitation, sampling, roots) gets a connection of its
-//! own era. All other clients share one connection, because the era makes no difference for them.
+//! own era. All other clients share one connection, because the era makes no difference for them. A process for all
+//! clients has no second connection.
 
 use std::sync::Arc;
 

@@ -36,6 +36,7 @@ use super::log::LogRing;
 use super::messages::UpstreamMessage;
 use super::placed::{self, Leaving, UpstreamNews};
 use super::retry::RetryBudget;
+use super::sources::ConnectOptions;
 use super::startup::{StartTimeout, Startup};
 use super::stdio::single_process::SingleProcess;
 use super::watch::Subscriptions;
@@ -97,6 +98,7 @@ pub(super) struct PooledServer {
     pub log: Arc<LogRing>,
     pub lists: Lists,
     pub transport: Mutex<Transport>,
+    pub options: Mutex<ConnectOptions>,
     /// The start timeout in the server's entry.
     pub start_timeout: Mutex<Option<Duration>>,
     pub single_process: Arc<SingleProcess>,
@@ -165,6 +167,7 @@ impl PooledServer {
                 .logs
                 .of_connection(&name, &connection_key.identity),
             start_timeout: Mutex::new(connection_pool.servers.start_timeout(&name)),
+            options: Mutex::new(connection_pool.servers.connect_options(&name)),
             single_process: Arc::default(),
             start_progress: Mutex::default(),
             name,

@@ -62,6 +62,7 @@ impl UpstreamError {
                 | Self::LimitReached { .. }
                 | Self::NeedsAccount { .. }
                 | Self::Held { .. }
+                | Self::Throttled { .. }
                 | Self::Rejected {
                     code: Code::UpstreamUnreachable,
                     ..

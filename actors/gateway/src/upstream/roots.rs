@@ -127,6 +127,7 @@ async fn ping(connection: &Connection, calls: &Arc<CallTable>) {
         timeout: None,
         deadline: Deadline::within(ROOTS_TIMEOUT),
         trace: None,
+        caller: None,
     };
     // Even an error shows that the server has handled all earlier messages.
     let _ = connection.call(&ping).await;

@@ -10,7 +10,7 @@ use futures::stream::BoxStream;
 use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::error::Code;
-use troupe_protocol::server::{Accounts, GrpcDescriptors, ServerName, Sharing, Transport};
+use troupe_protocol::server::{Accounts, GrpcDescriptors, Operation, ServerName, Sharing, Transport};
 use troupe_protocol::time::Timestamp;
 
 use crate::grpc;
@@ -33,6 +33,24 @@ pub struct RegisteredServer {
     pub calls_max: Option<u32>,
     /// The time of the last request for a restart.
     pub restarted_at: Option<Timestamp>,
+}
+
+/// The settings of a connection beside its transport. A change restarts the server.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ConnectOptions {
+    /// Whether clients use the same process, whatever their capabilities are.
+    pub has_one_process: bool,
+    /// Trusted certificates in PEM format.
+    pub ca_certificate: Option<String>,
+}
+
+impl ConnectOptions {
+    pub fn of(operation: &Operation) -> Self {
+        Self {
+            has_one_process: operation.has_one_process(),
+            ca_certificate: operation.ca_certificate.clone(),
+        }
+    }
 }
 
 /// A change of the registered servers.
@@ -92,6 +110,10 @@ pub trait ServerSource: Send + Sync + 'static {
     /// Whether tokens of callers are exchanged for any server.
     fn has_token_audiences(&self) -> bool {
         false
+    }
+
+    fn connect_options(&self, _name: &ServerName) -> ConnectOptions {
+        ConnectOptions::default()
     }
 
     /// The start timeout in the entry of this server.
@@ -258,7 +280,10 @@ pub(super) async fn resolve(
         } => {
             let access = Access {
                 server: Some(server.to_string()),
+                bearer: bearer_unless_given(server, &base_url, &values, bearers, deadline).await?,
                 base_url: Some(base_url),
+                operations: document.operations,
+                ca_certificate: None,
                 document_url: document.url.clone(),
                 headers: values,
                 security: resolve_all(&security, secrets, deadline).await?,

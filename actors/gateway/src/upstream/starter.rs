@@ -288,8 +288,10 @@ impl Starter {
     fn transport_of(&self, pooled_server: &PooledServer) -> Result<Transport, UpstreamError> {
         let name = &pooled_server.name;
         let transport = self.registered(name)?;
-        if pooled_server.is_personal != self.connection_pool.is_personal(name) {
-            // The next call creates connections for other accounts.
+        let is_surplus = !pooled_server.connection_key.profile.is_none()
+            && self.connection_pool.servers.connect_options(name).has_one_process;
+        if is_surplus || pooled_server.is_personal != self.connection_pool.is_personal(name) {
+            // The next call creates the connections that the entry now requires.
             return Err(UpstreamError::Stopped(name.clone()));
         }
         self.check_owner(name, &pooled_server.connection_key.identity, &transport)?;
@@ -302,6 +304,7 @@ impl Starter {
         pooled_server.calls.allow(self.calls_max(name));
         *pooled_server.start_timeout.lock() = self.connection_pool.servers.start_timeout(name);
         let is_restart_due = pooled_server.is_restart_due(self.connection_pool.restarted_at(name));
+        *pooled_server.options.lock() = self.connection_pool.servers.connect_options(name);
         let mut current = pooled_server.transport.lock();
         // Set at once: the same change may be reported twice, but must restart the server once.
         if is_restart_due || *current != *transport {
@@ -325,7 +328,7 @@ impl Starter {
                 } else {
                     self.stop_dedicated(&pooled_server, ctx);
                 }
-            } else if change.concerns(&pooled_server.transport.lock()) || pooled_server.may_have_login(change)
+            } else if pooled_server.may_have_login(change) || change.concerns(&pooled_server.transport.lock())
             {
                 // A rejected message is recorded as a dead letter; the next start reads the secret.
                 let _ = pooled_server.mailbox.tell(UpstreamMessage::SecretsChanged);

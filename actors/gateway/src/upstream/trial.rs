@@ -1,50 +1,17 @@
-//! Short connections to a server: one that is not registered yet, or one whose tools may depend on the client.
+//! The tools of a server in a connection test.
 
 use std::sync::Arc;
 
 use tokio::time::timeout_at;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
-use troupe_protocol::mcp::{ClientCapabilities, ListKind, Profile, ToolDescriptor};
-use troupe_protocol::server::ServerName;
-
-use troupe_cluster::ActorLocation;
+use troupe_protocol::mcp::{ClientCapabilities, ListKind, ToolDescriptor};
 use troupe_runtime::Deadline;
 
 use super::calls::NewCall;
 use super::connect::ConnectionDependencies;
 use super::connection::{Call, Connection};
-use super::error::{Failure, UpstreamError};
-use super::handle::UpstreamsHandle;
+use super::error::Failure;
 use super::lists::{ITEMS_MAX, PAGES_MAX, params_with_cursor, read_page};
-
-impl UpstreamsHandle {
-    /// The tools that a registered command offers to clients with these capabilities, from a process that ends at
-    /// once. Tools that [guards](crate::guards) hold are left out.
-    ///
-    /// # Errors
-    /// [`UpstreamError`].
-    pub async fn tools_for(
-        &self,
-        name: &ServerName,
-        profile: Profile,
-        deadline: Deadline,
-    ) -> Result<Arc<Vec<ToolDescriptor>>, UpstreamError> {
-        let registered = self.connection_pool.servers.find(name);
-        let transport = registered.and_then(|registered| registered.transport);
-        let transport = transport.ok_or_else(|| UpstreamError::NotFound(name.clone()))?;
-        let trial = self.try_out_for(name, &transport, profile, Some(deadline.remaining()));
-        let (_, tools) = trial.await.outcome?;
-        Ok(match self.gate().guards() {
-            Some(guards) => guards.shown_list(name, ListKind::Tools, tools),
-            None => tools,
-        })
-    }
-
-    /// Whether the process of a server runs on this node.
-    pub fn runs_here(&self, name: &ServerName) -> bool {
-        matches!(self.locate(name), Some(ActorLocation::Here(_)))
-    }
-}
 
 /// The server's tools, from all pages of its list.
 pub(super) async fn tools(
@@ -70,6 +37,7 @@ pub(super) async fn tools(
             timeout: None,
             deadline,
             trace: None,
+            caller: None,
         };
         let reply = timeout_at(deadline.instant(), connection.call(&call)).await;
         let reply = reply.unwrap_or_else(|_| {

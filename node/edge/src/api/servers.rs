@@ -1,5 +1,7 @@
 //! Registered servers.
 
+mod descriptions;
+
 use std::time::Duration;
 
 use axum::{
@@ -10,11 +12,9 @@ use axum::{
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use serde::Deserialize;
 use troupe_actors::{
-    grpc,
-    openapi::{self, Documents},
     registry::{ImportContext, RegistryError, transport_to_test},
     runtime::Deadline,
-    upstream::is_secret_at_server,
+    upstream::{ConnectOptions, is_secret_at_server},
 };
 use troupe_protocol::{
     access::Role,
@@ -23,12 +23,13 @@ use troupe_protocol::{
     health::{HealthHistory, HealthReport, TestReport},
     server::{
         Audience, ImportReport, ImportSource, NewServer, ServerDetail, ServerName, ServerPage, ServerPatch,
-        ServerQuery, Transport,
+        ServerQuery, Sharing,
     },
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
+use self::descriptions::{prepare, prepare_change};
 use super::{builtin, server_accounts, tools};
 use crate::{
     ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState, extract::DocumentJson, state::Missing,
@@ -81,7 +82,7 @@ async fn register_server(
     headers: HeaderMap,
     DocumentJson(mut new): DocumentJson<NewServer>,
 ) -> ApiResult<Response> {
-    prepare(&mut new).await?;
+    prepare(&state, &mut new).await?;
     let subject = new.name.clone().unwrap_or_default();
     let audited = state.auditing(&caller, "server.register", &subject);
     let registered = state.registry.register(new, &caller.principal).await;
@@ -94,20 +95,6 @@ async fn register_server(
     let location = HeaderValue::from_str(&location).unwrap_or(HeaderValue::from_static("/"));
     let detail = detail_of(&state, &name, &caller).await?;
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
-}
-
-/// Completes an OpenAPI document or gRPC descriptors. Title and description come from there unless the request has them.
-async fn prepare(new: &mut NewServer) -> ApiResult<()> {
-    let said = match (&mut new.openapi, &mut new.grpc) {
-        (Some(source), _) => openapi::prepare(source).await?,
-        (None, Some(source)) => grpc::prepare(source).await?,
-        (None, None) => return Ok(()),
-    };
-    if new.manifest.is_none() {
-        new.title = new.title.take().or(said.title);
-        new.description = new.description.take().or(said.description);
-    }
-    Ok(())
 }
 
 /// Imports servers from the configuration file of an MCP client, or from entries of an MCP registry. The report names the
@@ -208,22 +195,7 @@ async fn change_server(
     DocumentJson(mut patch): DocumentJson<ServerPatch>,
 ) -> ApiResult<Json<ServerDetail>> {
     let name = named(&name)?;
-    if let Some(source) = &mut patch.openapi {
-        // A new document keeps the base URL, because the stored credentials are for that service.
-        if source.base_url.is_none() {
-            source.base_url = base_url_of(&state, &name);
-        }
-        openapi::prepare(source).await?;
-        if source.document.is_none()
-            && !source.security.is_empty()
-            && let Some(document) = document_of(&state, &name).await
-        {
-            openapi::check_credentials(document, source).await?;
-        }
-    }
-    if let Some(source) = &mut patch.grpc {
-        grpc::prepare(source).await?;
-    }
+    prepare_change(&state, &name, &mut patch).await?;
     let action = match patch.enabled {
         Some(true) => "server.enable",
         Some(false) => "server.disable",
@@ -294,29 +266,6 @@ pub async fn shown(state: &EdgeState, caller: &Caller, name: &str) -> ApiResult<
     Err(RegistryError::NotFound { name }.into())
 }
 
-/// The base URL of a registered OpenAPI document.
-fn base_url_of(state: &EdgeState, name: &ServerName) -> Option<String> {
-    match &state.registry.view().get(name.as_str())?.operation.transport {
-        Some(Transport::OpenApi { base_url, .. }) => Some(base_url.clone()),
-        _ => None,
-    }
-}
-
-/// The registered OpenAPI document of a server.
-async fn document_of(state: &EdgeState, name: &ServerName) -> Option<String> {
-    let entry = state.registry.view().get(name.as_str())?;
-    let Some(Transport::OpenApi { document, .. }) = &entry.operation.transport else {
-        return None;
-    };
-    let (documents, name, digest) = (
-        Documents::new(&state.store),
-        name.clone(),
-        document.digest.clone(),
-    );
-    let reading = tokio::task::spawn_blocking(move || documents.get(&name, &digest));
-    reading.await.ok()?.ok()
-}
-
 async fn detail_of(state: &EdgeState, name: &ServerName, caller: &Caller) -> ApiResult<ServerDetail> {
     let mut detail = if name.is_builtin() {
         builtin::detail(state).await
@@ -346,15 +295,21 @@ async fn test_server(
     caller: Caller,
     DocumentJson(mut new): DocumentJson<NewServer>,
 ) -> ApiResult<Json<TestReport>> {
-    prepare(&mut new).await?;
+    prepare(&state, &mut new).await?;
     let subject = new.name.clone().unwrap_or_default();
     let start_timeout = new
         .start_timeout_ms
         .filter(|ms| *ms > 0)
         .map(Duration::from_millis);
+    let options = ConnectOptions {
+        has_one_process: new.command.is_some()
+            && new.process_per_capabilities != Some(true)
+            && new.sharing != Some(Sharing::PerSession),
+        ca_certificate: new.ca_certificate.clone().filter(|pem| !pem.is_empty()),
+    };
     let transport = transport_to_test(new)?;
     let audited = state.auditing(&caller, "server.test", &subject);
-    let report = state.health.test(&transport, start_timeout).await;
+    let report = state.health.test(&transport, options, start_timeout).await;
     // The audit log has no credentials, which errors can quote.
     let error = report.error.as_deref().unwrap_or("the server did not respond");
     let outcome = match report.ok {

@@ -128,7 +128,7 @@ impl McpClient {
             Self::Codex => folders.named("CODEX_HOME", ".codex").join("config.toml"),
             Self::Copilot => folders.named("COPILOT_HOME", ".copilot").join("mcp-config.json"),
             Self::Cursor => folders.home.join(".cursor/mcp.json"),
-            Self::GeminiCli => folders.home.join(".gemini/settings.json"),
+            Self::GeminiCli => folders.named("GEMINI_CLI_HOME", "").join(".gemini/settings.json"),
             Self::Kiro => folders.home.join(".kiro/settings/mcp.json"),
             Self::LmStudio => folders.home.join(".lmstudio/mcp.json"),
             Self::Opencode => opencode_file(&folders.named("XDG_CONFIG_HOME", ".config").join("opencode")),

@@ -85,6 +85,10 @@ async fn take_line(bridge: &Arc<Bridge>, requests: &mut Requests, bytes: &[u8]) 
         Ok(line) => line,
         Err(answer) => return bridge.print(&answer).await,
     };
+    // Later lines need the session.
+    if line.kind == Kind::Request && line.is_initialize() {
+        return bridge.ask(&line).await;
+    }
     if line.kind == Kind::Request {
         requests.start(Arc::clone(bridge), line);
         return;

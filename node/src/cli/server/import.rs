@@ -7,17 +7,19 @@ use std::{
     fmt::Write,
     path::{Path, PathBuf},
     process::ExitCode,
+    time::Duration,
 };
 
 use clap::{Args, ValueEnum};
 use serde_json::Value;
 use troupe_protocol::{
+    address::is_on_this_machine,
     server::{ImportFormat, ImportReport, ImportSource, ServerName},
     text::escaped,
 };
 use url::Url;
 
-use super::read_input;
+use super::{local_files, read_input, start};
 use crate::cli::{client::Client, error::CliError, output::Output};
 
 #[derive(Debug, Args)]
@@ -34,6 +36,9 @@ pub struct ImportArgs {
     /// repeated [default: keep manually added servers].
     #[arg(long, value_name = "NAME")]
     replace: Vec<String>,
+    /// Maximum time to wait until the imported servers are online, in milliseconds; 0 disables waiting.
+    #[arg(long, value_name = "MS", default_value_t = 10_000)]
+    wait_ms: u64,
 }
 
 /// Format of an import file.
@@ -76,6 +81,8 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
         .replace
         .iter()
         .map(|name| ServerName::new(name).map_err(|error| CliError::Usage(format!("{error} (--replace)"))));
+    let is_local = is_on_this_machine(client.base()) && url_of(&args.file).is_none();
+    let folder = is_local.then(|| local_files::project_of(&args.file));
     let source = ImportSource {
         replace: replace.collect::<Result<_, _>>()?,
         format: args.format.map(ImportFormat::from),
@@ -84,14 +91,20 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
             None => read_input(&args.file)?,
         },
         dry_run: args.dry_run,
+        folder: folder.flatten().map(|folder| folder.display().to_string()),
     };
     let answer = client.post(&["servers", "import"], &source).await?;
     let has_failed = has_failed(&answer);
     if args.dry_run {
         output.note("dry run, nothing is changed:");
     }
-    let names = serde_json::from_value(answer["names"].clone()).unwrap_or_default();
+    let [names, disabled]: [Vec<String>; 2] = ["names", "disabled_names"]
+        .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
     output.show(answer, |report| import_in_words(report, args.dry_run))?;
+    if !args.dry_run && args.wait_ms > 0 {
+        let started = names.iter().filter(|name| !disabled.contains(name));
+        start::note_not_online(client, started, Duration::from_millis(args.wait_ms), output).await;
+    }
     crate::cli::access::note_closed(client, names, output).await;
     Ok(if has_failed {
         ExitCode::FAILURE
@@ -111,12 +124,9 @@ fn url_of(file: &Path) -> Option<Url> {
     matches!(url.scheme(), "http" | "https").then_some(url)
 }
 
-/// Whether there were entries, and none of them is registered now.
+/// Whether no entry of the file is registered now.
 fn has_failed(report: &Value) -> bool {
-    let count = |member: &str| report[member].as_array().map_or(0, Vec::len);
-    let is_registered = report["imported"] != 0 || count("skipped_names") > 0;
-    let has_entries = report["skipped"] != 0 || count("rejected") > 0;
-    has_entries && !is_registered
+    report["imported"] == 0 && report["skipped_names"].as_array().is_none_or(Vec::is_empty)
 }
 
 fn import_in_words(report: ImportReport, is_dry_run: bool) -> String {

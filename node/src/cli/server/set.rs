@@ -8,7 +8,7 @@ use troupe_protocol::server::{Accounts, ClearText, OpenApiSource, ServerPatch, S
 use super::{
     accounts,
     grpc::GrpcArgs,
-    header_value, key_value, openapi_document, sharing,
+    header_value, key_value, local_files, openapi_document, sharing,
     start::{WaitArgs, show_server},
     tool_timeout,
 };
@@ -44,6 +44,14 @@ pub struct SetArgs {
     /// Remove the credential that was set with --secret SCHEME=VALUE; can be repeated.
     #[arg(long = "unset-secret", value_name = "SCHEME", conflicts_with_all = ["command", "url"])]
     unset_secrets: Vec<String>,
+    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
+    /// can be repeated. Replaces the current choice; '' selects all operations.
+    #[arg(long, value_name = "TAG|ID|PATH", conflicts_with_all = ["command", "url"])]
+    operations: Vec<String>,
+    /// File with certificates in PEM format to trust for this server: that of its authority, or its own; '' removes
+    /// the certificates.
+    #[arg(long, value_name = "FILE", conflicts_with = "command")]
+    ca_file: Option<String>,
     #[command(flatten)]
     grpc: GrpcArgs,
     /// HTTP header or gRPC metadata for requests to the server, such as X-Team=sales; can be repeated. Troupe stores
@@ -88,6 +96,10 @@ pub struct SetArgs {
     /// the same user or key; per_session: calls in the same MCP session.
     #[arg(long, value_name = "MODE", value_parser = sharing)]
     sharing: Option<Sharing>,
+    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
+    /// state. --process-per-capabilities=false switches back to one process.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    process_per_capabilities: Option<bool>,
     /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account
     /// with `troupe account connect`.
     #[arg(long, value_name = "MODE", value_parser = accounts)]
@@ -108,17 +120,16 @@ impl SetArgs {
     fn into_patch(self, document: Option<OpenApiSource>) -> ServerPatch {
         let is_of_openapi = self.openapi.is_some()
             || self.base_url.is_some()
+            || !self.operations.is_empty()
             || !(self.secrets.is_empty() && self.unset_secrets.is_empty());
         let openapi = is_of_openapi.then(|| OpenApiSource {
             base_url: self.base_url,
+            operations: replaced(self.operations),
             security: changed(self.secrets, self.unset_secrets),
             ..document.unwrap_or_default()
         });
         let mut words = self.command.into_iter();
         let command = words.next();
-        let is_given = !self.labels.is_empty();
-        let labels = self.labels.into_iter().filter(|label| !label.is_empty());
-        let labels = is_given.then(|| labels.collect());
         ServerPatch {
             title: self.title,
             description: self.description,
@@ -133,18 +144,24 @@ impl SetArgs {
             command,
             cwd: self.cwd,
             env: changed(self.env, self.unset_env),
-            labels,
+            labels: replaced(self.labels),
             owner: self.owner,
             call_timeout_ms: self.call_timeout_ms,
             start_timeout_ms: self.start_timeout_ms,
             tool_timeouts_ms: self.tool_timeouts_ms.into_iter().collect(),
             calls_max: self.calls_max,
             sharing: self.sharing,
+            process_per_capabilities: self.process_per_capabilities,
             accounts: self.accounts,
             token_audience: self.token_audience,
             ..ServerPatch::default()
         }
     }
+}
+
+/// The list that replaces the current one, if the option is given; `''` gives an empty list.
+fn replaced(values: Vec<String>) -> Option<Vec<String>> {
+    (!values.is_empty()).then(|| values.into_iter().filter(|value| !value.is_empty()).collect())
 }
 
 /// Values to set, and `None` for those to remove.
@@ -153,12 +170,22 @@ fn changed(set: Vec<(String, String)>, unset: Vec<String>) -> BTreeMap<String, O
     unset.into_iter().map(|key| (key, None)).chain(set).collect()
 }
 
-pub async fn run(client: &Client, args: SetArgs, output: Output) -> Result<ExitCode, CliError> {
+pub async fn run(client: &Client, mut args: SetArgs, output: Output) -> Result<ExitCode, CliError> {
     let (name, wait) = (args.name.clone(), args.wait);
     let document = openapi_document::source(args.openapi.as_deref(), output).await?;
     let grpc = args.grpc.source()?;
+    if args.cwd.is_none() && !args.command.is_empty() {
+        // A new command keeps the folder that the server has.
+        let detail = client.get(&["servers", &name], &[]).await?;
+        args.cwd = detail["operation"]["transport"]["cwd"]
+            .as_str()
+            .filter(|cwd| cwd.starts_with(['/', '$']))
+            .map(str::to_owned);
+    }
+    local_files::resolve(client, &mut args.command, &mut args.env, &mut args.cwd, output);
     let patch = ServerPatch {
         grpc,
+        ca_certificate: local_files::certificates(args.ca_file.as_deref())?,
         ..args.into_patch(document)
     };
     if patch == ServerPatch::default() {

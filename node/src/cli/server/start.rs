@@ -68,6 +68,31 @@ pub async fn show_server(
     })
 }
 
+/// Waits for servers that start side by side, and names those that are not online.
+pub async fn note_not_online(
+    client: &Client,
+    names: impl Iterator<Item = &String>,
+    timeout: Duration,
+    output: Output,
+) {
+    let deadline = Instant::now() + timeout;
+    for name in names {
+        let report = wait_for_new_server(
+            client,
+            name,
+            deadline.saturating_duration_since(Instant::now()),
+            output,
+        )
+        .await;
+        let report = report
+            .ok()
+            .and_then(|report| serde_json::from_value::<HealthReport>(report).ok());
+        if let Some(report) = report.filter(|report| report.status != HealthStatus::Online) {
+            output.note(&format!("{name} is {}", status_in_words(&report)));
+        }
+    }
+}
+
 /// As [`wait_for_start`], for a server that not every node knows yet.
 async fn wait_for_new_server(
     client: &Client,

@@ -149,13 +149,13 @@ async fn a_document_is_fetched_and_what_it_lacks_is_found_out_before_it_is_regis
         url: Some(url.clone()),
         ..OpenApiSource::default()
     };
-    let said = prepare(&mut source).await.unwrap();
+    let said = prepare(&mut source, &Fetching::default()).await.unwrap();
     assert_eq!(said.description.as_deref(), Some("All about things."));
     assert_eq!(source.document.as_ref(), Some(&text));
     assert_eq!(source.base_url, Some(url.replace("/api/openapi.json", "/v2")));
 
     source.security.insert("nobody".to_owned(), Some("x".into()));
-    let error = prepare(&mut source).await.unwrap_err();
+    let error = prepare(&mut source, &Fetching::default()).await.unwrap_err();
     assert!(
         error.to_string().contains("no security scheme `nobody`"),
         "{error}"
@@ -164,7 +164,10 @@ async fn a_document_is_fetched_and_what_it_lacks_is_found_out_before_it_is_regis
         url: Some(url.replace("openapi.json", "gone?key=secret")),
         ..OpenApiSource::default()
     };
-    let error = prepare(&mut gone).await.unwrap_err().to_string();
+    let error = prepare(&mut gone, &Fetching::default())
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(error.contains("404") && !error.contains("secret"), "{error}");
 }
 
@@ -181,10 +184,10 @@ async fn schemes_that_need_a_credential_are_found_before_a_document_is_registere
         document: Some(document.to_string()),
         ..OpenApiSource::default()
     };
-    prepare(&mut source).await.unwrap();
+    prepare(&mut source, &Fetching::default()).await.unwrap();
     assert_eq!(source.missing_credentials, ["key"]);
     source.security.insert("key".to_owned(), Some("x".into()));
-    prepare(&mut source).await.unwrap();
+    prepare(&mut source, &Fetching::default()).await.unwrap();
     assert!(source.missing_credentials.is_empty());
 }
 
@@ -260,7 +263,7 @@ fn schemas_are_bounded_however_often_one_text_is_referred_to() {
         } },
     });
     let document = Document::read(&document.to_string()).unwrap();
-    let tools = tool::Tools::of(&document).unwrap();
+    let tools = tool::Tools::of(&document, &[]).unwrap();
     assert_eq!(tools.operations.len(), 300);
     let sizes = tools
         .operations
@@ -331,7 +334,7 @@ post: {operationId: add, requestBody: {content: {application/json: {schema: {$re
         url: Some(format!("{}/api/openapi.yaml", service.base_url)),
         ..OpenApiSource::default()
     };
-    prepare(&mut source).await.unwrap();
+    prepare(&mut source, &Fetching::default()).await.unwrap();
     assert_eq!(source.base_url.unwrap(), format!("{}/v1", service.base_url));
     let document = Document::read(&source.document.unwrap()).unwrap();
     let server = OpenApiServer::new(&document, &Access::default());

@@ -112,7 +112,9 @@ pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Rea
         return Err(RegistryError::import("the file is empty"));
     }
     let mut read = match source.format {
-        Some(ImportFormat::McpServers) => client::read(&text::parse(content)?, context),
+        Some(ImportFormat::McpServers) => {
+            client::read(&text::parse(content)?, context, source.folder.as_deref())
+        }
         Some(ImportFormat::ServerJson) => server_json::read(text::parse(content)?),
         Some(ImportFormat::Seed) => seed::read(text::parse(content)?),
         Some(ImportFormat::Catalog) => catalog::read(content),
@@ -120,7 +122,7 @@ pub(crate) fn read(source: &ImportSource, context: &ImportContext) -> Result<Rea
         None => {
             let value = text::parse(content)?;
             match format::recognise(&value)? {
-                Recognised::Client => client::read(&value, context),
+                Recognised::Client => client::read(&value, context, source.folder.as_deref()),
                 Recognised::Registry => server_json::read(value),
             }
         }

@@ -178,7 +178,7 @@ impl Planner<'_> {
         changes.extend(description.is_some().then(|| "description".to_owned()));
         if !item.enabled && item.shares_values && record.operation.enabled {
             let note = format!(
-                "the file disables the server, but the import does not; run `troupe server disable {name}`"
+                "the file disables the server or some of its tools, but the import does not; run `troupe server disable {name}`"
             );
             self.note(item.index, &name, note);
         }
@@ -291,9 +291,13 @@ impl Planner<'_> {
         let sealing = seal::seal(name, draft, revision)?;
         let mut transport = sealing.transport;
         if transport.has_clear_credentials() {
+            let (place, option) = match transport {
+                Transport::Stdio { .. } => ("command line", "-- COMMAND ARGUMENTS"),
+                _ => ("URL", "--url URL"),
+            };
             item.notes.push(format!(
-                "the command line seems to contain a credential, which is stored unencrypted; to encrypt it, run `troupe secret set NAME` and \
-                 `troupe server set {name} -- COMMAND ARGUMENTS` with `${{secret:NAME}}` in place of the value"
+                "the {place} seems to contain a credential, which is stored unencrypted; to encrypt it, run `troupe secret set NAME` and \
+                 `troupe server set {name} {option}` with `${{secret:NAME}}` in place of the value"
             ));
         }
         fill_own_variables(&mut transport);

@@ -109,7 +109,7 @@ impl UpstreamsHandle {
             (&*secrets, &*bearers),
             server,
             &transport,
-            Profile::NONE,
+            connection_pool.servers.connect_options(server),
             Some(timeout),
         );
         let trial = trial.await;

@@ -113,10 +113,11 @@ impl PooledServer {
         self.is_personal && self.account.is_none()
     }
 
-    /// Whether an administrator may have logged in to the server, which then lists its tools itself.
+    /// Whether an administrator may have logged in to a server that is also connected without a login.
     pub(in crate::upstream) fn may_have_login(&self, change: &SecretChange) -> bool {
         let is_login = |secret: &SecretName| secret.as_str() == format!("server/{}/oauth/login", self.name);
-        self.is_without_account() && matches!(change, SecretChange::One(secret) if is_login(secret))
+        (self.is_without_account() || self.is_described())
+            && matches!(change, SecretChange::One(secret) if is_login(secret))
     }
 
     /// The transport of this connection.
@@ -163,6 +164,7 @@ pub(in crate::upstream) fn connect_without_account(
     let info = info_of(name);
     let server = AccountNeeded {
         url,
+        ca_certificate: dependencies.options.ca_certificate.clone(),
         tools: Arc::new(connect_tool(name).into_iter().collect()),
         info: Arc::new(info.clone()),
     };
@@ -206,6 +208,7 @@ fn connect_tool(server: &ServerName) -> Option<ToolDescriptor> {
 struct AccountNeeded {
     /// The address of the server, if it uses HTTP.
     url: Option<Url>,
+    ca_certificate: Option<String>,
     tools: Arc<Vec<ToolDescriptor>>,
     info: Arc<UpstreamInfo>,
 }
@@ -236,7 +239,7 @@ impl BuiltinServer for AccountNeeded {
     fn reach(&self) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
             let Some(url) = &self.url else { return Ok(()) };
-            let request = client::for_address(url)?.get(url.clone());
+            let request = client::for_server(url, self.ca_certificate.as_deref())?.get(url.clone());
             let answered = request.timeout(ANSWERED_WITHIN).send().await;
             answered.map(drop).map_err(|error| client::in_words(&error))
         })

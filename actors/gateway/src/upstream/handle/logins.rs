@@ -9,6 +9,7 @@ use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginStat
 use troupe_runtime::Deadline;
 
 use super::UpstreamsHandle;
+use crate::openapi;
 use crate::upstream::inline_secrets::TextResolver;
 use crate::upstream::messages::UpstreamMessage;
 use crate::upstream::oauth::{CompletedLogin, LoginError, LoginOwner};
@@ -29,6 +30,27 @@ impl UpstreamsHandle {
         request: ServerLogin,
         redirect_uri: &str,
     ) -> Result<ServerLoginStarted, LoginError> {
+        let pool = &self.connection_pool;
+        if let Some(Transport::OpenApi {
+            document, base_url, ..
+        }) = pool.servers.find(name).and_then(|server| server.transport)
+        {
+            let refused = |reason| LoginError::Refused {
+                server: name.clone(),
+                reason,
+            };
+            let text = pool
+                .secrets
+                .document(name, &document.digest)
+                .await
+                .map_err(|failure| refused(failure.reason))?;
+            let token_url = openapi::token_url(text, &base_url).await.map_err(refused)?;
+            pool.logins
+                .log_in_at(&token_url, name, &base_url, request)
+                .await?;
+            reconnect(self.connections_to(name)).await;
+            return Ok(ServerLoginStarted { url: None });
+        }
         let url = self.url_of(name).await?;
         let started = self
             .connection_pool

@@ -2,11 +2,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, SystemTime};
 
 use bytes::{Bytes, BytesMut};
 use futures::{Stream, StreamExt, TryStreamExt};
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderValue, LOCATION, WWW_AUTHENTICATE};
 use sse_stream::{Sse, SseByteStream};
+use troupe_protocol::retry::retry_after;
 use url::Url;
 
 use crate::upstream::error::Failure;
@@ -97,12 +99,13 @@ pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<By
 /// Reads an error response as a failure with the beginning of its body.
 pub(super) async fn refusal(response: Response) -> Failure {
     let status = response.status().as_u16();
+    let requested = retry_after(response.headers(), SystemTime::now());
     let body = whole(response, 64 * 1024).await.unwrap_or_default();
-    refused(status, &body)
+    refused(status, &body, requested)
 }
 
 /// A failure with the beginning of the body.
-pub(super) fn refused(status: u16, body: &[u8]) -> Failure {
+pub(super) fn refused(status: u16, body: &[u8], retry_after: Option<Duration>) -> Failure {
     let text = String::from_utf8_lossy(&body[..body.len().min(REFUSAL_BYTES_MAX)]);
     let looks_like_a_page = text.trim_start().starts_with('<');
     let words = if looks_like_a_page {
@@ -110,7 +113,11 @@ pub(super) fn refused(status: u16, body: &[u8]) -> Failure {
     } else {
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     };
-    Failure::Refused { status, body: words }
+    Failure::Refused {
+        status,
+        body: words,
+        retry_after,
+    }
 }
 
 /// The events of a stream. An event that exceeds the size limit ends the stream.
@@ -179,7 +186,7 @@ mod tests {
     async fn a_truncated_answer_reports_its_error_on_both_http_clients() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}/mcp", listener.local_addr().unwrap());
-        let target = Target::new(url.parse().unwrap(), HeaderMap::new(), None).unwrap();
+        let target = Target::new(url.parse().unwrap(), HeaderMap::new(), None, None).unwrap();
         let cuts = async {
             for begun in [
                 "content-length: 100\r\n\r\n{\"jsonrpc\":",
@@ -197,11 +204,17 @@ mod tests {
             let mut ends = Vec::new();
             for _ in 0..2 {
                 let own = target
-                    .send(Method::POST, HeaderMap::new, Bytes::new())
+                    .send(None, Method::POST, HeaderMap::new, Bytes::new())
                     .await
                     .unwrap();
                 let general = target
-                    .send_with_client(Method::POST, target.url.clone(), HeaderMap::new(), Bytes::new())
+                    .send_with_client(
+                        None,
+                        Method::POST,
+                        target.url.clone(),
+                        HeaderMap::new(),
+                        Bytes::new(),
+                    )
                     .await
                     .unwrap();
                 for response in [own, Response::General(general)] {

@@ -196,7 +196,11 @@ pub(super) fn answer_in(id: u64, message: &Message<'_>) -> Option<Result<RawRepl
     }
     let words = ErrorObject::read(error).map(|error| error.message);
     match words.filter(|words| names_unknown_session(words)) {
-        Some(body) => Some(Err(Failure::Refused { status: 404, body })),
+        Some(body) => Some(Err(Failure::Refused {
+            status: 404,
+            body,
+            retry_after: None,
+        })),
         None => reply_of(message).map(Ok),
     }
 }

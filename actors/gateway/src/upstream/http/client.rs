@@ -5,8 +5,9 @@ use std::error::Error;
 use std::sync::OnceLock;
 use std::time::{Duration, SystemTime};
 
+use parking_lot::Mutex;
 use reqwest::Client;
-use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
+use reqwest::header::{CONTENT_ENCODING, HeaderMap, HeaderName, HeaderValue};
 use reqwest::redirect;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::address::is_on_this_machine;
@@ -22,6 +23,8 @@ pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const REDIRECTS_MAX: usize = 3;
 /// Maximum number of redirects for a download.
 const DOWNLOAD_REDIRECTS_MAX: usize = 10;
+/// Maximum number of clients with certificates of their own that are kept for further connections.
+const KEPT_CLIENTS_MAX: usize = 256;
 /// How long an idle connection is kept. Shorter than what servers commonly allow.
 pub(super) const IDLE_TIMEOUT: Duration = Duration::from_secs(50);
 
@@ -38,11 +41,46 @@ pub fn for_address(url: &Url) -> Result<Client, String> {
     }
 }
 
+/// As [`for_address`], for a server that may have trusted certificates of its own, in PEM format.
+pub fn for_server(url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
+    static KEPT: Mutex<BTreeMap<(String, bool), Client>> = Mutex::new(BTreeMap::new());
+    let Some(pem) = ca_certificate else {
+        return for_address(url);
+    };
+    let is_local = is_on_this_machine(url);
+    let (key, mut kept) = ((pem.to_owned(), is_local), KEPT.lock());
+    if let Some(client) = kept.get(&key) {
+        return Ok(client.clone());
+    }
+    let tls = super::trust::client_config(pem)?;
+    let client = build(|builder| {
+        let builder = builder.tls_backend_preconfigured(tls);
+        if is_local { builder.no_proxy() } else { builder }
+    })?;
+    if kept.len() >= KEPT_CLIENTS_MAX {
+        kept.pop_first();
+    }
+    Ok(kept.entry(key).or_insert(client).clone())
+}
+
+/// Refuses a body that is still encoded. The clients decode gzip, and request no other encoding.
+pub fn check_decoded(headers: &HeaderMap) -> Result<(), String> {
+    // Some servers name their character set in this header.
+    let is_compression = |name: &&str| {
+        ["br", "compress", "deflate", "gzip", "zstd"]
+            .iter()
+            .any(|known| name.to_lowercase().contains(known))
+    };
+    let encoding = headers
+        .get(CONTENT_ENCODING)
+        .and_then(|encoding| encoding.to_str().ok());
+    encoding.filter(is_compression).map_or(Ok(()), |encoding| Err(format!("the response is compressed with {encoding}, which Troupe has not requested; use gzip or no compression")))
+}
+
 fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) -> Result<Client, String> {
     // The provider belongs to the process; a second installation fails without effect.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let builder = Client::builder()
-        .no_gzip()
         .user_agent(AGENT)
         .connect_timeout(CONNECT_TIMEOUT)
         .pool_idle_timeout(IDLE_TIMEOUT)
@@ -58,7 +96,9 @@ fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) 
 pub fn for_download(url: &Url) -> Result<Client, String> {
     let is_local = is_on_this_machine(url);
     build(|builder| {
-        let builder = builder.redirect(redirect::Policy::custom(never_to_plain_http));
+        let builder = builder
+            .no_gzip()
+            .redirect(redirect::Policy::custom(never_to_plain_http));
         if is_local { builder.no_proxy() } else { builder }
     })
 }
@@ -166,6 +206,14 @@ pub fn connection_cause(cause: &dyn Error) -> String {
     match cause.strip_prefix("invalid peer certificate: ") {
         Some(reason) => format!("the TLS certificate is invalid ({reason})"),
         None => cause.to_owned(),
+    }
+}
+
+/// Adds the remedy to the cause of a failed connection to a registered server.
+pub fn with_remedy(cause: String) -> String {
+    match cause.contains("UnknownIssuer") || cause.contains("CaUsedAsEndEntity") {
+        true => format!("{cause}; to trust the server's authority or its own certificate, set --ca-file"),
+        false => cause,
     }
 }
 

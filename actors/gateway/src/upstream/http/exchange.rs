@@ -1,7 +1,7 @@
 //! One request over HTTP, in a session if there is one, and its response.
 
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use arc_swap::ArcSwapOption;
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply};
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, meta, method};
+use troupe_protocol::retry::retry_after;
 use troupe_protocol::server::audience::SET_URL;
 
 use crate::upstream::calls;
@@ -65,6 +66,7 @@ struct Rejection {
     status: StatusCode,
     body: Bytes,
     wants_login: bool,
+    retry_after: Option<Duration>,
 }
 
 /// The state that a connection and its streams share.
@@ -125,7 +127,9 @@ impl HttpLinkState {
             }
             headers
         };
-        let sent = self.target.send(Method::POST, headers, outgoing.line.clone());
+        let sent = self
+            .target
+            .send(outgoing.caller, Method::POST, headers, outgoing.line.clone());
         sent.await.map_err(|failed| match failed {
             SendError::Broken(words) => Failure::Lost(words),
             SendError::NotConnected(words) => {
@@ -370,6 +374,7 @@ impl HttpLinkState {
 
     async fn rejection(&self, response: Response) -> Result<Rejection, Failure> {
         let (status, wants_login) = (response.status(), self.target.wants_login(&response));
+        let retry_after = retry_after(response.headers(), SystemTime::now());
         let moved_to = answer::redirect_of(&response);
         let body = if wants_login {
             Bytes::new()
@@ -383,6 +388,7 @@ impl HttpLinkState {
             status,
             body,
             wants_login,
+            retry_after,
         })
     }
 
@@ -402,7 +408,7 @@ impl HttpLinkState {
         if rejection.wants_login {
             return self.target.challenged();
         }
-        answer::refused(rejection.status.as_u16(), &rejection.body)
+        answer::refused(rejection.status.as_u16(), &rejection.body, rejection.retry_after)
     }
 
     /// Handles a message, which may have arrived on the stream of a call.

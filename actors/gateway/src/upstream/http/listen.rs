@@ -106,7 +106,7 @@ pub(super) async fn open(link_state: &HttpLinkState, last_event_id: Option<&str>
     };
     link_state
         .target
-        .send(Method::GET, headers, Bytes::new())
+        .send(None, Method::GET, headers, Bytes::new())
         .await
         .ok()
 }

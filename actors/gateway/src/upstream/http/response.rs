@@ -1,12 +1,14 @@
 //! The response of an HTTP server, from the connection pool or from the general client.
 
+use async_compression::tokio::bufread::GzipDecoder;
 use bytes::Bytes;
-use futures::{Stream, stream};
+use futures::{Stream, TryStreamExt, stream};
 use http::response::Parts;
 use reqwest::StatusCode;
-use reqwest::header::{HeaderMap, LOCATION};
+use reqwest::header::{CONTENT_ENCODING, HeaderMap, LOCATION};
+use tokio_util::io::{ReaderStream, StreamReader};
 
-use super::client::in_words;
+use super::client::{check_decoded, in_words};
 use super::http1_pool::PooledBody;
 
 /// The head of a response, and its body as a stream.
@@ -18,6 +20,27 @@ pub(super) enum Response {
 }
 
 impl Response {
+    /// A response from the pool, decoded as by the general client.
+    pub fn decoded(parts: Parts, body: PooledBody) -> Result<Self, String> {
+        if parts
+            .headers
+            .get(CONTENT_ENCODING)
+            .is_none_or(|encoding| encoding != "gzip")
+        {
+            return check_decoded(&parts.headers).map(|()| Self::Kept(parts, body));
+        }
+        if body.bytes_expected() == Some(0) {
+            return Ok(Self::Kept(parts, body));
+        }
+        let compressed = Self::Kept(parts.clone(), body)
+            .into_stream()
+            .map_err(std::io::Error::other);
+        let mut decoder = GzipDecoder::new(StreamReader::new(compressed));
+        decoder.multiple_members(true);
+        let body = reqwest::Body::wrap_stream(ReaderStream::new(decoder));
+        Ok(Self::General(http::Response::from_parts(parts, body).into()))
+    }
+
     pub fn status(&self) -> StatusCode {
         match self {
             Self::Kept(parts, _) => parts.status,

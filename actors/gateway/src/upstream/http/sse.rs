@@ -23,8 +23,9 @@ use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::jsonrpc::{Message, ParseError, RawReply};
 use url::Url;
 
+use crate::upstream::connect::ConnectionDependencies;
 use crate::upstream::connection_context::ConnectionContext;
-use crate::upstream::endpoint::{Endpoint, UpstreamSettings};
+use crate::upstream::endpoint::Endpoint;
 use crate::upstream::error::Failure;
 use crate::upstream::incoming::messages_of_batch;
 use crate::upstream::questions::AnswerTo;
@@ -70,14 +71,14 @@ impl SseLink {
     )]
     pub async fn open(
         endpoint: &Endpoint,
-        settings: &UpstreamSettings,
+        dependencies: &ConnectionDependencies,
         connection_context: &Arc<ConnectionContext>,
     ) -> Result<Self, Failure> {
-        let target = super::target_of(endpoint)?;
-        let message_bytes_max = settings.message_bytes_max;
+        let target = super::target_of(endpoint, dependencies)?;
+        let message_bytes_max = dependencies.settings.message_bytes_max;
         let mut headers = target.headers();
         headers.append(ACCEPT, HeaderValue::from_static("text/event-stream"));
-        let asked = target.send_with_client(Method::GET, target.url.clone(), headers, Bytes::new());
+        let asked = target.send_with_client(None, Method::GET, target.url.clone(), headers, Bytes::new());
         let response = asked.await.map_err(|failed| match failed {
             SendError::NotConnected(words) | SendError::Broken(words) => Failure::NotSent(words),
         })?;
@@ -121,7 +122,7 @@ impl SseLink {
     }
 
     /// Sends a request and waits for its response on the stream. The call must be in the table.
-    pub async fn call(&self, id: u64, line: String) -> Result<RawReply, Failure> {
+    pub async fn call(&self, id: u64, caller: Option<&str>, line: String) -> Result<RawReply, Failure> {
         let connection_context = &self.link_state.connection_context;
         let mut answer = connection_context.calls.arm(id, connection_context.connection);
         if connection_context.is_gone() {
@@ -133,7 +134,7 @@ impl SseLink {
         tokio::select! {
             biased;
             answered = &mut answer => answered.unwrap_or_else(|_| Err(lost())),
-            posted = self.link_state.post(line) => {
+            posted = self.link_state.post(caller, line) => {
                 posted?;
                 answer.await.unwrap_or_else(|_| Err(lost()))
             }
@@ -142,7 +143,7 @@ impl SseLink {
 
     /// Sends a notification or response.
     pub async fn send(&self, line: String) -> Result<(), Failure> {
-        self.link_state.post(line).await
+        self.link_state.post(None, line).await
     }
 
     /// Sends a message in the background.
@@ -164,7 +165,7 @@ impl SseLink {
 }
 
 impl SseLinkState {
-    async fn post(&self, line: String) -> Result<(), Failure> {
+    async fn post(&self, caller: Option<&str>, line: String) -> Result<(), Failure> {
         if line.len() > self.message_bytes_max {
             return Err(Failure::TooLarge(self.message_bytes_max));
         }
@@ -173,9 +174,9 @@ impl SseLinkState {
         let line = Bytes::from(line);
         let response = loop {
             let endpoint = Url::clone(&self.endpoint.load());
-            let sent = self
-                .target
-                .send_with_client(Method::POST, endpoint, headers.clone(), line.clone());
+            let sent =
+                self.target
+                    .send_with_client(caller, Method::POST, endpoint, headers.clone(), line.clone());
             let response = sent.await.map_err(|failed| match failed {
                 SendError::Broken(words) => Failure::Lost(words),
                 SendError::NotConnected(words) => {
@@ -215,7 +216,7 @@ impl SseLinkState {
         if background.len() < BACKGROUND_MAX {
             background.spawn(async move {
                 // A message that times out is dropped.
-                let _ = timeout(FAREWELL_TIMEOUT, link_state.post(line)).await;
+                let _ = timeout(FAREWELL_TIMEOUT, link_state.post(None, line)).await;
             });
         }
     }

@@ -10,7 +10,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use http::Uri;
 use http_body_util::Full;
-use reqwest::header::{ACCEPT, AUTHORIZATION, HOST, HeaderMap, HeaderValue, USER_AGENT};
+use reqwest::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, HOST, HeaderMap, HeaderValue, USER_AGENT};
 use reqwest::{Method, StatusCode};
 use tokio::sync::OnceCell;
 use troupe_protocol::address::is_on_this_machine;
@@ -19,10 +19,11 @@ use url::Url;
 use crate::upstream::error::Failure;
 use crate::upstream::oauth::{Bearer, has_authorization_server};
 
-use super::answer;
-use super::client::{AGENT, for_address, in_words};
+use super::client::{AGENT, check_decoded, for_server, in_words, with_remedy};
+use super::cookies::Cookies;
 use super::http1_pool::{Http1Pool, SendError};
 use super::response::Response;
+use super::{answer, caller_name};
 
 /// Usual maximum number of headers besides those of the server's entry, without mirrored arguments.
 const USUAL_HEADERS_MAX: usize = 12;
@@ -39,6 +40,9 @@ pub(super) struct Target {
     /// Whether the server has an authorization server. Determined at the first 401 response that does not say so.
     has_login: OnceCell<bool>,
     own: Option<DirectRoute>,
+    ca_certificate: Option<String>,
+    cookies: Cookies,
+    names_caller: bool,
 }
 
 /// A pool of plain connections to the server.
@@ -52,7 +56,12 @@ struct DirectRoute {
 
 impl Target {
     /// Creates the target. Sends nothing yet.
-    pub fn new(url: Url, entry: HeaderMap, bearer: Option<Arc<Bearer>>) -> Result<Self, Failure> {
+    pub fn new(
+        url: Url,
+        entry: HeaderMap,
+        bearer: Option<Arc<Bearer>>,
+        ca_certificate: Option<String>,
+    ) -> Result<Self, Failure> {
         let goes_directly = is_on_this_machine(&url) || !has_proxy();
         let own = if goes_directly {
             DirectRoute::to(&url)
@@ -62,9 +71,12 @@ impl Target {
         if own.is_none() {
             // Created here to detect errors early. A direct route hardly ever needs the general client, which loads
             // all certificates that the machine trusts.
-            for_address(&url).map_err(Failure::NotSent)?;
+            for_server(&url, ca_certificate.as_deref()).map_err(Failure::NotSent)?;
         }
         Ok(Self {
+            names_caller: entry.values().any(|value| caller_name::is_in(value.as_bytes())),
+            cookies: Cookies::default(),
+            ca_certificate,
             url,
             entry,
             bearer,
@@ -83,17 +95,39 @@ impl Target {
         headers
     }
 
+    fn completed(&self, mut headers: HeaderMap, url: &Url, caller: Option<&str>) -> HeaderMap {
+        // A compressing proxy would hold back the events of a stream.
+        headers
+            .entry(ACCEPT_ENCODING)
+            .or_insert(HeaderValue::from_static("identity"));
+        self.cookies.add_to(url, &mut headers);
+        match self.names_caller {
+            true => caller_name::filled_in(headers, caller),
+            false => headers,
+        }
+    }
+
+    /// A cookie for a named caller may be that caller's login, so others must not send it.
+    fn keep_cookies(&self, headers: &HeaderMap, url: &Url, caller: Option<&str>) {
+        if caller.is_none() {
+            self.cookies.keep(url, headers);
+        }
+    }
+
     /// Sends a request and waits for the head of its response. `headers` is called again if the server redirects the
     /// request.
     pub async fn send(
         &self,
+        caller: Option<&str>,
         method: Method,
         headers: impl Fn() -> HeaderMap,
         body: Bytes,
     ) -> Result<Response, SendError> {
         let own = self.own.as_ref();
         if let Some(own) = own.filter(|own| !own.is_redirected.load(Ordering::Relaxed)) {
-            let response = own.send(method.clone(), headers(), body.clone()).await?;
+            let headers = self.completed(headers(), &self.url, caller);
+            let response = own.send(method.clone(), headers, body.clone()).await?;
+            self.keep_cookies(response.headers(), &self.url, caller);
             if !response.is_redirect() {
                 if self.may_want_login(response.status()) {
                     Box::pin(self.look_for_login(response.headers())).await;
@@ -102,29 +136,34 @@ impl Target {
             }
             own.is_redirected.store(true, Ordering::Relaxed);
         }
-        let sent = self.send_with_client(method, self.url.clone(), headers(), body);
+        let sent = self.send_with_client(caller, method, self.url.clone(), headers(), body);
         Box::pin(sent).await.map(Response::General)
     }
 
     /// Sends a request with the general client, possibly to another URL than the server's.
     pub async fn send_with_client(
         &self,
+        caller: Option<&str>,
         method: Method,
         url: Url,
         headers: HeaderMap,
         body: Bytes,
     ) -> Result<reqwest::Response, SendError> {
-        let client = for_address(&self.url).map_err(SendError::NotConnected)?;
+        let client =
+            for_server(&self.url, self.ca_certificate.as_deref()).map_err(SendError::NotConnected)?;
+        let headers = self.completed(headers, &url, caller);
         let request = client.request(method, url).headers(headers);
         let sent = request.body(body).send().await;
         let response = sent.map_err(|error| {
             let words = in_words(&error);
             if error.is_connect() {
-                SendError::NotConnected(words)
+                SendError::NotConnected(with_remedy(words))
             } else {
                 SendError::Broken(words)
             }
         })?;
+        self.keep_cookies(response.headers(), response.url(), caller);
+        check_decoded(response.headers()).map_err(SendError::Broken)?;
         if self.may_want_login(response.status()) {
             Box::pin(self.look_for_login(response.headers())).await;
         }
@@ -204,7 +243,7 @@ impl DirectRoute {
         *request.uri_mut() = self.path.clone();
         *request.headers_mut() = headers;
         let (parts, body) = self.connections.send(request).await?.into_parts();
-        Ok(Response::Kept(parts, body))
+        Response::decoded(parts, body).map_err(SendError::Broken)
     }
 }
 

@@ -129,7 +129,7 @@ impl Bearer {
     }
 
     /// The `Authorization` header for requests.
-    pub(in crate::upstream) fn header(&self) -> Option<HeaderValue> {
+    pub(crate) fn header(&self) -> Option<HeaderValue> {
         self.header.load().as_deref().cloned()
     }
 
@@ -145,11 +145,7 @@ impl Bearer {
 
     /// Requests a renewal, unless the token has changed since it was rejected. Returns whether there is another token
     /// now.
-    pub(in crate::upstream) async fn renewed(
-        &self,
-        refused: Option<&HeaderValue>,
-        deadline: Deadline,
-    ) -> bool {
+    pub(crate) async fn renewed(&self, refused: Option<&HeaderValue>, deadline: Deadline) -> bool {
         let is_another = || self.header.load().as_deref() != refused;
         if is_another() {
             return true;

@@ -3,16 +3,17 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rmcp::transport::auth::{
-    AuthError, AuthorizationManager, CredentialStore, InMemoryCredentialStore, OAuthClientConfig,
-    StoredCredentials,
+    AuthError, AuthorizationManager, AuthorizationMetadata, CredentialStore, InMemoryCredentialStore,
+    OAuthClientConfig, StoredCredentials,
 };
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use troupe_protocol::upstream::LoginGrant;
+use url::Url;
 
 use super::manager::{is_entra, is_public, new_manager};
 use super::own_credentials;
@@ -34,6 +35,9 @@ pub(super) struct Authority {
     /// discovered.
     #[serde(default)]
     challenge: Option<String>,
+    /// How the client authenticates at an endpoint that was stated and not discovered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    stated_method: Option<String>,
 }
 
 impl Authority {
@@ -124,6 +128,7 @@ pub(super) async fn discover(
         issuer: resolution.metadata.issuer.clone(),
         token_endpoint: resolution.metadata.token_endpoint.clone(),
         challenge,
+        stated_method: None,
     };
     let reads_documents = resolution.metadata.additional_fields.get(READS_DOCUMENTS);
     let reads_documents = reads_documents.is_some_and(|reads| reads.as_bool() == Some(true));
@@ -179,6 +184,50 @@ impl Login {
             LoginGrant::AuthorizationCode,
         )
         .await
+    }
+
+    /// The login with client credentials at an endpoint without metadata, which would say where it takes the secret.
+    pub async fn at_stated_endpoint(
+        token_url: &Url,
+        server_url: &str,
+        client: OAuthClientConfig,
+    ) -> Result<Self, AuthError> {
+        let by = |method: &str| {
+            let authority = Authority {
+                issuer: None,
+                token_endpoint: token_url.to_string(),
+                challenge: None,
+                stated_method: Some(method.to_owned()),
+            };
+            Self::without_discovery(authority, server_url, client.clone())
+        };
+        match by("client_secret_basic").await {
+            Err(first) => by("client_secret_post").await.map_err(|_| first),
+            login => login,
+        }
+    }
+
+    async fn without_discovery(
+        authority: Authority,
+        server_url: &str,
+        client: OAuthClientConfig,
+    ) -> Result<Self, AuthError> {
+        let (mut manager, store) = (
+            new_manager(server_url, true).await?,
+            InMemoryCredentialStore::new(),
+        );
+        let mut metadata = AuthorizationMetadata::default();
+        metadata.token_endpoint.clone_from(&authority.token_endpoint);
+        metadata
+            .authorization_endpoint
+            .clone_from(&authority.token_endpoint); // required, but unused
+        let methods = json!([authority.stated_method, "private_key_jwt"]);
+        metadata
+            .additional_fields
+            .insert("token_endpoint_auth_methods_supported".to_owned(), methods);
+        manager.set_metadata(metadata);
+        manager.set_credential_store(store.clone());
+        Self::by_credentials(manager, &store, server_url, authority, client).await
     }
 
     /// The login with a client's own credentials.
@@ -361,6 +410,14 @@ impl Login {
     }
 
     async fn with_new_token(&self) -> Result<Self, AuthError> {
+        let mut client = OAuthClientConfig::new(self.client_id.clone(), self.redirect_uri.clone())
+            .with_scopes(self.scopes.clone());
+        if let Some(secret) = &self.client_secret {
+            client = client.with_client_secret(secret.clone());
+        }
+        if self.authority.stated_method.is_some() {
+            return Self::without_discovery(self.authority.clone(), &self.server_url, client).await;
+        }
         let found = discover(
             &self.server_url,
             self.authority.challenge.clone(),
@@ -378,11 +435,6 @@ impl Login {
                 "the server now uses {}, but the login is from {}; log in again",
                 authority.token_endpoint, self.authority.token_endpoint
             )));
-        }
-        let mut client = OAuthClientConfig::new(self.client_id.clone(), self.redirect_uri.clone())
-            .with_scopes(self.scopes.clone());
-        if let Some(secret) = &self.client_secret {
-            client = client.with_client_secret(secret.clone());
         }
         if self.grant == LoginGrant::ClientCredentials {
             return Self::by_credentials(manager, &store, &self.server_url, authority, client).await;

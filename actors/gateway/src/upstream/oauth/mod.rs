@@ -26,6 +26,7 @@ use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::{LoginGrant, ServerLogin, ServerLoginStarted, ServerLoginState};
+use url::Url;
 
 use super::sources::{SecretFailure, SecretSource};
 
@@ -40,7 +41,7 @@ mod schedule;
 #[cfg(test)]
 mod tests;
 
-pub(super) use bearer::Bearer;
+pub(crate) use bearer::Bearer;
 pub(super) use bearers::Bearers;
 use bearers::TokenDependencies;
 pub(super) use login::has_authorization_server;
@@ -96,7 +97,7 @@ fn in_short(error: &dyn std::fmt::Display) -> String {
 /// The type of application that a client registers as: redirects to this machine are for native applications, all
 /// others for web applications (MCP 2026-07-28, client registration).
 fn application_type(redirect_uri: &str) -> &'static str {
-    let url = url::Url::parse(redirect_uri);
+    let url = Url::parse(redirect_uri);
     if url.is_ok_and(|url| is_on_this_machine(&url)) {
         "native"
     } else {
@@ -287,7 +288,7 @@ impl Logins {
         if omits_resource {
             url = manager::without_resource(&url);
         }
-        let state = url::Url::parse(&url).ok().and_then(|url| {
+        let state = Url::parse(&url).ok().and_then(|url| {
             let mut pairs = url.query_pairs();
             pairs
                 .find(|(name, _)| name == "state")
@@ -308,6 +309,35 @@ impl Logins {
         };
         self.remember(state, begun);
         Ok(ServerLoginStarted { url: Some(url) })
+    }
+
+    /// Logs in with client credentials at the token endpoint that an OpenAPI document names.
+    pub async fn log_in_at(
+        &self,
+        token_url: &Url,
+        server: &ServerName,
+        base_url: &str,
+        request: ServerLogin,
+    ) -> Result<(), LoginError> {
+        let refused = |reason| LoginError::Refused {
+            server: server.clone(),
+            reason,
+        };
+        let (LoginGrant::ClientCredentials, Some(id), Some(secret)) =
+            (request.grant, request.client_id, request.client_secret)
+        else {
+            return Err(refused("a service with an OpenAPI document needs --client-credentials, --client-id and --client-secret".to_owned()));
+        };
+        let client = OAuthClientConfig::new(id, "")
+            .with_scopes(request.scopes)
+            .with_client_secret(secret.expose());
+        let login = Login::at_stated_endpoint(token_url, base_url, client).await;
+        self.keep(
+            &LoginOwner::Everyone,
+            server,
+            &login.map_err(|error| refused(in_short(&error)))?,
+        )
+        .await
     }
 
     /// The scopes of the stored login with those that its server required in addition; empty if there were no

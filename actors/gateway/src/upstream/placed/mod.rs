@@ -1,10 +1,8 @@
 //! Servers that run on one node of the cluster: child processes, and servers that each person uses with a separate
 //! [account](super::account).
 //!
-//! Clients without capabilities share one process. Each other set of capabilities has a process while clients use it,
-//! because a legacy server learns the capabilities of its client only once
-//! ([`Profile`](troupe_protocol::mcp::Profile)). If the server's entry says so, each principal or session has a
-//! process.
+//! All clients share one process. If the server's entry says so, each principal or session has a process, or each set of
+//! capabilities ([`Profile`](troupe_protocol::mcp::Profile)).
 //!
 //! Each server has an owner, the node that its address `upstream/NAME` belongs to. The connection of one principal or session has
 //! an address of its own, `upstream/NAME/DIGEST`, so that all nodes share them. Every other node forwards calls to the

@@ -265,7 +265,12 @@ impl PooledServer {
                 connection: Some(&connection),
                 id,
             };
+            let principal = connection.names_caller.then(|| self.calls.principal_of(id));
+            let caller = principal
+                .flatten()
+                .map(|principal| self.gate.caller_name(&principal));
             let call = Call {
+                caller: caller.as_deref(),
                 id,
                 method,
                 name,

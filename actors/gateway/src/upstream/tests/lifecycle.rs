@@ -224,7 +224,12 @@ async fn a_server_can_be_tested_before_it_is_registered() {
     let bed = Bed::new().await;
     let trial = bed
         .upstreams
-        .try_out(&name("new"), &bed.script(LEGACY), None)
+        .try_out(
+            &name("new"),
+            &bed.script(LEGACY),
+            crate::upstream::ConnectOptions::default(),
+            None,
+        )
         .await;
     let (info, tools) = trial.outcome.unwrap();
     assert_eq!((info.era, tools.len()), (Era::Legacy, 1));
@@ -232,7 +237,12 @@ async fn a_server_can_be_tested_before_it_is_registered() {
     bed.logged("end ").await;
     let trial = bed
         .upstreams
-        .try_out(&name("new"), &bed.script("echo oops >&2"), None)
+        .try_out(
+            &name("new"),
+            &bed.script("echo oops >&2"),
+            crate::upstream::ConnectOptions::default(),
+            None,
+        )
         .await;
     assert!(trial.outcome.unwrap_err().to_string().contains("oops"));
 }

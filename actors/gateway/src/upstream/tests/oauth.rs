@@ -394,7 +394,15 @@ async fn credentials_are_not_sent_to_another_authorization_server() {
         url: server.url.clone(),
         headers: BTreeMap::new(),
     };
-    let trial = bed.upstreams.try_out(&name("guarded"), &transport, None).await;
+    let trial = bed
+        .upstreams
+        .try_out(
+            &name("guarded"),
+            &transport,
+            crate::upstream::ConnectOptions::default(),
+            None,
+        )
+        .await;
     assert_eq!(trial.outcome.unwrap_err().code(), Code::UpstreamNeedsLogin);
     assert_eq!(server.guarded.refreshed.load(Ordering::SeqCst), 0);
     assert_eq!(server.guarded.requests_elsewhere.load(Ordering::SeqCst), 0);

@@ -1,31 +1,21 @@
 //! One server of a client's file.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::{OfficialStatus, ServerName};
 
 use super::values::Values;
-use super::windows;
+use super::{tool_choice, windows};
 use crate::registry::draft::{self, DraftTransport, DraftValue, DraftValues};
 use crate::registry::import::{ImportContext, Item};
 use crate::registry::missing::inline;
+use crate::registry::paths;
 
 /// The most bytes of one text.
 const TEXT_BYTES_MAX: usize = 32 * 1024;
-/// Members that choose tools.
-const TOOL_MEMBERS: [&str; 9] = [
-    "disabledTools",
-    "disabled_tools",
-    "excludeTools",
-    "enabledTools",
-    "enabled_tools",
-    "includeTools",
-    "available_tools",
-    "allowedTools",
-    "tools",
-];
 /// Members that say how the client logs in.
 const LOGIN_MEMBERS: [&str; 6] = [
     "oauth_client_id",
@@ -95,6 +85,9 @@ impl ServerEntry<'_> {
                 "{filled} {verb} taken from this node's environment variables"
             ));
         }
+        let tool_choice = tool_choice::take(&mut members.0, self.server);
+        let enabled = !is_disabled && tool_choice.is_none();
+        notes.extend(tool_choice);
         notes.extend(members.ignored(self.server));
         Ok(Item {
             index: self.index,
@@ -104,7 +97,7 @@ impl ServerEntry<'_> {
             transport: Some(transport),
             missing: values.missing,
             shares_values: true,
-            enabled: !is_disabled,
+            enabled,
             labels: Vec::new(),
             originals: Map::new(),
             notes,
@@ -155,7 +148,7 @@ impl ServerEntry<'_> {
         let mut words = match command {
             // One list with the program and its arguments.
             Value::Array(words) => texts("command", words)?,
-            program => vec![text("command", program)?],
+            program => words_of(text("command", program)?, self.project),
         };
         match members.take(&["args", "arguments"]) {
             None => {}
@@ -166,15 +159,23 @@ impl ServerEntry<'_> {
         if words.first().is_none_or(|program| program.trim().is_empty()) {
             return Err("the command is empty".to_owned());
         }
-        let env = members.pairs(&["env", "envs", "environment"])?;
+        let mut env = members.pairs(&["env", "envs", "environment"])?;
+        let mut cwd = members.text(&["cwd", "workingDirectory", "working_directory"]);
+        for text in words
+            .iter_mut()
+            .chain(&mut cwd)
+            .chain(env.iter_mut().map(|(_, value)| value))
+        {
+            *text = paths::with_home(text, "${userHome}");
+        }
         let mut values = Values::new(self.context, self.inputs, literals(&env), true);
+        values.project = self.project;
         let mut variables = DraftValues::new();
         for (name, value) in &env {
             variables.insert(name.clone(), value_of(&mut values, value, Some(name))?);
         }
         // Variables that the client passes on from its own environment, or from where it keeps secrets.
         let mut passed = members.names(&["env_vars", "env_keys"])?;
-        let cwd = members.text(&["cwd", "workingDirectory", "working_directory"]);
         let mut line = Vec::with_capacity(words.len());
         for (index, word) in words.iter().enumerate() {
             if fills_variables(&words, index) {
@@ -192,14 +193,28 @@ impl ServerEntry<'_> {
             let template = SecretTemplate::new(values.variable(&name)).map_err(|error| error.to_string())?;
             variables.insert(name, DraftValue::Keep(template));
         }
-        let cwd = match cwd {
-            Some(cwd) => Some(inline(values.template(&cwd, None))),
-            // The client starts the servers of a project in the project's folder.
-            None => self
-                .project
-                .filter(|project| project.starts_with('/') && words.iter().any(|word| is_relative(word)))
-                .map(str::to_owned),
+        let mut cwd = cwd.map(|cwd| inline(values.template(&cwd, None)));
+        let is_relative = match &cwd {
+            Some(cwd) => !cwd.starts_with(['/', '$']) && !cwd.contains(':'),
+            None => {
+                paths::relative_path(&line, self.project.map(Path::new)).is_some()
+                    || env.iter().any(|(_, value)| paths::is_relative(value))
+            }
         };
+        // The client starts the servers of a project in the project's folder.
+        if is_relative && let Some(project) = self.project {
+            let folder: PathBuf = Path::new(project)
+                .join(cwd.unwrap_or_default())
+                .components()
+                .collect();
+            notes.push(format!(
+                "the server runs in {}, because the entry has a relative path",
+                folder.display()
+            ));
+            cwd = Some(folder.display().to_string());
+        } else if is_relative {
+            notes.push(format!("the entry has a relative path; set its folder on the node's machine with `troupe server set {} --cwd DIR`", self.server));
+        }
         let transport = DraftTransport::Stdio {
             command: line.remove(0),
             args: line,
@@ -210,8 +225,13 @@ impl ServerEntry<'_> {
     }
 }
 
-fn is_relative(word: &str) -> bool {
-    word.starts_with("./") || word.starts_with("../")
+/// Splits a command that holds its arguments, but not the path of a program that has a space.
+fn words_of(command: String, project: Option<&str>) -> Vec<String> {
+    let is_program =
+        |word: &String| !word.contains('/') || Path::new(project.unwrap_or("/")).join(word).is_file();
+    let words = shlex::split(&command)
+        .filter(|words| words.len() > 1 && is_program(&words[0]) && !command.contains('\\'));
+    words.unwrap_or_else(|| vec![command])
 }
 
 /// Whether a program replaces `${NAME}` in this argument itself: a shell in its script, `mcp-remote` in its headers.
@@ -464,9 +484,6 @@ impl Members {
             notes.push(format!(
                 "to set the headers from headersHelper, run `troupe server set {server} --header NAME=VALUE`"
             ));
-        }
-        if has(&TOOL_MEMBERS) {
-            notes.push("all tools are offered; to offer only some, create a virtual server".to_owned());
         }
         if has(&LOGIN_MEMBERS) {
             let client_id = client_id.map(|id| format!(" --client-id {id}"));

@@ -14,13 +14,14 @@
 //!
 //! `entry` reads one server, `placeholder` and `values` what stands for values of the client's machine, `example` finds values
 //! that the user has not replaced, `own` recognises entries that connect the client to Troupe, `name` names servers that have
-//! no unique name, `windows` adapts command lines that were written for Windows.
+//! no unique name, `windows` adapts command lines that were written for Windows, `tool_choice` finds tools that are switched off.
 
 mod entry;
 mod example;
 mod name;
 mod own;
 mod placeholder;
+mod tool_choice;
 mod values;
 mod windows;
 
@@ -66,7 +67,11 @@ struct Section<'a> {
     project: Option<&'a str>,
 }
 
-pub(super) fn read(root: &Value, context: &ImportContext) -> Result<Read, RegistryError> {
+pub(super) fn read(
+    root: &Value,
+    context: &ImportContext,
+    folder: Option<&str>,
+) -> Result<Read, RegistryError> {
     let sections = sections(root);
     if sections.is_empty() {
         return Err(RegistryError::import(
@@ -118,7 +123,10 @@ pub(super) fn read(root: &Value, context: &ImportContext) -> Result<Read, Regist
                 name,
                 server: &server,
                 inputs: section.inputs,
-                project: section.project,
+                project: section
+                    .project
+                    .or(folder)
+                    .filter(|folder| folder.starts_with('/')),
                 context,
             };
             match entry.read(value) {

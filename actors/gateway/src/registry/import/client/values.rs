@@ -16,6 +16,8 @@ const DEFAULTS_DEPTH_MAX: u32 = 4;
 pub(super) struct Values<'a> {
     context: &'a ImportContext,
     inputs: Option<&'a Value>,
+    /// The value of `${workspaceFolder}`.
+    pub project: Option<&'a str>,
     /// Variables that the entry sets to a text without placeholders.
     own: BTreeMap<String, String>,
     /// Whether other texts refer to these variables, or contain their values.
@@ -38,6 +40,7 @@ impl<'a> Values<'a> {
         Self {
             context,
             inputs,
+            project: None,
             own,
             refers_to_own,
             missing: Vec::new(),
@@ -166,6 +169,12 @@ impl<'a> Values<'a> {
 
     fn client_value(&mut self, placeholder: &Placeholder<'_>) -> String {
         let name = placeholder.name;
+        if name == "workspaceFolder"
+            && let Some(project) = self.project
+        {
+            self.defaults.insert(format!("{} ({project})", placeholder.text));
+            return escaped(project);
+        }
         let home = ["HOME", "USERPROFILE"]
             .iter()
             .find_map(|name| self.context.variables.get(*name));

@@ -1,0 +1,164 @@
+//! Servers that are processes: how many run, when one is replaced, and in which folder they start.
+
+use std::time::Duration;
+
+use serde_json::json;
+use troupe_tests::mcp::{self, Era, Person};
+use troupe_tests::{Node, NodeOptions, eventually};
+
+const SERIAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/serial.py");
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// The ID of the process, and the capabilities that it has received.
+async fn work(node: &Node, server: &str, seconds: u32) -> String {
+    let result = node
+        .call_tool(server, "work", json!({ "seconds": seconds }))
+        .await;
+    result["content"][0]["text"].as_str().unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn clients_with_different_capabilities_use_one_process() {
+    let node = Node::start().await;
+    node.cli(&[
+        "server",
+        "add",
+        "one",
+        "--require-online",
+        "--",
+        "python3",
+        "servers/serial.py",
+    ])
+    .await
+    .ok();
+    let detail = node.api.get("/api/v1/servers/one").await.ok();
+    assert_eq!(
+        detail["operation"]["transport"]["cwd"],
+        json!(std::env::current_dir().unwrap())
+    );
+    let person = mcp::connect_as(Person::default(), &node.url("/mcp"), Some(&node.key), Era::Legacy)
+        .await
+        .unwrap();
+    let of_person = async || mcp::text(&mcp::call(&person, "one__work", json!({})).await.unwrap());
+    let process = work(&node, "one", 0).await;
+    assert!(
+        process.ends_with("['elicitation', 'extensions', 'sampling']"),
+        "{process}"
+    );
+    assert_eq!(of_person().await, process);
+    assert!(
+        node.cli(&["tool", "call", "one", "half_emoji"])
+            .await
+            .ok()
+            .contains('\u{fffd}')
+    );
+
+    node.cli(&["server", "set", "one", "--process-per-capabilities"])
+        .await
+        .ok();
+    assert!(work(&node, "one", 0).await.ends_with("[]"));
+    assert!(of_person().await.contains("elicitation"));
+}
+
+#[tokio::test]
+async fn a_hung_process_is_replaced_and_a_busy_one_is_not() {
+    let node = NodeOptions::default()
+        .environment("TROUPE_UPSTREAM_HANG_TIMEOUT_MS", "3000")
+        .start()
+        .await;
+    node.cli(&[
+        "server",
+        "add",
+        "one",
+        "--tool-timeout-ms=hurry=500",
+        "--",
+        "python3",
+        SERIAL,
+    ])
+    .await
+    .ok();
+    let first = work(&node, "one", 0).await;
+    let abandoned = async {
+        let runs = async || {
+            node.api
+                .get("/api/v1/calls")
+                .await
+                .ok()
+                .to_string()
+                .contains("work")
+                .then_some(())
+        };
+        eventually("the long call", PATIENCE, runs).await;
+        node.cli(&["tool", "call", "one", "hurry"]).await
+    };
+    assert_eq!(tokio::join!(work(&node, "one", 8), abandoned).0, first);
+
+    node.cli(&["tool", "call", "one", "hurry", r#"{"seconds": 9999}"#])
+        .await
+        .failed();
+    let answered = async || {
+        Some(node.cli(&["tool", "call", "one", "hurry"]).await).filter(|printed| printed.code == Some(0))
+    };
+    assert!(
+        !eventually("a new process", PATIENCE, answered)
+            .await
+            .stdout
+            .contains(&first)
+    );
+    assert!(
+        node.cli(&["server", "log", "one"])
+            .await
+            .ok()
+            .contains("has answered no request for 3000 ms")
+    );
+}
+
+#[tokio::test]
+async fn an_import_keeps_the_paths_and_the_choice_of_tools() {
+    let node = Node::start().await;
+    let project = node.scratch().join("my project");
+    std::fs::create_dir_all(project.join(".cursor")).unwrap();
+    std::fs::copy(SERIAL, project.join("main.py")).unwrap();
+    let servers = json!({ "mcpServers": {
+        "denying": { "command": "python3 main.py", "disabledTools": ["hurry"] },
+        "allowing": { "command": "python3", "args": ["${workspaceFolder}/main.py"], "includeTools": ["work"] },
+        "absent": { "command": "python3", "args": ["~/no-such-server.py"] },
+        "search": { "url": "http://127.0.0.1:1/mcp?apiKey=abc", "disabled": true },
+    }});
+    let file = project.join(".cursor/mcp.json");
+    std::fs::write(&file, servers.to_string()).unwrap();
+    let printed = node
+        .cli(&["server", "import", "--wait-ms=60000", file.to_str().unwrap()])
+        .await;
+    assert!(
+        printed.stderr.contains("absent is offline") && !printed.stderr.contains('~'),
+        "{}",
+        printed.stderr
+    );
+    let report = printed.ok();
+    assert!(
+        report.contains("search: the URL seems to contain a credential"),
+        "{report}"
+    );
+    for server in ["denying", "allowing"] {
+        assert!(
+            node.cli(&["tool", "call", server, "hurry"])
+                .await
+                .failed()
+                .contains("disabled")
+        );
+        let note = report
+            .lines()
+            .find(|line| line.contains(&format!("{server}: the file switches")))
+            .unwrap();
+        for command in note.split('`').skip(1).step_by(2) {
+            let words = shlex::split(command).unwrap();
+            node.cli(&words[1..].iter().map(String::as_str).collect::<Vec<_>>())
+                .await
+                .ok();
+        }
+        work(&node, server, 0).await;
+        let client = node.mcp(&format!("/mcp/servers/{server}"), Era::Legacy).await;
+        assert!(mcp::call(&client, "hurry", json!({})).await.is_err());
+    }
+}
