@@ -8,8 +8,8 @@ use troupe_protocol::text::PRIVATE;
 use troupe_protocol::upstream::{LogLine, UpstreamState};
 
 use super::error::UpstreamError;
-use super::handle::UpstreamsHandle;
-use super::pooled_server::PooledServer;
+use crate::upstream::call::handle::UpstreamsHandle;
+use crate::upstream::call::pooled_server::PooledServer;
 
 impl UpstreamsHandle {
     /// An error as this audience may read it.

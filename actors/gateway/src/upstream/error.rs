@@ -8,8 +8,8 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
 
 use super::log::LogRing;
-use super::programs::install_hint;
-use super::retry;
+use crate::upstream::call::retry;
+use crate::upstream::lifecycle::programs::install_hint;
 
 mod words;
 

@@ -13,9 +13,9 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::{LogLine, LogSource};
 
-use super::connection_key::Identity;
-use super::crash::{SEARCHED_LINES_MAX, explanation, missing_variable};
 use crate::sensitive::{self, LineMasker};
+use crate::upstream::call::connection_key::Identity;
+use crate::upstream::lifecycle::crash::{SEARCHED_LINES_MAX, explanation, missing_variable};
 
 /// Maximum number of lines per server; the oldest is removed first.
 pub const LOG_LINES_MAX: usize = 1_000;

@@ -13,18 +13,18 @@ use troupe_protocol::server::{ServerName, Transport};
 
 use troupe_runtime::{Deadline, Message, Reply};
 
-use super::call_timeout::CallTimeout;
-use super::calls::CallerId;
-use super::circuit::CircuitTransition;
-use super::connect::ConnectFailure;
-use super::connection::Connection;
-use super::connection_context::Notice;
-use super::connection_key::{ConnectionKey, Identity};
 use super::error::{Failure, UpstreamError};
-use super::pooled_server::PooledServer;
-use super::questions::QuestionsTo;
 use super::sources::SecretChange;
 use crate::policy::CallSource;
+use crate::upstream::call::call_timeout::CallTimeout;
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::circuit::CircuitTransition;
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::lifecycle::connect::ConnectFailure;
+use crate::upstream::to_client::questions::QuestionsTo;
+use crate::upstream::transport::connection::Connection;
+use crate::upstream::transport::connection_context::Notice;
 
 /// Options of a request.
 #[derive(Debug, Clone)]

@@ -17,10 +17,10 @@ use crate::grpc;
 use crate::openapi::Access;
 use troupe_runtime::Deadline;
 
-use super::account::AccountKey;
-use super::endpoint::Endpoint;
-use super::inline_secrets::TextResolver;
-use super::oauth::{Bearer, Bearers};
+use crate::upstream::credentials::account::AccountKey;
+use crate::upstream::credentials::inline_secrets::TextResolver;
+use crate::upstream::credentials::oauth::{Bearer, Bearers};
+use crate::upstream::transport::endpoint::Endpoint;
 
 /// The settings of a registered server that a connection needs.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,11 +8,11 @@ use troupe_protocol::mcp::{ListKind, method};
 
 use super::remote::{Remote, RemoteCallError};
 use super::server::PlacedServer;
-use crate::upstream::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::error::UpstreamError;
-use crate::upstream::frame;
-use crate::upstream::pooled_server::PooledServer;
-use crate::upstream::retry::{self, RETRIES_MAX};
+use crate::upstream::transport::frame;
 use troupe_cluster::retry_budget::RetryBudget;
 use troupe_runtime::{Deadline, OpaqueArc};
 

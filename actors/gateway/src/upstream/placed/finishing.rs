@@ -8,9 +8,9 @@ use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use troupe_protocol::server::ServerName;
 
-use crate::upstream::connection_key::ConnectionKey;
-use crate::upstream::connection_pool::UpstreamConnectionPool;
-use crate::upstream::pooled_server::PooledServer;
+use crate::upstream::call::connection_key::ConnectionKey;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::sources::ServerSource;
 use troupe_cluster::ClusterHandle;
 use troupe_runtime::{Deadline, SupervisorHandle};

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::{Address, ClusterFormat, MemberState, Membership};
 use troupe_protocol::id::NodeId;
 
-use crate::upstream::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use troupe_runtime::Deadline;
 
 const LOOK_EVERY: Duration = Duration::from_millis(250);

@@ -10,9 +10,9 @@ use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
 
-use crate::upstream::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::error::UpstreamError;
-use crate::upstream::pooled_server::PooledServer;
 use troupe_runtime::Deadline;
 
 /// Interval at which the running calls are checked.

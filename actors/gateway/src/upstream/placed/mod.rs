@@ -1,5 +1,5 @@
 //! Servers that run on one node of the cluster: child processes, and servers that each person uses with a separate
-//! [account](super::account).
+//! [account](crate::upstream::credentials::account).
 //!
 //! All clients share one process. If the server's entry says so, each principal or session has a process, or each set of
 //! capabilities ([`Profile`](troupe_protocol::mcp::Profile)).
@@ -38,7 +38,7 @@ mod server;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::server::{ServerName, Transport};
 
-use super::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 
 pub(super) use finishing::FinishingServers;
 pub(super) use host::UpstreamsHost;

@@ -16,7 +16,7 @@ use troupe_protocol::mcp::ListKind;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::{LogLine, UpstreamInfo, UpstreamState};
 
-use crate::upstream::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::messages::UpstreamEvent;
 use troupe_cluster::ObserveTopic;
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};

@@ -8,10 +8,10 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{ListKind, LogLevel};
 use troupe_protocol::wire::AsJson;
 
-use crate::upstream::calls::CallerId;
-use crate::upstream::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::error::UpstreamError;
-use crate::upstream::of_session::SessionNews;
+use crate::upstream::to_client::of_session::SessionNews;
 use troupe_cluster::ObserveTopic;
 
 /// Takes answers of clients for requests that finish on a node after their server has moved: the server's name, and a

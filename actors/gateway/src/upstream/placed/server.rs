@@ -19,12 +19,12 @@ use super::leaving::moving_away;
 use super::remote::RemoteCallError;
 use super::{address_of, of_process};
 use crate::policy::{CALLS, CallGate};
-use crate::upstream::connection_key::{ConnectionKey, Identity};
-use crate::upstream::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::{PooledServer, traced};
 use crate::upstream::error::UpstreamError;
 use crate::upstream::messages::CallOptions;
-use crate::upstream::pooled_server::{PooledServer, traced};
-use crate::upstream::watch::Refused;
+use crate::upstream::to_client::watch::Refused;
 use troupe_cluster::{ActorLocation, Nowhere};
 use troupe_runtime::{Deadline, OpaqueArc};
 
@@ -258,7 +258,7 @@ impl PlacedServer {
             })
         };
         let path = self.connection_pool.supervisor.path().child(&self.name);
-        let name = crate::upstream::frame::name_of(method, params);
+        let name = crate::upstream::transport::frame::name_of(method, params);
         let reply = traced(
             &self.connection_pool.system,
             &path,

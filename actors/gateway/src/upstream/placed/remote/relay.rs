@@ -13,7 +13,7 @@ use troupe_protocol::mcp::{meta, method};
 
 use super::super::question::{ANSWERS, Answered, Question, Text};
 use super::{Remote, RemoteCallError};
-use crate::upstream::calls::CallerId;
+use crate::upstream::call::calls::CallerId;
 use troupe_cluster::ClusterError;
 use troupe_cluster::pieces::cut;
 use troupe_runtime::Deadline;

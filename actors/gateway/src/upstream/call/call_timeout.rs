@@ -1,0 +1,59 @@
+//! The timeouts of calls to a server, from its entry and the node's settings.
+
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+use troupe_protocol::mcp::method;
+use troupe_protocol::server::ServerName;
+
+use super::handle::UpstreamsHandle;
+use crate::upstream::transport::frame;
+
+/// The timeouts of a call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CallTimeout {
+    /// Without a response or progress.
+    pub idle: Duration,
+    /// In total, whatever progress the server reports.
+    pub total: Duration,
+}
+
+impl UpstreamsHandle {
+    /// The timeouts of requests to this server.
+    pub fn call_timeout(&self, server: &ServerName) -> CallTimeout {
+        self.call_timeout_of(self.connection_pool.servers.call_timeout(server, &|| None))
+    }
+
+    /// The timeouts of this request: a tool can have its own.
+    pub fn request_timeout(
+        &self,
+        server: &ServerName,
+        method: &str,
+        params: Option<&RawValue>,
+    ) -> CallTimeout {
+        let tool = || match method {
+            method::TOOLS_CALL => frame::name_of(method, params),
+            _ => None,
+        };
+        let own = self.connection_pool.servers.call_timeout(server, &tool);
+        let timeout = self.call_timeout_of(own);
+        match method {
+            // The server answers when the task has ended, and reports progress for the call that started it.
+            method::TASKS_RESULT => CallTimeout {
+                idle: timeout.total,
+                ..timeout
+            },
+            _ => timeout,
+        }
+    }
+
+    /// The timeouts of a call with this timeout, or with the default.
+    pub fn call_timeout_of(&self, timeout: Option<Duration>) -> CallTimeout {
+        let settings = &self.connection_pool.settings;
+        let idle = timeout.unwrap_or(Duration::from_millis(settings.call_timeout_ms));
+        CallTimeout {
+            idle,
+            total: idle.max(Duration::from_millis(settings.call_duration_ms_max)),
+        }
+    }
+}

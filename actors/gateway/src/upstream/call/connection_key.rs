@@ -1,0 +1,206 @@
+//! Identifies who shares a connection to a server: the capabilities of the clients, and their identity. Pure.
+//!
+//! Most servers have one shared connection, and a legacy HTTP server has one more for each set of client capabilities
+//! ([`Profile`]). If the server's entry requires it ([`Sharing`]), each principal or session has its own connection,
+//! so that the server keeps no state for several of them.
+//!
+//! The key is sent with each call to the node that runs a process, so a principal has one process, whichever node
+//! receives the call. Troupe's own requests (health checks, lists) use the shared connection, whose health is that of
+//! the server.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use troupe_protocol::access::Principal;
+use troupe_protocol::mcp::Profile;
+use troupe_protocol::server::Sharing;
+
+/// Length of the digest that replaces a session or principal in names.
+const DIGEST_BYTES: usize = 8;
+
+/// The caller of a request.
+#[derive(Debug, Clone, Copy)]
+pub struct OnBehalfOf<'a> {
+    /// The capabilities of the client.
+    pub profile: Profile,
+    pub owner: Owner<'a>,
+    /// The MCP session, if there is one.
+    pub session: Option<&'a str>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub enum Owner<'a> {
+    Principal(&'a Principal),
+    /// The principal with this [identity](Principal::identity).
+    Identity(&'a str),
+}
+
+impl Owner<'_> {
+    /// The [identity](Principal::identity) of the principal.
+    pub(in crate::upstream) fn identity(&self) -> String {
+        match self {
+            Self::Principal(principal) => principal.identity(),
+            Self::Identity(identity) => (*identity).to_owned(),
+        }
+    }
+}
+
+impl<'a> OnBehalfOf<'a> {
+    /// A principal whose client accepts no requests.
+    pub fn principal(principal: &'a Principal) -> Self {
+        Self {
+            profile: Profile::NONE,
+            owner: Owner::Principal(principal),
+            session: None,
+        }
+    }
+}
+
+/// Who uses a connection.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+pub(in crate::upstream) enum Identity {
+    /// All callers.
+    #[default]
+    Everybody,
+    Principal(String),
+    /// One session, by the digest of its id, which is a secret.
+    Session(String),
+}
+
+impl Identity {
+    /// The identity that decides which connection this caller uses. Without a session, it is the principal: modern
+    /// clients have no sessions.
+    pub fn of(sharing: Sharing, caller: &OnBehalfOf<'_>) -> Self {
+        match (sharing, caller.session) {
+            (Sharing::Shared, _) => Self::Everybody,
+            (Sharing::PerSession, Some(session)) => Self::of_session(session),
+            (Sharing::PerPrincipal | Sharing::PerSession, _) => Self::Principal(caller.owner.identity()),
+        }
+    }
+
+    /// The identity of a session.
+    pub fn of_session(session: &str) -> Self {
+        Self::Session(digest(session))
+    }
+
+    /// What stands for one principal or session in addresses, which appear in errors and traces.
+    pub fn digest(&self) -> Option<String> {
+        match self {
+            Self::Everybody => None,
+            Self::Principal(principal) => Some(digest(principal)),
+            Self::Session(digest) => Some(digest.clone()),
+        }
+    }
+
+    pub fn is_shared(&self) -> bool {
+        *self == Self::Everybody
+    }
+
+    /// Whether this identifies a single client.
+    pub fn is_one_client(&self) -> bool {
+        matches!(self, Self::Session(_))
+    }
+}
+
+impl fmt::Display for Identity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Everybody => f.write_str("everybody"),
+            Self::Principal(principal) => write!(f, "principal {principal}"),
+            Self::Session(digest) => write!(f, "session {digest}"),
+        }
+    }
+}
+
+/// Identifies a connection to a server. A connection with client capabilities uses the legacy protocol: servers of
+/// 2026-07-28 receive the capabilities with each request.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+pub(in crate::upstream) struct ConnectionKey {
+    /// The capabilities of the clients.
+    pub profile: Profile,
+    pub identity: Identity,
+}
+
+impl ConnectionKey {
+    /// The key of the shared connection, which Troupe itself uses too.
+    pub const SHARED: Self = Self {
+        profile: Profile::NONE,
+        identity: Identity::Everybody,
+    };
+
+    /// The same key for clients that accept no requests.
+    #[must_use]
+    pub fn without_requests(&self) -> Self {
+        Self {
+            profile: Profile::NONE,
+            identity: self.identity.clone(),
+        }
+    }
+
+    /// Whether this is the shared connection.
+    pub fn is_shared(&self) -> bool {
+        self.profile.is_none() && self.identity.is_shared()
+    }
+
+    /// The suffix of the connection's actor path; empty for the shared connection.
+    pub fn path_suffix(&self) -> String {
+        let mut suffix = String::new();
+        if !self.profile.is_none() {
+            suffix.push_str(&format!("@{}", self.profile));
+        }
+        match &self.identity {
+            Identity::Everybody => {}
+            // Names may contain any character.
+            Identity::Principal(principal) => suffix.push_str(&format!("@principal-{}", digest(principal))),
+            Identity::Session(digest) => suffix.push_str(&format!("@session-{digest}")),
+        }
+        suffix
+    }
+}
+
+fn digest(text: &str) -> String {
+    let digest = Sha256::digest(text.as_bytes());
+    hex::encode(&digest[..DIGEST_BYTES])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn caller<'a>(owner: &'a str, session: Option<&'a str>) -> OnBehalfOf<'a> {
+        OnBehalfOf {
+            profile: Profile::NONE,
+            owner: Owner::Identity(owner),
+            session,
+        }
+    }
+
+    #[test]
+    fn who_may_share_is_said_by_the_servers_entry() {
+        let of = |sharing, owner, session| Identity::of(sharing, &caller(owner, session));
+        for sharing in [Sharing::Shared, Sharing::PerPrincipal, Sharing::PerSession] {
+            assert_eq!(of(sharing, "ann", Some("1")), of(sharing, "ann", Some("1")));
+        }
+        assert!(of(Sharing::Shared, "ann", Some("1")).is_shared());
+        let own = Sharing::PerPrincipal;
+        assert_eq!(of(own, "ann", Some("1")), of(own, "ann", Some("2")));
+        assert_ne!(of(own, "ann", Some("1")), of(own, "bob", Some("1")));
+        let own = Sharing::PerSession;
+        assert_ne!(of(own, "ann", Some("1")), of(own, "ann", Some("2")));
+        assert_ne!(of(own, "ann", None), of(own, "bob", None));
+    }
+
+    #[test]
+    fn names_of_connections_show_no_session_and_are_one_segment() {
+        let key = |sharing, owner, session| ConnectionKey {
+            profile: Profile::NONE,
+            identity: Identity::of(sharing, &caller(owner, session)),
+        };
+        assert_eq!(ConnectionKey::SHARED.path_suffix(), "");
+        let of_session = key(Sharing::PerSession, "ann", Some("s3cr3t"));
+        assert!(!format!("{of_session:?} {}", of_session.path_suffix()).contains("s3cr3t"));
+        let of_principal = key(Sharing::PerPrincipal, "name:a/b", None);
+        assert!(!of_principal.path_suffix().contains('/'));
+    }
+}

@@ -1,0 +1,20 @@
+//! The way of a call from its caller to a connection.
+//!
+//! # Layout
+//! - `handle`: how the rest of the node reaches servers; a call passes the gate here
+//! - `connection_pool` finds the connection; `connection_key`: who shares one; `older_era`: servers of both protocol generations
+//! - `pooled_server`: one connection as its callers see it; `calls`: its calls in flight; `lists`: its cached lists
+//! - `call_timeout`: how long calls may take; `circuit`: the circuit breaker; `retry`: which lost calls are repeated;
+//!   `not_connected`: calls that find no connection
+
+pub(super) mod call_timeout;
+pub(super) mod calls;
+pub(super) mod circuit;
+pub(super) mod connection_key;
+pub(super) mod connection_pool;
+pub(super) mod handle;
+pub(super) mod lists;
+pub(super) mod not_connected;
+pub(super) mod older_era;
+pub(super) mod pooled_server;
+pub(super) mod retry;

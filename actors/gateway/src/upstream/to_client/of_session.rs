@@ -1,0 +1,92 @@
+//! Ends or updates the connections and processes that only one session uses, on every node.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use troupe_protocol::server::Sharing;
+
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::Identity;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::handle::UpstreamsHandle;
+use crate::upstream::messages::StarterMessage;
+use troupe_runtime::Deadline;
+
+/// Timeout for informing another node. Connections that it does not end then are closed when they have been idle.
+const HEARD_WITHIN: Duration = Duration::from_secs(5);
+
+/// A change of a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::upstream) enum SessionNews {
+    /// The roots of its client have changed.
+    RootsChanged,
+    Ended,
+}
+
+/// Lists the open MCP sessions of the cluster.
+pub(crate) type OpenSessions = Box<dyn Fn() -> HashSet<CallerId> + Send + Sync>;
+
+impl UpstreamsHandle {
+    /// Sets the source of the open sessions. A process lives as long as a session that used it.
+    pub(crate) fn keep_for_sessions(&self, open_sessions: OpenSessions) {
+        // Only the first one counts: there is one table of sessions.
+        let _ = self.connection_pool.open_sessions.set(open_sessions);
+    }
+
+    /// The roots of the session's client have changed: servers with a connection for this session ask for them before
+    /// its next call.
+    pub async fn roots_changed(&self, session: &str) {
+        self.announce_session_change(session, SessionNews::RootsChanged)
+            .await;
+    }
+
+    /// The session has ended: closes the connections and processes that only it used.
+    pub async fn session_ended(&self, session: &str) {
+        self.announce_session_change(session, SessionNews::Ended).await;
+    }
+
+    async fn announce_session_change(&self, session: &str, news: SessionNews) {
+        let (connection_pool, identity) = (&self.connection_pool, Identity::of_session(session));
+        connection_pool.session_changed(&identity, news);
+        let remotes = connection_pool.remotes.load_full();
+        let may_have_some = remotes
+            .values()
+            .filter(|remote| connection_pool.servers.sharing(&remote.name) == Sharing::PerSession);
+        let telling = may_have_some.map(|remote| {
+            let within = Deadline::within(HEARD_WITHIN);
+            remote.announce_session_change(identity.clone(), news, within)
+        });
+        join_all(telling).await;
+    }
+}
+
+impl UpstreamConnectionPool {
+    /// The open MCP sessions of the cluster.
+    pub(in crate::upstream) fn open_sessions(&self) -> HashSet<CallerId> {
+        let open_sessions = self.open_sessions.get();
+        open_sessions
+            .map(|open_sessions| open_sessions())
+            .unwrap_or_default()
+    }
+
+    /// Applies a change of the session with this identity on all nodes.
+    pub(in crate::upstream) fn session_changed(&self, identity: &Identity, news: SessionNews) {
+        let dedicated = self.dedicated.load();
+        let mut own = dedicated
+            .values()
+            .filter(|pooled_server| pooled_server.connection_key.identity == *identity);
+        match news {
+            SessionNews::RootsChanged => {
+                own.for_each(|pooled_server| pooled_server.calls.roots_have_changed())
+            }
+            SessionNews::Ended if own.next().is_some() => {
+                // A rejected message is recorded as a dead letter. The connections are closed when they have been
+                // idle.
+                let _ = self.starter.tell(StarterMessage::SessionEnded(identity.clone()));
+            }
+            SessionNews::Ended => {}
+        }
+    }
+}

@@ -1,0 +1,20 @@
+//! Messages to and from a connected server.
+//!
+//! # Layout
+//! - `connection` sends requests over `stdio` or `http`; `endpoint`: where to; `connection_context`: what its readers share
+//! - `frame` encodes requests, `incoming` interprets messages, `answer_id` finds the call of an unreadable response
+//! - `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
+//! - `builtin`: servers that are part of the node; `local_call`: limits and progress of their calls
+
+pub(super) mod answer_id;
+pub(super) mod builtin;
+pub(super) mod connection;
+pub(super) mod connection_context;
+pub(super) mod endpoint;
+pub(super) mod flood;
+pub(super) mod forbidden;
+pub(super) mod frame;
+pub(super) mod http;
+pub(super) mod incoming;
+pub(super) mod local_call;
+pub(super) mod stdio;
