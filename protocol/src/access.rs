@@ -179,6 +179,36 @@ pub struct Principal {
     pub via: Option<Arc<Via>>,
 }
 
+/// The [identity](Principal::identity) of a principal, to be compared without an allocation.
+#[derive(Debug, Clone, Copy)]
+pub struct Identity<'a>(pub &'a Principal);
+
+impl fmt::Display for Identity<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.0.user, &self.0.key_id, &self.0.account) {
+            (Some(user), ..) => user.write_identity(f),
+            (None, Some(key_id), _) => key_id.fmt(f),
+            (None, None, Some(account)) => write!(f, "account:{}", account.id),
+            (None, None, None) => write!(f, "name:{}", self.0.name),
+        }
+    }
+}
+
+impl PartialEq<str> for Identity<'_> {
+    fn eq(&self, text: &str) -> bool {
+        /// The part of the text that has not been matched yet.
+        struct Rest<'a>(&'a str);
+        impl fmt::Write for Rest<'_> {
+            fn write_str(&mut self, part: &str) -> fmt::Result {
+                self.0 = self.0.strip_prefix(part).ok_or(fmt::Error)?;
+                Ok(())
+            }
+        }
+        let mut rest = Rest(text);
+        fmt::write(&mut rest, format_args!("{self}")).is_ok() && rest.0.is_empty()
+    }
+}
+
 impl Principal {
     /// The principal that authenticated with a named key.
     pub fn of_key(name: impl Into<String>, role: Role, key_id: KeyId) -> Self {
@@ -229,17 +259,12 @@ impl Principal {
 
     /// The stable identity, whatever the role: the user, else the key or account, else the name.
     pub fn identity(&self) -> String {
-        match (&self.user, &self.key_id, &self.account) {
-            (Some(user), ..) => user.identity(),
-            (None, Some(key_id), _) => key_id.to_string(),
-            (None, None, Some(account)) => format!("account:{}", account.id),
-            (None, None, None) => format!("name:{}", self.name),
-        }
+        Identity(self).to_string()
     }
 
     /// Whether this is the identity of the principal, or of a user that was linked to it.
     pub fn has_identity(&self, identity: &str) -> bool {
-        self.identity() == identity || self.linked.iter().any(|user| user.identity() == identity)
+        Identity(self) == *identity || self.linked.iter().any(|user| user.identity() == identity)
     }
 
     /// The principal with its kind, for error messages, such as "API key `laptop`".
@@ -416,6 +441,15 @@ mod tests {
         );
         assert_eq!(key.in_words(), "API key `laptop`");
         assert_eq!(Principal::anonymous().in_words(), "caller `anonymous`");
+    }
+
+    #[test]
+    fn only_the_whole_identity_matches() {
+        let principal = Principal::anonymous();
+        assert!(Identity(&principal) == *"name:anonymous");
+        for other in ["", "name:", "name:anonymous2", "name:other"] {
+            assert!(Identity(&principal) != *other, "{other}");
+        }
     }
 
     #[test]

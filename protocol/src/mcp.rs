@@ -3,6 +3,7 @@
 //! Sources: the specification's revisions 2024-11-05, 2025-03-26, 2025-06-18, 2025-11-25 (legacy: a session made by
 //! `initialize`) and 2026-07-28 (modern: every request carries its version and the client's capabilities).
 
+use std::borrow::Borrow;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -194,18 +195,19 @@ pub mod code {
 #[derive(Debug, Clone, Default)]
 pub struct ClientCapabilities(
     /// `None` for a client without capabilities.
-    Option<Arc<RawValue>>,
+    Option<Arc<str>>,
 );
 
 impl ClientCapabilities {
     /// The capabilities that a client declared: an object.
-    pub fn new(object: Box<RawValue>) -> Self {
-        Self(Some(object.into()))
+    pub fn new(object: impl Borrow<RawValue>) -> Self {
+        let text = object.borrow().get();
+        Self((text != "{}").then(|| text.into()))
     }
 
     /// The capabilities as JSON text.
     pub fn as_str(&self) -> &str {
-        self.0.as_deref().map_or("{}", RawValue::get)
+        self.0.as_deref().unwrap_or("{}")
     }
 }
 

@@ -161,7 +161,7 @@ impl<A: Actor> Cell<A> {
                 let step = Step {
                     actor: &channel.record.path,
                     kind: A::KIND,
-                    message: name.into(),
+                    message: &name,
                     waited,
                 };
                 let span = channel

@@ -91,7 +91,7 @@ impl<A: Actor> Context<A> {
                     let step = Step {
                         actor: &channel.record.path,
                         kind: "task",
-                        message: name.into(),
+                        message: &name,
                         waited: Duration::ZERO,
                     };
                     let span = channel

@@ -58,3 +58,6 @@ pub use timers::Timers;
 pub use troupe_protocol::id::ActorPath;
 pub use troupe_protocol::observe::ExitReason;
 pub use troupe_protocol::trace::TraceContext;
+
+/// A hash map for look-ups that every call makes. Its hash is not cryptographic, so bound the number of keys that clients choose.
+pub type FastMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;

@@ -1,6 +1,6 @@
 //! What the actors of one node share: the directory, the traces, the dead letters.
 
-use std::borrow::Cow;
+use std::fmt::Display;
 use std::future::Future;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -80,7 +80,7 @@ impl System {
         &self,
         actor: &ActorPath,
         kind: &'static str,
-        title: impl Into<Cow<'static, str>>,
+        title: impl Display + Sync,
         correlation_id: CorrelationId,
         future: F,
         outcome_of: impl FnOnce(&F::Output) -> Outcome,
@@ -88,7 +88,7 @@ impl System {
         let step = Step {
             actor,
             kind,
-            message: title.into(),
+            message: &title,
             waited: Duration::ZERO,
         };
         let cause = trace::current().filter(|context| context.correlation_id == correlation_id);

@@ -4,10 +4,15 @@
 //! from the task they are called in. Work without a context (timers, probes) is not recorded.
 //!
 //! The latest traces stay here for the console. [`export`] has what an exporter gets besides.
+//!
+//! Beyond [`TRACES_MAX`] requests a second, a step stays in its task until it ends, and is stored only if it failed, was slow, or
+//! belongs to a stored trace.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
+use std::fmt::Display;
 use std::future::Future;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use futures::future::Either;
 use parking_lot::Mutex;
@@ -17,6 +22,8 @@ use troupe_protocol::id::{ActorPath, CorrelationId, SpanId};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::trace::{FORWARD_STEP, Outcome, Span, Trace, TraceContext, TraceParent, TraceSummary};
 
+use crate::FastMap;
+
 pub mod export;
 
 use export::{AttributeValue, FinishedSpan, SpanExporter};
@@ -25,6 +32,8 @@ use export::{AttributeValue, FinishedSpan, SpanExporter};
 pub const TRACES_MAX: usize = 1_000;
 /// Failed and slow traces that are kept beyond these.
 const NOTABLE_MAX: usize = 500;
+/// An ordinary request does not push out a trace that is younger.
+const KEPT_FOR_MIN: Duration = Duration::from_secs(1);
 const SLOW_FROM_US: u64 = 1_000_000;
 /// Steps kept of one trace; more are counted but not kept.
 pub const SPANS_PER_TRACE_MAX: usize = 512;
@@ -86,7 +95,7 @@ struct Record {
     parent: Option<SpanId>,
     actor: ActorPath,
     kind: &'static str,
-    message: std::borrow::Cow<'static, str>,
+    message: String,
     queued_at: Timestamp,
     waited_us: u64,
     began: Instant,
@@ -101,15 +110,42 @@ struct Recorded {
 
 #[derive(Debug, Default)]
 struct StoredTraces {
-    traces: HashMap<CorrelationId, Recorded>,
-    order: VecDeque<CorrelationId>,
+    traces: FastMap<CorrelationId, Recorded>,
+    /// With the time at which each was stored.
+    order: VecDeque<(CorrelationId, Instant)>,
     notable: VecDeque<CorrelationId>,
 }
 
 impl StoredTraces {
+    fn has_room(&self, now: Instant) -> bool {
+        let is_old = |(_, stored): &(CorrelationId, Instant)| now - *stored >= KEPT_FOR_MIN;
+        self.order.len() < TRACES_MAX || self.order.front().is_some_and(is_old)
+    }
+
+    /// Returns the trace that had to make room, to be freed without the lock.
+    fn add(&mut self, correlation_id: CorrelationId, record: Record) -> Option<Recorded> {
+        let recorded = self.traces.entry(correlation_id).or_insert_with(|| {
+            self.order.push_back((correlation_id, Instant::now()));
+            Recorded::default()
+        });
+        if recorded.spans.len() < SPANS_PER_TRACE_MAX {
+            // A step that is stored at its end comes after those that it caused.
+            let caused = recorded
+                .spans
+                .iter()
+                .position(|step| step.parent == Some(record.span));
+            recorded
+                .spans
+                .insert(caused.unwrap_or(recorded.spans.len()), record);
+        } else {
+            recorded.dropped += 1;
+        }
+        self.evict()
+    }
+
     /// Removes a trace if there are too many.
     fn evict(&mut self) -> Option<Recorded> {
-        let oldest = (self.order.len() > TRACES_MAX).then(|| self.order.pop_front())??;
+        let (oldest, _) = (self.order.len() > TRACES_MAX).then(|| self.order.pop_front())??;
         let recorded = self.traces.remove(&oldest)?;
         let is_notable =
             |step: &Record| step.failed() || step.ended.is_none() || step.handled_us() >= SLOW_FROM_US;
@@ -129,16 +165,18 @@ pub struct TraceStore {
     kept: Mutex<StoredTraces>,
     exporter: OnceLock<Arc<dyn SpanExporter>>,
     /// The running steps that are exported when they end.
-    to_export: Mutex<HashMap<SpanId, FinishedSpan>>,
+    to_export: Mutex<FastMap<SpanId, FinishedSpan>>,
 }
 
 /// A step that has begun. It is recorded as cancelled if it is dropped before it ended.
-#[derive(Debug)]
 pub struct OpenSpan<'a> {
     store: &'a TraceStore,
     context: TraceContext,
+    cause: Option<SpanId>,
+    step: Step<'a>,
     began: Instant,
     ended: bool,
+    is_stored: bool,
     is_exported: bool,
 }
 
@@ -146,8 +184,9 @@ pub struct OpenSpan<'a> {
 pub(super) struct Step<'a> {
     pub actor: &'a ActorPath,
     pub kind: &'static str,
-    pub message: std::borrow::Cow<'static, str>,
-    pub waited: std::time::Duration,
+    /// Written only if the step is stored.
+    pub message: &'a (dyn Display + Sync),
+    pub waited: Duration,
 }
 
 impl TraceStore {
@@ -181,13 +220,12 @@ impl TraceStore {
     }
 
     /// Begins a step. `cause` is the step that sent the message.
-    pub(super) fn begin(
-        &self,
+    pub(super) fn begin<'a>(
+        &'a self,
         correlation_id: CorrelationId,
         cause: Option<SpanId>,
-        step: Step<'_>,
-    ) -> OpenSpan<'_> {
-        let began = Instant::now();
+        step: Step<'a>,
+    ) -> OpenSpan<'a> {
         let (exporter, decided) = (self.exporter.get(), cause.map(decision_of));
         let is_sampled = match exporter {
             Some(exporter) => exporter.samples(correlation_id, decided),
@@ -195,59 +233,27 @@ impl TraceStore {
             None => decided.unwrap_or(true),
         };
         let span = new_span_id(is_sampled);
-        let waited_us = micros(step.waited);
-        let queued_at =
-            jiff::Timestamp::now() - jiff::SignedDuration::from_micros(waited_us.min(i64::MAX as u64) as i64);
-        let is_exported = exporter.is_some() && is_sampled;
-        if is_exported {
-            let exported = FinishedSpan {
-                correlation_id,
-                span,
-                parent: cause,
-                actor: step.actor.clone(),
-                kind: step.kind,
-                message: step.message.clone(),
-                queued_at_unix_ns: u64::try_from(queued_at.as_nanosecond()).unwrap_or_default(),
-                waited_us,
-                handled_us: 0,
-                outcome: Outcome::Running,
-                attributes: Vec::new(),
-            };
-            self.to_export.lock().insert(span, exported);
-        }
-        let record = Record {
-            span,
-            parent: cause,
-            actor: step.actor.clone(),
-            kind: step.kind,
-            message: step.message,
-            queued_at: queued_at.into(),
-            waited_us,
-            began,
-            ended: None,
-        };
-        let mut kept = self.kept.lock();
-        let StoredTraces { traces, order, .. } = &mut *kept;
-        let recorded = traces.entry(correlation_id).or_insert_with(|| {
-            order.push_back(correlation_id);
-            Recorded::default()
-        });
-        if recorded.spans.len() < SPANS_PER_TRACE_MAX {
-            recorded.spans.push(record);
-        } else {
-            recorded.dropped += 1;
-        }
-        let oldest = kept.evict();
-        drop(kept);
-        // Freed without the lock, which each step of a request takes twice.
-        drop(oldest);
-        OpenSpan {
+        let mut open = OpenSpan {
             store: self,
             context: TraceContext { correlation_id, span },
-            began,
+            cause,
+            step,
+            began: Instant::now(),
             ended: false,
-            is_exported,
+            is_stored: false,
+            is_exported: exporter.is_some() && is_sampled,
+        };
+        if open.is_exported {
+            let exported = open.for_export();
+            self.to_export.lock().insert(span, exported);
         }
+        let mut kept = self.kept.lock();
+        open.is_stored = kept.has_room(open.began) || kept.traces.contains_key(&correlation_id);
+        let evicted = open
+            .is_stored
+            .then(|| kept.add(correlation_id, open.record(None)));
+        drop((kept, evicted));
+        open
     }
 
     /// Records something that an actor did while it handled a message, below the step that the calling task is at.
@@ -263,21 +269,11 @@ impl TraceStore {
         let step = Step {
             actor,
             kind,
-            message: event.into(),
-            waited: std::time::Duration::ZERO,
+            message: &event,
+            waited: Duration::ZERO,
         };
         self.begin(correlation_id, cause.map(|context| context.span), step)
             .end(outcome);
-    }
-
-    fn end(&self, context: TraceContext, handled_us: u64, outcome: Outcome) {
-        let mut kept = self.kept.lock();
-        let recorded = kept.traces.get_mut(&context.correlation_id);
-        let record =
-            recorded.and_then(|trace| trace.spans.iter_mut().rfind(|record| record.span == context.span));
-        if let Some(record) = record {
-            record.ended = Some((handled_us, outcome));
-        }
     }
 
     /// One trace, if it is still kept.
@@ -293,7 +289,7 @@ impl TraceStore {
         let kept = self.kept.lock();
         let newest_first = kept.order.iter().rev().take(traces_max);
         newest_first
-            .filter_map(|id| kept.traces.get(id).map(|recorded| summary(*id, recorded)))
+            .filter_map(|(id, _)| kept.traces.get(id).map(|recorded| summary(*id, recorded)))
             .collect()
     }
 }
@@ -304,7 +300,7 @@ fn summary(correlation_id: CorrelationId, recorded: &Recorded) -> TraceSummary {
     let end_us =
         |record: &Record| began.map_or(0, |began| micros(record.began - began)) + record.handled_us();
     let was_repeated = |attempt: &Record| {
-        let ended = attempt.began + std::time::Duration::from_micros(attempt.handled_us());
+        let ended = attempt.began + Duration::from_micros(attempt.handled_us());
         let repeats = |later: &Record| {
             later.began > ended && later.parent == attempt.parent && later.message == attempt.message
         };
@@ -338,7 +334,7 @@ fn title_of(recorded: &Recorded) -> String {
             let server = call.actor.name().split('@').next().unwrap_or_default();
             format!("{server}: {}", called.unwrap_or(&call.message))
         }
-        _ => first.message.to_string(),
+        _ => first.message.clone(),
     }
 }
 
@@ -350,10 +346,9 @@ impl Record {
     }
 
     fn failed(&self) -> bool {
-        matches!(
-            self.ended,
-            Some((_, Outcome::Failed { .. } | Outcome::Panicked { .. }))
-        )
+        self.ended
+            .as_ref()
+            .is_some_and(|(_, outcome)| is_failure(outcome))
     }
 
     fn to_span(&self) -> Span {
@@ -363,7 +358,7 @@ impl Record {
             parent: self.parent,
             actor: self.actor.clone(),
             kind: self.kind.to_owned(),
-            message: self.message.to_string(),
+            message: self.message.clone(),
             queued_at: self.queued_at,
             waited_us: self.waited_us,
             handled_us: self.handled_us(),
@@ -396,7 +391,55 @@ impl OpenSpan<'_> {
             span.outcome = outcome.clone();
             exporter.export(span);
         }
-        self.store.end(self.context, handled_us, outcome);
+        let TraceContext { correlation_id, span } = self.context;
+        let mut kept = self.store.kept.lock();
+        let recorded = kept.traces.get_mut(&correlation_id);
+        if self.is_stored {
+            let record =
+                recorded.and_then(|trace| trace.spans.iter_mut().rfind(|record| record.span == span));
+            if let Some(record) = record {
+                record.ended = Some((handled_us, outcome));
+            }
+        } else if recorded.is_some() || is_failure(&outcome) || handled_us >= SLOW_FROM_US {
+            let evicted = kept.add(correlation_id, self.record(Some((handled_us, outcome))));
+            drop((kept, evicted));
+        }
+    }
+
+    fn queued_at(&self) -> jiff::Timestamp {
+        let now = jiff::Timestamp::now();
+        now.checked_sub(self.began.elapsed() + self.step.waited)
+            .unwrap_or(now)
+    }
+
+    fn record(&self, ended: Option<(u64, Outcome)>) -> Record {
+        Record {
+            span: self.context.span,
+            parent: self.cause,
+            actor: self.step.actor.clone(),
+            kind: self.step.kind,
+            message: self.step.message.to_string(),
+            queued_at: self.queued_at().into(),
+            waited_us: micros(self.step.waited),
+            began: self.began,
+            ended,
+        }
+    }
+
+    fn for_export(&self) -> FinishedSpan {
+        FinishedSpan {
+            correlation_id: self.context.correlation_id,
+            span: self.context.span,
+            parent: self.cause,
+            actor: self.step.actor.clone(),
+            kind: self.step.kind,
+            message: self.step.message.to_string().into(),
+            queued_at_unix_ns: u64::try_from(self.queued_at().as_nanosecond()).unwrap_or_default(),
+            waited_us: micros(self.step.waited),
+            handled_us: 0,
+            outcome: Outcome::Running,
+            attributes: Vec::new(),
+        }
     }
 
     /// Runs a future as this step and ends the step with the outcome that the future's output has.
@@ -422,7 +465,11 @@ impl Drop for OpenSpan<'_> {
     }
 }
 
-fn micros(time: std::time::Duration) -> u64 {
+fn is_failure(outcome: &Outcome) -> bool {
+    matches!(outcome, Outcome::Failed { .. } | Outcome::Panicked { .. })
+}
+
+fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 

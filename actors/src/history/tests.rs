@@ -12,11 +12,11 @@ const NOW_S: i64 = 1_800_000_000;
 fn call(tool: &str, client: &str, duration_ms: u64, error: Option<&str>) -> FinishedCall {
     FinishedCall {
         source: CallSource::Mcp,
-        principal: client.to_owned(),
+        principal: client.into(),
         user: None,
         server: ServerName::new("shop").unwrap(),
         method: "tools/call",
-        name: Some(tool.to_owned()),
+        name: Some(tool.into()),
         params: None,
         rule: None,
         approved_by: None,

@@ -1,5 +1,7 @@
 //! Authentication and access checks: a key, token or browser session becomes a principal; the rules are in [`super::rules`].
 
+use std::sync::Arc;
+
 use axum::{
     extract::{FromRequestParts, Request},
     response::{IntoResponse, Response},
@@ -49,7 +51,7 @@ pub enum Proof {
 /// The caller of a route. An extractor.
 #[derive(Debug, Clone)]
 pub struct Caller {
-    pub principal: Principal,
+    pub principal: Arc<Principal>,
     /// The credentials that identify the caller.
     pub proof: Proof,
 }
@@ -131,7 +133,7 @@ fn admit(
     check_node(state, request, vouched.is_some())?;
     let caller = match vouched {
         Some(vouched) => Caller {
-            principal: vouched?,
+            principal: vouched?.into(),
             proof: Proof::Token,
         },
         None => identify(state, headers, access)?,
@@ -177,7 +179,7 @@ fn check_address(state: &EdgeState, path: &str, principal: &Principal) -> ApiRes
 fn admit_from_node(access: Access, request: &Request) -> ApiResult<Caller> {
     let principal = asserted_principal(request.headers()).ok_or_else(unauthenticated)?;
     let caller = Caller {
-        principal,
+        principal: principal.into(),
         proof: Proof::Node,
     };
     check_role(access, caller)
@@ -205,7 +207,7 @@ fn identify(state: &EdgeState, headers: &HeaderMap, access: Access) -> ApiResult
     }
     if let Some(principal) = session_token(headers).and_then(|token| state.authenticate_session(token)) {
         return Ok(Caller {
-            principal,
+            principal: principal.into(),
             proof: Proof::Session,
         });
     }
@@ -216,7 +218,7 @@ fn identify(state: &EdgeState, headers: &HeaderMap, access: Access) -> ApiResult
     };
     if is_open {
         return Ok(Caller {
-            principal: Principal::anonymous(),
+            principal: Principal::anonymous().into(),
             proof: Proof::None,
         });
     }

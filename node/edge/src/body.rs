@@ -8,6 +8,7 @@ use axum::extract::Request;
 use bytes::{Bytes, BytesMut};
 use futures::StreamExt;
 use http::{HeaderMap, header};
+use http_body::Body as _;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 use troupe_protocol::error::{Code, innermost};
@@ -61,11 +62,11 @@ pub struct BodyLimits<'a> {
     pub budget: &'a BodyBudget,
 }
 
-/// A complete body. It uses the budget until it is dropped.
-#[derive(Debug)]
+/// A complete body. It uses the budget until all its clones are dropped.
+#[derive(Debug, Clone)]
 pub struct WholeBody {
     bytes: Bytes,
-    _held: BodyPermit,
+    _held: Option<Arc<OwnedSemaphorePermit>>,
 }
 
 impl WholeBody {
@@ -112,6 +113,10 @@ pub async fn read_body_of(headers: &HeaderMap, body: Body, limits: &BodyLimits<'
             }
             held.grow_to(bytes.len() + chunk.len(), limits.budget)?;
             bytes.push(chunk);
+            // The end of the stream would take another turn of the connection.
+            if chunks.is_end_stream() {
+                break;
+            }
         }
         Ok(())
     };
@@ -121,7 +126,7 @@ pub async fn read_body_of(headers: &HeaderMap, body: Body, limits: &BodyLimits<'
     match read {
         Ok(()) => Ok(WholeBody {
             bytes: bytes.into_bytes(),
-            _held: held,
+            _held: held.0.map(Arc::new),
         }),
         Err(refusal) => {
             drop((bytes, held));

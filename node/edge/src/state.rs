@@ -360,7 +360,7 @@ impl EdgeState {
     }
 
     /// The principal of this key.
-    pub fn authenticate_key(&self, presented: &str) -> Option<Principal> {
+    pub fn authenticate_key(&self, presented: &str) -> Option<Arc<Principal>> {
         self.access.authenticate(presented)
     }
 

@@ -113,7 +113,13 @@ impl UserId {
 
     /// The [identity](super::Principal::identity) of the user, to which conversations belong.
     pub fn identity(self) -> String {
-        format!("account:{:032x}", self.as_ulid().0)
+        let mut identity = String::new();
+        let _ = self.write_identity(&mut identity); // writing to memory cannot fail
+        identity
+    }
+
+    pub(super) fn write_identity(self, out: &mut impl std::fmt::Write) -> std::fmt::Result {
+        write!(out, "account:{:032x}", self.as_ulid().0)
     }
 }
 

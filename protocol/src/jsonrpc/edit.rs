@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use serde_json::value::RawValue;
+use smallvec::SmallVec;
 
 use super::{Message, raw, scan, string_in};
 
@@ -16,9 +17,21 @@ pub struct ObjectEdits<'a> {
     pub remove: Vec<&'a str>,
 }
 
-impl ObjectEdits<'_> {
-    fn is_empty(&self) -> bool {
-        self.set.is_empty() && self.remove.is_empty()
+/// [`ObjectEdits`] that need no allocation.
+#[derive(Debug, Clone, Copy)]
+pub struct Edits<'a> {
+    /// Members to set.
+    pub set: &'a [(&'a str, Cow<'a, str>)],
+    /// Members to remove.
+    pub remove: &'a [&'a str],
+}
+
+impl<'a> From<&'a ObjectEdits<'a>> for Edits<'a> {
+    fn from(edits: &'a ObjectEdits<'a>) -> Self {
+        Self {
+            set: &edits.set,
+            remove: &edits.remove,
+        }
     }
 }
 
@@ -79,14 +92,20 @@ pub fn string_member<'a>(object: &'a RawValue, key: &str) -> Option<Cow<'a, str>
 ///
 /// `meta` is applied to `params._meta`, which is created only if `meta` sets members. Parameters that are not an object
 /// are unchanged: the receiver rejects them.
-pub fn call(id: Option<&str>, method: &str, params: Option<&RawValue>, meta: &ObjectEdits<'_>) -> String {
+pub fn call<'a>(
+    id: Option<&str>,
+    method: &str,
+    params: Option<&RawValue>,
+    meta: impl Into<Edits<'a>>,
+) -> String {
+    let meta = meta.into();
     let params_bytes = params.map_or(0, |params| params.get().len());
     let meta_bytes: usize = meta
         .set
         .iter()
         .map(|(key, value)| key.len() + value.len() + 4)
         .sum();
-    let mut out = String::with_capacity(64 + method.len() + params_bytes + meta_bytes);
+    let mut out = String::with_capacity(96 + method.len() + params_bytes + meta_bytes);
     out.push_str(r#"{"jsonrpc":"2.0","#);
     if let Some(id) = id {
         out.push_str(r#""id":"#);
@@ -104,7 +123,7 @@ pub fn call(id: Option<&str>, method: &str, params: Option<&RawValue>, meta: &Ob
 pub fn with_meta(params: Option<&RawValue>, meta: &ObjectEdits<'_>) -> String {
     let params = params.map_or("{}", RawValue::get);
     let mut out = String::with_capacity(params.len() + 128);
-    push_with_meta(&mut out, params, meta);
+    push_with_meta(&mut out, params, meta.into());
     out
 }
 
@@ -124,6 +143,34 @@ pub fn response(id: &str, member: &str, value: &str) -> String {
     out.push_str(value);
     out.push('}');
     out
+}
+
+/// As [`response`], in the memory of the value: a large one is not copied.
+pub fn into_response(id: &str, member: &str, value: String) -> Vec<u8> {
+    let mut start = SmallVec::<[u8; 96]>::new();
+    for part in [r#"{"jsonrpc":"2.0","id":"#, id, ",\"", member, "\":"] {
+        start.extend_from_slice(part.as_bytes());
+    }
+    let (length, mut out) = (value.len(), value.into_bytes());
+    out.reserve_exact(start.len() + 1);
+    out.resize(start.len() + length, 0);
+    out.copy_within(..length, start.len());
+    out[..start.len()].copy_from_slice(&start);
+    out.push(b'}');
+    out
+}
+
+/// The range of a value in the text from which it was parsed.
+pub fn span_in(text: impl AsRef<[u8]>, part: &RawValue) -> Range<usize> {
+    let start = part.get().as_ptr() as usize - text.as_ref().as_ptr() as usize;
+    start..start + part.get().len()
+}
+
+/// The value with this [span](span_in), in the memory of its text: a large one is not copied.
+pub fn into_part(mut text: Vec<u8>, span: Range<usize>) -> Option<Box<RawValue>> {
+    text.truncate(span.end);
+    text.drain(..span.start.min(text.len()));
+    raw::known_owned(String::from_utf8(text).ok()?)
 }
 
 /// An error response as one line. `data` is JSON text. Without an ID, the member `id` is left out, because MCP does not
@@ -168,7 +215,7 @@ pub fn with_param(message: &Message<'_>, key: &str, value: &str) -> Option<Strin
 pub fn with_members(object: &RawValue, edits: &ObjectEdits<'_>) -> Option<String> {
     let members = members(object.get())?;
     let mut out = String::with_capacity(object.get().len() + 64);
-    push_object(&mut out, object.get(), &members, edits);
+    push_object(&mut out, object.get(), &members, edits.into());
     Some(out)
 }
 
@@ -192,7 +239,7 @@ pub fn json_string(text: &str) -> String {
     out
 }
 
-fn push_params(out: &mut String, params: Option<&RawValue>, meta: &ObjectEdits<'_>) {
+fn push_params(out: &mut String, params: Option<&RawValue>, meta: Edits<'_>) {
     if params.is_some() || !meta.set.is_empty() {
         out.push_str(r#","params":"#);
         push_with_meta(out, params.map_or("{}", RawValue::get), meta);
@@ -200,37 +247,32 @@ fn push_params(out: &mut String, params: Option<&RawValue>, meta: &ObjectEdits<'
 }
 
 /// Writes parameters with the edits applied to their `_meta`.
-fn push_with_meta(out: &mut String, params: &str, meta: &ObjectEdits<'_>) {
-    if !may_have_meta(params) && params.starts_with('{') {
-        push_with_new_meta(out, params, meta);
-        return;
+fn push_with_meta(out: &mut String, params: &str, meta: Edits<'_>) {
+    if !params.starts_with('{') || (meta.set.is_empty() && meta.remove.is_empty()) {
+        return out.push_str(params);
     }
-    let Some(members) = members(params).filter(|_| !meta.is_empty()) else {
-        out.push_str(params);
-        return;
-    };
-    let existing = members
-        .iter()
-        .rfind(|member| member.key == "_meta")
-        .and_then(|member| params.get(member.value_span.clone()));
-    let mut new_meta = String::with_capacity(256);
-    match existing.and_then(|existing| Some((existing, self::members(existing)?))) {
-        Some((existing, meta_members)) => push_object(&mut new_meta, existing, &meta_members, meta),
-        None if meta.set.is_empty() => {
-            out.push_str(params);
-            return;
+    let is_meta = |place: &scan::MemberSpan| place.name_in(params).is_some_and(|name| name == "_meta");
+    let places = may_have_meta(params).then(|| scan::places(params).filter(is_meta));
+    let mut copied = 0;
+    // Each of them, because a server may read the first or the last.
+    for place in places.into_iter().flatten() {
+        out.push_str(&params[copied..place.value.start]);
+        copied = place.value.end;
+        let existing = &params[place.value];
+        match members(existing) {
+            Some(members) => push_object(out, existing, &members, meta),
+            None if meta.set.is_empty() => out.push_str(existing),
+            None => push_object(out, "{}", &[], meta),
         }
-        None => push_object(&mut new_meta, "{}", &[], meta),
     }
-    let edits = ObjectEdits {
-        set: vec![("_meta", Cow::Owned(new_meta))],
-        remove: Vec::new(),
-    };
-    push_object(out, params, &members, &edits);
+    match copied {
+        0 => push_with_new_meta(out, params, meta),
+        _ => out.push_str(&params[copied..]),
+    }
 }
 
-/// Writes parameters that do not contain `_meta`. This is the usual case, and needs no parsing.
-fn push_with_new_meta(out: &mut String, params: &str, meta: &ObjectEdits<'_>) {
+/// Writes parameters that do not contain `_meta`.
+fn push_with_new_meta(out: &mut String, params: &str, meta: Edits<'_>) {
     let members = params.strip_suffix('}').filter(|_| !meta.set.is_empty());
     let Some(members) = members else {
         out.push_str(params);
@@ -246,7 +288,7 @@ fn push_with_new_meta(out: &mut String, params: &str, meta: &ObjectEdits<'_>) {
 }
 
 /// Writes the object with the edits applied; `text` is the object's own text and `members` lie in it.
-fn push_object(out: &mut String, text: &str, members: &[Member<'_>], edits: &ObjectEdits<'_>) {
+fn push_object(out: &mut String, text: &str, members: &[Member<'_>], edits: Edits<'_>) {
     out.push('{');
     let mut is_first = true;
     let mut separate = |out: &mut String| {
@@ -264,7 +306,7 @@ fn push_object(out: &mut String, text: &str, members: &[Member<'_>], edits: &Obj
         out.push_str(replacement.map_or(&text[member.value_span.clone()], |(_, value)| value));
         out.push_str(&text[member.value_span.end..member.piece.end]);
     }
-    for (key, value) in &edits.set {
+    for (key, value) in edits.set {
         if members.iter().any(|member| member.key == *key) {
             continue;
         }
@@ -284,18 +326,12 @@ fn splice(text: &str, span: Range<usize>, replacement: &str) -> String {
     out
 }
 
-/// The range of a borrowed part in the text from which it was borrowed.
-fn span_in(text: &str, part: &RawValue) -> Range<usize> {
-    let start = part.get().as_ptr() as usize - text.as_ptr() as usize;
-    start..start + part.get().len()
-}
-
 /// The members of an object; `None` if the text is another value.
-fn members(text: &str) -> Option<Vec<Member<'_>>> {
+fn members(text: &str) -> Option<SmallVec<[Member<'_>; 6]>> {
     if !text.starts_with('{') {
         return None;
     }
-    let mut members: Vec<Member<'_>> = Vec::with_capacity(8);
+    let mut members = SmallVec::new();
     let mut piece_start = 1;
     for place in scan::places(text) {
         members.push(Member {

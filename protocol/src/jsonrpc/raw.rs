@@ -3,24 +3,28 @@
 //! serde_json makes one only of what it reads, and reads it for that to its end. It takes one from any reader, though, and
 //! the reader here hands over the text as it is.
 
-use serde::de::value::{BorrowedStrDeserializer, Error};
-use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, Visitor};
+use serde::de::value::{BorrowedStrDeserializer, Error, StringDeserializer};
+use serde::de::{Deserialize, DeserializeSeed, Deserializer, Error as _, MapAccess, Visitor};
 use serde::forward_to_deserialize_any;
 use serde_json::value::RawValue;
 
 /// The raw value with this text, which must be valid JSON without surrounding white space.
 pub(super) fn known(text: &str) -> Option<&RawValue> {
     // Should another version of serde_json want it in another way, it may read it itself.
-    <&RawValue>::deserialize(RawValueDeserializer { text })
+    <&RawValue>::deserialize(RawValueDeserializer(BorrowedStrDeserializer::new(text)))
         .ok()
         .or_else(|| serde_json::from_str(text).ok())
 }
 
-struct RawValueDeserializer<'de> {
-    text: &'de str,
+/// As [`known`], in the memory of the text.
+pub(super) fn known_owned(text: String) -> Option<Box<RawValue>> {
+    Box::deserialize(RawValueDeserializer(StringDeserializer::new(text))).ok()
 }
 
-impl<'de> Deserializer<'de> for RawValueDeserializer<'de> {
+/// Contains the reader of the text.
+struct RawValueDeserializer<Text>(Text);
+
+impl<'de, Text: Deserializer<'de, Error = Error>> Deserializer<'de> for RawValueDeserializer<Text> {
     type Error = Error;
 
     /// A raw value expects a map with one member, whose name is the name of its type.
@@ -31,12 +35,12 @@ impl<'de> Deserializer<'de> for RawValueDeserializer<'de> {
     ) -> Result<V::Value, Error> {
         visitor.visit_map(OneMember {
             name,
-            text: self.text,
+            text: Some(self.0),
         })
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_borrowed_str(self.text)
+        self.0.deserialize_any(visitor)
     }
 
     forward_to_deserialize_any! {
@@ -45,12 +49,12 @@ impl<'de> Deserializer<'de> for RawValueDeserializer<'de> {
     }
 }
 
-struct OneMember<'de> {
+struct OneMember<Text> {
     name: &'static str,
-    text: &'de str,
+    text: Option<Text>,
 }
 
-impl<'de> MapAccess<'de> for OneMember<'de> {
+impl<'de, Text: Deserializer<'de, Error = Error>> MapAccess<'de> for OneMember<Text> {
     type Error = Error;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Error> {
@@ -59,6 +63,6 @@ impl<'de> MapAccess<'de> for OneMember<'de> {
     }
 
     fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Error> {
-        seed.deserialize(BorrowedStrDeserializer::new(self.text))
+        seed.deserialize(self.text.take().ok_or_else(|| Error::missing_field(self.name))?)
     }
 }

@@ -257,6 +257,16 @@ proptest! {
     }
 
     #[test]
+    fn a_result_gets_another_id_in_its_own_memory(result in any_json(), id in any::<u64>()) {
+        let received = format!(r#"{{"result":{result}, "id":7,"jsonrpc":"2.0"}}"#);
+        let span = edit::span_in(&received, Message::parse_str(&received).unwrap().result.unwrap());
+        let part = edit::into_part(received.into_bytes(), span).unwrap();
+        prop_assert_eq!(part.get(), result.trim());
+        let sent = edit::into_response(&id.to_string(), "result", part.get().to_owned());
+        prop_assert_eq!(sent, edit::response(&id.to_string(), "result", part.get()).into_bytes());
+    }
+
+    #[test]
     fn what_is_taken_for_json_is_json(json in any_json(), at in any::<prop::sample::Index>(), other in "[\\[\\]{}\",:\\\\ 0-9eE+.\\-\\x01unt]?") {
         let is_read = |text: &str| check::read_members(text, |_| Some(())).is_some();
         let object = format!(r#"{{"a":{}}}"#, json.trim());

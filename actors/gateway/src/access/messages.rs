@@ -120,7 +120,7 @@ impl AccessHandle {
     }
 
     /// The principal of an API key. Reads local state, in under a microsecond.
-    pub fn authenticate(&self, presented: &str) -> Option<Principal> {
+    pub fn authenticate(&self, presented: &str) -> Option<Arc<Principal>> {
         self.view.load().authenticate_key(presented, now())
     }
 

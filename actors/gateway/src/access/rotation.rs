@@ -131,10 +131,10 @@ mod tests {
         let view = state.view(&AccessView::default());
         let [old, new] = [old, new].map(Token::into_secret);
         let by_key = |key: &SecretString, now: i64| view.authenticate_key(key.expose_secret(), at(now));
-        assert_eq!(by_key(&old, 9), Some(principal.clone()));
+        assert_eq!(by_key(&old, 9), Some(principal.clone().into()));
         assert_eq!(
             (by_key(&old, 10), by_key(&new, 10)),
-            (None, Some(principal.clone()))
+            (None, Some(principal.clone().into()))
         );
         let by_session =
             |session: &SecretString, now: i64| view.authenticate_session(session.expose_secret(), at(now));

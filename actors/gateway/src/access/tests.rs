@@ -31,7 +31,7 @@ async fn the_first_start_makes_one_administrator_key_that_only_its_owner_can_rea
     let (access, first, root, _) = started(folder.path()).await;
     let first = first.unwrap();
     let key = first.key.expose_secret();
-    assert_eq!(access.authenticate(key), Some(first.principal()));
+    assert_eq!(access.authenticate(key), Some(first.principal().into()));
     assert_eq!(first.principal().role, Role::Admin);
     assert_eq!(fs::read_to_string(&first.path).unwrap(), format!("{key}\n"));
     assert_eq!(
@@ -43,7 +43,7 @@ async fn the_first_start_makes_one_administrator_key_that_only_its_owner_can_rea
 
     let (access, second, root, _) = started(folder.path()).await;
     assert!(second.is_none());
-    assert_eq!(access.authenticate(key), Some(first.principal()));
+    assert_eq!(access.authenticate(key), Some(first.principal().into()));
     assert!(
         access.list()[0].last_used_at.is_some(),
         "the use before the restart was not written down"
@@ -360,7 +360,7 @@ async fn each_node_has_an_administrator_key_of_its_own_that_works_at_all() {
         let key = first.key.expose_secret();
         assert_eq!(fs::read_to_string(&first.path).unwrap().trim(), key);
         for node in 0..2 {
-            assert_eq!(two.access(node).authenticate(key), Some(first.principal()));
+            assert_eq!(two.access(node).authenticate(key), Some(first.principal().into()));
         }
     }
     // It is given once, also when it was revoked since.

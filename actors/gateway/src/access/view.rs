@@ -64,7 +64,7 @@ pub(super) struct ShownSession<'a> {
 /// A key. Successive views share the entry, so that its last use is not lost.
 pub(super) struct KeyEntry {
     record: KeyRecord,
-    principal: Option<Principal>,
+    principal: Option<Arc<Principal>>,
     user: Option<String>,
     last_used_ms: AtomicI64,
 }
@@ -153,7 +153,7 @@ impl AccessView {
     }
 
     /// The principal of a key, unless the key has expired or its owner is deactivated.
-    pub(super) fn authenticate_key(&self, presented: &str, now: Timestamp) -> Option<Principal> {
+    pub(super) fn authenticate_key(&self, presented: &str, now: Timestamp) -> Option<Arc<Principal>> {
         let hash = hash_presented(presented)?;
         let current = self.keys.get(&hash);
         let current = current.filter(|entry| entry.record.hash.matches(&hash));
@@ -224,7 +224,7 @@ impl KeyEntry {
     fn new(shown: ShownKey<'_>, last_used_at: Option<Timestamp>) -> Self {
         Self {
             record: shown.record.clone(),
-            principal: shown.principal,
+            principal: shown.principal.map(Arc::new),
             user: shown.user,
             last_used_ms: AtomicI64::new(last_used_at.map_or(NEVER_MS, Timestamp::unix_ms)),
         }
@@ -237,7 +237,7 @@ impl KeyEntry {
             == (record.id, &record.name, record.role, record.tools)
             && (shown.hash, &shown.old_secret) == (record.hash, &record.old_secret)
             && (&shown.scope, shown.expires_at) == (&record.scope, record.expires_at)
-            && (&self.principal, &self.user) == (&new.principal, &new.user)
+            && (self.principal.as_deref(), &self.user) == (new.principal.as_ref(), &new.user)
     }
 
     fn info(&self) -> KeyInfo {

@@ -1,7 +1,9 @@
 //! A call as a line of JSON: [`CallRecord`] without a detour over its texts.
 
+use compact_str::ToCompactString;
 use serde::Serialize;
 use serde_json::value::RawValue;
+use troupe_protocol::access::RuleId;
 use troupe_protocol::call_record::{CallRecordId, CallRecordOutcome};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{CorrelationId, NodeId};
@@ -22,8 +24,7 @@ struct Line<'a> {
     principal: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     user: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    via: Option<String>,
+    via: &'a str,
     server: &'a str,
     method: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -32,7 +33,7 @@ struct Line<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     code: Option<Code>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    rule: Option<String>,
+    rule: Option<RuleId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     correlation_id: Option<CorrelationId>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -61,6 +62,7 @@ pub(super) fn write_line(lines: &mut Vec<u8>, id: CallRecordId, node: NodeId, ca
         .as_deref()
         .filter(|_| call.method == method::RESOURCES_READ);
     let masked = masked.and_then(secrets::masked);
+    let via = call.source.to_compact_string();
     let line = Line {
         id,
         at: call.began_at,
@@ -68,13 +70,13 @@ pub(super) fn write_line(lines: &mut Vec<u8>, id: CallRecordId, node: NodeId, ca
         node,
         principal: &call.principal,
         user: call.user.as_deref(),
-        via: Some(call.source.to_string()),
+        via: &via,
         server: call.server.as_str(),
         method: call.method,
         name: masked.as_deref().or(call.name.as_deref()),
         outcome,
         code,
-        rule: call.rule.map(|rule| rule.to_string()),
+        rule: call.rule,
         correlation_id: call.correlation_id,
         arguments: arguments.and_then(|arguments| serde_json::from_str(arguments).ok()),
         arguments_hash: hash,

@@ -160,7 +160,7 @@ impl CallRecordsHandle {
 
 /// Length of the texts in a call that clients determine.
 fn text_bytes(call: &FinishedCall) -> usize {
-    let of_name = call.name.as_ref().map_or(0, String::len);
+    let of_name = call.name.as_deref().map_or(0, str::len);
     of_name + call.params.as_ref().map_or(0, |params| params.len())
 }
 

@@ -141,7 +141,7 @@ impl RecordsContext {
             return;
         }
         // Calls of several threads: in the order in which they ended, to within a moment.
-        calls.sort_by_key(|call| call.began_at.unix_ms() + call.duration.as_millis() as i64);
+        calls.sort_by_cached_key(|call| call.began_at.unix_ms() + call.duration.as_millis() as i64);
         let node = self.cluster.node_id();
         let (mut lines, mut first) = (Vec::new(), None);
         let count = calls.len();

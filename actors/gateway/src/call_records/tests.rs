@@ -93,11 +93,11 @@ impl Bed {
 fn call(who: &str, name: &str, outcome: CallOutcome) -> FinishedCall {
     FinishedCall {
         source: CallSource::Mcp,
-        principal: who.to_owned(),
+        principal: who.into(),
         user: None,
         server: ServerName::new("shop").unwrap(),
         method: "tools/call",
-        name: Some(name.to_owned()),
+        name: Some(name.into()),
         params: None,
         rule: None,
         approved_by: None,

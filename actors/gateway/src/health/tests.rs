@@ -158,7 +158,9 @@ async fn a_connection_is_tested_before_it_is_saved() {
     );
 
     let start_timeout = Some(Duration::from_millis(300));
-    let report = health.test(&bed.script("sleep 100"), start_timeout).await;
+    let report = health
+        .test(&bed.script("sleep 100"), ConnectOptions::default(), start_timeout)
+        .await;
     let error = report.error.unwrap();
     assert!(!report.ok && error.contains("not ready within 300 ms"), "{error}");
     assert!(error.contains("--start-timeout-ms"), "{error}");

@@ -1,8 +1,8 @@
 //! Limits at the [gate](crate::policy) that every call passes.
 
-use std::borrow::Cow;
 use std::time::Duration;
 
+use compact_str::CompactString;
 use futures::future::BoxFuture;
 use troupe_protocol::server::ServerName;
 
@@ -66,13 +66,13 @@ fn with_limited_call<T>(
 }
 
 /// The user of a call. A key or account without a user counts as a user of its own, with a name that no user can have.
-pub(super) fn user_of<'a>(caller: &Caller<'a>) -> Cow<'a, str> {
+pub(super) fn user_of(caller: &Caller<'_>) -> CompactString {
     let principal = caller.principal;
     match caller.user() {
-        Some(user) => Cow::Borrowed(user.name.as_str()),
-        None if principal.key_id.is_some() => Cow::Owned(format!("key:{}", principal.name)),
+        Some(user) => user.name.as_str().into(),
+        None if principal.key_id.is_some() => CompactString::const_new("key:") + &principal.name,
         // The name of an account begins with `oauth:`.
-        None => Cow::Borrowed(principal.name.as_str()),
+        None => principal.name.as_str().into(),
     }
 }
 
@@ -96,7 +96,7 @@ mod tests {
     #[test]
     fn a_key_without_a_user_does_not_count_as_the_user_of_the_same_name() {
         let policy = Policy::default();
-        let user = |principal: &Principal| user_of(&policy.caller(principal)).into_owned();
+        let user = |principal: &Principal| user_of(&policy.caller(principal));
         let key = Principal::of_key("ada", Role::User, KeyId::from_ulid(Ulid::nil()));
         assert_eq!(user(&key), "key:ada");
         assert_eq!(user(&Principal::anonymous()), "anonymous");

@@ -1,11 +1,12 @@
 //! Which limits a call counts for. Pure, but for the counts that are made when they are first needed.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::Via;
 use troupe_protocol::limits::{Limit, LimitShare};
+use troupe_runtime::FastMap;
 
 use super::LIMITS_MAX;
 use super::account::Account;
@@ -122,9 +123,9 @@ pub(super) struct Charge {
 pub(super) struct Rules {
     by_name: BTreeMap<String, Arc<Rule>>,
     /// Each limit is in one of these, so that a call looks only at limits that may be about it.
-    of_user: HashMap<String, Vec<Arc<Rule>>>,
-    of_key: HashMap<String, Vec<Arc<Rule>>>,
-    of_server: HashMap<String, Vec<Arc<Rule>>>,
+    of_user: FastMap<String, Vec<Arc<Rule>>>,
+    of_key: FastMap<String, Vec<Arc<Rule>>>,
+    of_server: FastMap<String, Vec<Arc<Rule>>>,
     general: Vec<Arc<Rule>>,
     /// Limits on requests to language models, for which no call counts.
     pub of_models: Vec<Arc<Rule>>,

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use compact_str::CompactString;
 use serde_json::value::RawValue;
 use troupe_protocol::access::RuleId;
 use troupe_protocol::call_record::CallRecordOutcome;
@@ -65,13 +66,13 @@ impl fmt::Display for CallSource {
 pub struct FinishedCall {
     pub source: CallSource,
     /// Name of the principal.
-    pub principal: String,
+    pub principal: CompactString,
     /// Name of the person or program behind the principal.
-    pub user: Option<String>,
+    pub user: Option<CompactString>,
     pub server: ServerName,
     pub method: &'static str,
     /// The tool, prompt or resource.
-    pub name: Option<String>,
+    pub name: Option<CompactString>,
     /// See [`CallRecorder::keep_params`].
     pub params: Option<Box<str>>,
     /// The rule that permitted or denied the call, if one did.

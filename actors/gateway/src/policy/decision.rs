@@ -9,6 +9,7 @@ use troupe_protocol::access::{
 };
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::FastMap;
 
 use super::action::{Action, Arguments, beyond_scope, covers};
 use super::asking;
@@ -30,17 +31,17 @@ pub struct PolicyRecords {
 pub struct Policy {
     rules: Vec<CompiledRule>,
     /// The rules about each server that a rule names without `*`.
-    of_server: HashMap<String, Vec<usize>>,
+    of_server: FastMap<String, Vec<usize>>,
     /// The rules about all other servers.
     general: Vec<usize>,
     /// Whether a rule requires approval of calls.
     has_asking_rules: bool,
-    users: HashMap<UserId, User>,
+    users: FastMap<UserId, User>,
     /// The users to which accounts were linked, by the users that the accounts were before.
     linked: HashMap<UserId, UserId>,
     groups: HashMap<String, Group>,
     /// All keys; nothing where keys are not known.
-    keys: Option<HashMap<KeyId, KeyFacts>>,
+    keys: Option<FastMap<KeyId, KeyFacts>>,
     /// Whether a rule or the scope of a key looks at annotations.
     looks_at_annotations: bool,
     /// Its `open_servers` are sorted.

@@ -297,7 +297,7 @@ impl CallGate {
         let caller = policy.caller(context.principal);
         let name = context.name();
         let tool = name.as_deref().filter(|_| context.method == method::TOOLS_CALL);
-        let record = |rule| self.open_record(context, &caller, rule);
+        let record = |rule| self.open_record(context, &caller, name.as_deref(), rule);
         let refuse = |rule, refused: CallRefused| {
             if let Some(record) = record(rule) {
                 record.end(CallOutcome::Refused(refused.code()));

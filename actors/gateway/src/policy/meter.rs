@@ -3,7 +3,6 @@
 //! A call costs look-ups in immutable maps and a few atomic additions. Only a new name takes a lock. Clients choose names, so
 //! their number is bounded: calls with further names count as [`OTHER`].
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
@@ -13,6 +12,7 @@ use parking_lot::Mutex;
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::mcp::method;
 use troupe_protocol::metric::Distribution;
+use troupe_runtime::FastMap;
 
 use super::call_recorder::FinishedCall;
 use super::interruptions::Interruptions;
@@ -184,7 +184,7 @@ fn has_calls(outcomes: &[(CallRecordOutcome, u64)]) -> bool {
 /// The counters of each name.
 #[derive(Debug, Default)]
 struct Names<V> {
-    known: ArcSwap<HashMap<Arc<str>, Arc<V>>>,
+    known: ArcSwap<FastMap<Arc<str>, Arc<V>>>,
     adding: Mutex<()>,
     /// For names for which there is no room.
     other: V,
@@ -214,7 +214,7 @@ impl<V: Default> Names<V> {
         left.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1))
             .ok()?;
         let added = Arc::<V>::default();
-        let mut grown = HashMap::clone(&known);
+        let mut grown = FastMap::clone(&known);
         grown.insert(name.into(), Arc::clone(&added));
         self.known.store(Arc::new(grown));
         Some(added)
@@ -295,11 +295,11 @@ mod tests {
     fn call(server: &str, tool: &str, outcome: CallOutcome) -> FinishedCall {
         FinishedCall {
             source: CallSource::Mcp,
-            principal: "laptop".to_owned(),
+            principal: "laptop".into(),
             user: None,
             server: ServerName::new(server).unwrap(),
             method: method::TOOLS_CALL,
-            name: Some(tool.to_owned()),
+            name: Some(tool.into()),
             params: None,
             rule: None,
             approved_by: None,

@@ -226,7 +226,7 @@ mod tests {
     fn call(began_ms: i64) -> FinishedCall {
         FinishedCall {
             source: CallSource::Mcp,
-            principal: "ana".to_owned(),
+            principal: "ana".into(),
             user: None,
             server: ServerName::new("shop").unwrap(),
             method: "tools/call",

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use compact_str::CompactString;
 use tokio::time::Instant;
 use troupe_protocol::access::RuleId;
 use troupe_protocol::error::Code;
@@ -48,6 +49,7 @@ impl CallGate {
         &self,
         context: &CallContext<'_>,
         caller: &Caller<'_>,
+        name: Option<&str>,
         rule: Option<RuleId>,
     ) -> Option<OpenRecord> {
         let method = context.counted_as()?;
@@ -55,11 +57,11 @@ impl CallGate {
         let keep_params = |params| recorder.and_then(|recorder| recorder.keep_params(params));
         let finished = FinishedCall {
             source: context.source.clone(),
-            principal: context.principal.name.clone(),
-            user: caller.user().map(|user| user.name.clone()),
+            principal: context.principal.name.as_str().into(),
+            user: caller.user().map(|user| user.name.as_str().into()),
             server: context.server.clone(),
             method,
-            name: context.name().as_deref().map(recorded_name),
+            name: name.map(recorded_name),
             params: context.params.and_then(keep_params),
             rule,
             approved_by: context.approved.map(|approved| approved.by.clone()),
@@ -88,7 +90,7 @@ impl CallGate {
     ) -> Option<&'static str> {
         let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
         let caller = policy.caller(context.principal);
-        let record = self.open_record(context, &caller, None)?;
+        let record = self.open_record(context, &caller, context.name().as_deref(), None)?;
         record.since(began).end(CallOutcome::Failed(code));
         context.counted_as()
     }
@@ -104,7 +106,7 @@ impl CallGate {
     ) {
         let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
         let caller = policy.caller(context.principal);
-        if let Some(mut record) = self.open_record(context, &caller, rule) {
+        if let Some(mut record) = self.open_record(context, &caller, context.name().as_deref(), rule) {
             if matches!(
                 code,
                 Code::GuardRefused | Code::ArgumentsInvalid | Code::LimitReached
@@ -117,6 +119,6 @@ impl CallGate {
     }
 }
 
-fn recorded_name(name: &str) -> String {
-    name[..name.floor_char_boundary(RECORDED_NAME_BYTES_MAX)].to_owned()
+fn recorded_name(name: &str) -> CompactString {
+    name[..name.floor_char_boundary(RECORDED_NAME_BYTES_MAX)].into()
 }

@@ -57,7 +57,7 @@ impl Gateway {
             method::PING | method::LOGGING_SET_LEVEL if is_legacy => {
                 note_log_level(&request).map(|()| Answer::Result("{}".into()))
             }
-            _ => Err(Refusal::MethodNotFound(request.method)),
+            _ => Err(Refusal::MethodNotFound(request.method.into())),
         }
     }
 

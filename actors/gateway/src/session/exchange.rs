@@ -187,7 +187,7 @@ impl Gateway {
                 let reply = Box::pin(self.in_rounds(&exchange, &session, params)).await?;
                 Ok(with_tasks_of_tools(&exchange, reply))
             }
-            (Era::Legacy, Era::Legacy, Some(session)) => {
+            (Era::Legacy, Era::Legacy, Some(session)) if profile.can_be_asked() => {
                 Box::pin(self.with_questions(&exchange, &session, params)).await
             }
             (Era::Modern, Era::Legacy, _) => Box::pin(self.bridged(&exchange, params)).await,
@@ -266,7 +266,7 @@ impl Gateway {
         session: &Arc<Session>,
         params: Option<Box<RawValue>>,
     ) -> Result<RawReply, Refusal> {
-        let (Some(to_client), true) = (exchange.notifications, exchange.profile.can_be_asked()) else {
+        let Some(to_client) = exchange.notifications else {
             return self.plain(exchange, params).await;
         };
         let (to, mut questions) = QuestionsTo::channel(exchange.profile);

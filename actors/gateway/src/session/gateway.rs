@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use compact_str::CompactString;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -74,7 +75,7 @@ pub struct ClientRequest {
     /// Where it came in.
     pub endpoint: Endpoint,
     pub client: Client,
-    pub method: String,
+    pub method: CompactString,
     /// The parameters, as the client wrote them.
     pub params: Option<Box<RawValue>>,
     /// Where notifications that belong to the request go; nothing if the client cannot take them.
@@ -234,13 +235,17 @@ impl Gateway {
 
     /// Whether a server of this name is registered (and not only catalogued) or built in.
     pub fn knows(&self, server: &str) -> bool {
-        server == BUILTIN_SERVER
-            || self
-                .parts
-                .registry
-                .load()
-                .entry(server)
-                .is_some_and(|entry| entry.operation.enabled)
+        self.known_name(server).is_some()
+    }
+
+    /// The name of a server that the gateway [knows](Self::knows).
+    pub fn known_name(&self, server: &str) -> Option<ServerName> {
+        if server == BUILTIN_SERVER {
+            return ServerName::new(server).ok();
+        }
+        let registered = self.parts.registry.load();
+        let entry = registered.entry(server).filter(|entry| entry.operation.enabled)?;
+        Some(entry.name.clone())
     }
 
     /// Why an exposed name leads to no server: its server may be disabled. Callers without access to that server get the general
@@ -283,7 +288,7 @@ impl Gateway {
 
     /// The session of this name, if it is this owner's and on this node. One that another node had until now gets its
     /// subscriptions here, too.
-    pub async fn session(&self, id: &str, owner: &str) -> Option<Arc<Session>> {
+    pub async fn session(&self, id: &str, owner: &(impl PartialEq<str> + ?Sized)) -> Option<Arc<Session>> {
         let found = self.parts.sessions.find(id, owner).await?;
         if found.is_resumed {
             self.subscribe_again(&found.session);

@@ -172,11 +172,11 @@ impl SessionsHandle {
     /// The session with this name, if it is this owner's and on this node; that its client is there is noted.
     ///
     /// It is taken up from its record when another node had it, and known to the other nodes when this returns.
-    pub async fn find(&self, id: &str, owner: &str) -> Option<FoundSession> {
+    pub async fn find(&self, id: &str, owner: &(impl PartialEq<str> + ?Sized)) -> Option<FoundSession> {
         let known = self.shared.table.read().find(id, owner).cloned();
         let (session, is_resumed) = match known {
             Some(session) => (session, false),
-            None => (self.resume(id, owner).await?, true),
+            None => (Box::pin(self.resume(id, owner)).await?, true),
         };
         session.touch(self.shared.now_ms());
         self.keep(&session).await;

@@ -43,13 +43,27 @@ pub enum SessionPlace {
     Nowhere(Nowhere),
 }
 
-fn address_of(id: &str) -> Address {
+pub(super) fn address_of(id: &str) -> Address {
     Address::new(EntityKind::Session, id)
 }
 
 impl SessionsHandle {
     /// Which node has the session of this name. Waits, for a while, when that is being settled.
     pub async fn place(&self, id: &str) -> SessionPlace {
+        let is_here = |session: &Arc<Session>| {
+            matches!(
+                self.shared.cluster.locate(&session.address),
+                ActorLocation::Here(_)
+            )
+        };
+        if self.shared.table.read().get(id).is_some_and(is_here) {
+            return SessionPlace::Here;
+        }
+        // Boxed, because it is rare.
+        Box::pin(self.wait_for_place(id)).await
+    }
+
+    async fn wait_for_place(&self, id: &str) -> SessionPlace {
         let address = address_of(id);
         let mut epochs = self.shared.cluster.epochs();
         let began = Instant::now();
@@ -126,7 +140,11 @@ impl SessionsHandle {
     }
 
     /// Resumes a session from its record, if there is one and this node owns the session. [`Self::place`] has waited for the record.
-    pub(super) async fn resume(&self, id: &str, owner: &str) -> Option<Arc<Session>> {
+    pub(super) async fn resume(
+        &self,
+        id: &str,
+        owner: &(impl PartialEq<str> + ?Sized),
+    ) -> Option<Arc<Session>> {
         if !self.is_here(id) {
             return None;
         }

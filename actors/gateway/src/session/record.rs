@@ -60,8 +60,8 @@ impl SessionRecord {
     }
 
     /// Whether it is this owner's.
-    pub(super) fn is_of(&self, owner: &str) -> bool {
-        self.owner == owner
+    pub(super) fn is_of(&self, owner: &(impl PartialEq<str> + ?Sized)) -> bool {
+        *owner == *self.owner
     }
 
     /// What `initialize` settled, and the subscriptions.

@@ -293,6 +293,14 @@ impl Answer {
         }
     }
 
+    /// As [`Self::to_response`], without a copy of a large result.
+    pub fn into_response(self, id: &str) -> Vec<u8> {
+        match self {
+            Self::Result(result) => edit::into_response(id, "result", result.into()),
+            Self::Error { object, .. } => edit::into_response(id, "error", object.into()),
+        }
+    }
+
     /// The response with this id (JSON text), as one line.
     pub fn to_response(&self, id: &str) -> String {
         match self {

@@ -17,7 +17,7 @@ impl Gateway {
     /// The server and its own name for what is exposed under this name. A name without a server is the built-in one's.
     pub(super) fn resolve<'a>(&self, exposed: &'a str) -> Option<(ServerName, &'a str)> {
         match names::split_name(exposed, |server| self.knows(server)) {
-            Some((server, name)) => Some((ServerName::new(server).ok()?, name)),
+            Some((server, name)) => Some((self.known_name(server)?, name)),
             None if exposed.contains(names::SEPARATOR) => None,
             None => Some((ServerName::new(BUILTIN_SERVER).ok()?, exposed)),
         }

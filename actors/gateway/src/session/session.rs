@@ -8,16 +8,19 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use compact_str::CompactString;
 use parking_lot::Mutex;
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
+use troupe_protocol::cluster::Address;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, LogLevel, Profile, ProtocolVersion};
 
 use super::endpoint::Endpoint;
 use super::notices::{NoticeFeed, Notices};
+use super::placed::address_of;
 use super::record::SessionRecord;
 use super::replay::{EventId, NotKept, Replay, ReplayBudget, Replayed, StreamNumber};
 use super::session_id::SessionId;
@@ -52,6 +55,8 @@ pub struct NewSession {
 #[derive(Debug)]
 pub struct Session {
     pub id: SessionId,
+    /// Its address in the cluster.
+    pub(super) address: Address,
     /// What `initialize` settled.
     pub settled: NewSession,
     /// What the client can do for servers, in short.
@@ -98,13 +103,14 @@ struct Questions {
 /// The calls in flight, by the id that the client gave them (as JSON text).
 #[derive(Debug, Default)]
 struct Calls {
-    cancels: HashMap<Box<str>, (u64, CancellationToken)>,
+    cancels: HashMap<CompactString, (u64, CancellationToken)>,
     next_number: u64,
 }
 
 impl Session {
     pub(super) fn new(id: SessionId, settled: NewSession, now_ms: u64) -> Self {
         Self {
+            address: address_of(id.as_str()),
             id,
             profile: Profile::of(&settled.client_capabilities),
             settled,
@@ -460,7 +466,7 @@ impl Session {
 #[derive(Debug)]
 pub struct CallInSession {
     session: Arc<Session>,
-    request_id: Box<str>,
+    request_id: CompactString,
     number: u64,
     cancel: CancellationToken,
 }

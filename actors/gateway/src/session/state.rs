@@ -8,6 +8,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use serde::Serialize;
+use troupe_runtime::FastMap;
 
 use super::record::SessionRecord;
 use super::replay::ReplayBudget;
@@ -56,7 +57,7 @@ pub struct SessionCounts {
 #[derive(Debug)]
 pub struct Sessions {
     limits: SessionLimits,
-    by_id: HashMap<SessionId, Arc<Session>>,
+    by_id: FastMap<SessionId, Arc<Session>>,
     counts: SessionCounts,
     replay_budget: Arc<ReplayBudget>,
     /// Ended sessions whose records are still there.
@@ -70,7 +71,7 @@ impl Sessions {
     pub fn new(limits: SessionLimits) -> Self {
         Self {
             limits,
-            by_id: HashMap::new(),
+            by_id: FastMap::default(),
             to_forget: Vec::new(),
             forgetting: HashSet::new(),
             counts: SessionCounts::default(),
@@ -141,6 +142,11 @@ impl Sessions {
         self.by_id.values()
     }
 
+    /// The session with this name, whoever owns it.
+    pub(super) fn get(&self, id: &str) -> Option<&Arc<Session>> {
+        self.by_id.get(id)
+    }
+
     /// Whether there is a session of this name.
     pub fn contains(&self, id: &str) -> bool {
         self.by_id.contains_key(id)
@@ -167,10 +173,8 @@ impl Sessions {
     }
 
     /// The session with this name, if it is this owner's.
-    pub fn find(&self, id: &str, owner: &str) -> Option<&Arc<Session>> {
-        self.by_id
-            .get(id)
-            .filter(|session| &*session.settled.owner == owner)
+    pub fn find(&self, id: &str, owner: &(impl PartialEq<str> + ?Sized)) -> Option<&Arc<Session>> {
+        self.get(id).filter(|session| *owner == *session.settled.owner)
     }
 
     /// Ends a session at its owner's wish. Whether there was one.

@@ -44,7 +44,7 @@ impl Gateway {
             .session
             .as_ref()
             .filter(|_| request.client.era == Era::Legacy);
-        let session = session.ok_or_else(|| Refusal::MethodNotFound(request.method.clone()))?;
+        let session = session.ok_or_else(|| Refusal::MethodNotFound(request.method.to_string()))?;
         let params = request.params.as_deref();
         let uri = params.and_then(|params| edit::string_member(params, "uri"));
         let uri = uri.ok_or_else(|| {

@@ -11,7 +11,7 @@ fn step(actor: &ActorPath) -> Step<'_> {
     Step {
         actor,
         kind: "test",
-        message: "Hello".into(),
+        message: &"Hello",
         waited: Duration::ZERO,
     }
 }
@@ -62,14 +62,15 @@ async fn the_decision_on_the_export_holds_for_the_whole_trace() {
     assert_eq!(exported[0].parent, Some(exported[1].span));
 }
 
-#[test]
-fn only_the_latest_thousand_traces_are_kept() {
+#[tokio::test(start_paused = true)]
+async fn only_the_latest_thousand_traces_are_kept() {
     let store = TraceStore::default();
     let actor = ActorPath::new("node/a");
     for id in 1..=TRACES_MAX as u128 + 1 {
         store
             .begin(CorrelationId(id), None, step(&actor))
             .end(Outcome::Done);
+        tokio::time::advance(Duration::from_millis(1)).await;
     }
     assert!(store.get(CorrelationId(1)).is_none());
     assert_eq!(store.latest(usize::MAX).len(), TRACES_MAX);
@@ -77,6 +78,44 @@ fn only_the_latest_thousand_traces_are_kept() {
         store.latest(1)[0].correlation_id,
         CorrelationId(TRACES_MAX as u128 + 1)
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn beyond_a_thousand_requests_a_second_only_failed_and_slow_ones_are_stored() {
+    let store = TraceStore::default();
+    let actor = ActorPath::new("node/a");
+    let request = |id, outcome| {
+        let first = store.begin(CorrelationId(id), None, step(&actor));
+        store
+            .begin(CorrelationId(id), Some(first.context().span), step(&actor))
+            .end(outcome);
+        first
+    };
+    for id in 1..=TRACES_MAX as u128 {
+        request(id, Outcome::Done).end(Outcome::Done);
+    }
+    let error = "T3001".to_owned();
+    request(2_001, Outcome::Done).end(Outcome::Done);
+    request(2_002, Outcome::Failed { error }).end(Outcome::Done);
+    let slow = request(2_003, Outcome::Done);
+    tokio::time::advance(Duration::from_micros(SLOW_FROM_US)).await;
+    slow.end(Outcome::Done);
+
+    assert!(store.get(CorrelationId(2_001)).is_none());
+    let latest = store.latest(2);
+    let latest: Vec<_> = latest
+        .iter()
+        .map(|trace| {
+            (
+                trace.correlation_id.0,
+                trace.spans,
+                trace.failed,
+                trace.duration_us,
+            )
+        })
+        .collect();
+    assert_eq!(latest, [(2_003, 1, false, SLOW_FROM_US), (2_002, 2, true, 0)]);
+    assert_eq!(store.get(CorrelationId(2_002)).unwrap().roots.len(), 1);
 }
 
 #[test]
@@ -107,7 +146,7 @@ fn calls_of_mcp_clients_are_named_after_their_tools() {
         let step = Step {
             actor,
             kind,
-            message: message.into(),
+            message: &message,
             waited: Duration::ZERO,
         };
         store.begin(CorrelationId(id), None, step).end(Outcome::Done);

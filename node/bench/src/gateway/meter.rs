@@ -64,11 +64,11 @@ fn sample_calls() -> Result<Vec<FinishedCall>, BenchError> {
         for tool in 0..TOOLS_PER_SERVER {
             calls.push(FinishedCall {
                 source: CallSource::Mcp,
-                principal: format!("client-{}", (server + tool) % CLIENTS),
+                principal: format!("client-{}", (server + tool) % CLIENTS).into(),
                 user: None,
                 server: name.clone(),
                 method: method::TOOLS_CALL,
-                name: Some(format!("read_document_{tool}")),
+                name: Some(format!("read_document_{tool}").into()),
                 params: None,
                 rule: None,
                 approved_by: None,

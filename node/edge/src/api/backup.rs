@@ -160,7 +160,7 @@ async fn replace(state: &EdgeState, caller: &Caller, request: Request) -> ApiRes
     let given_key = key_in(request.headers())?;
     let request = RestoreRequest {
         backup: receive(state, request).await?,
-        by: caller.principal.clone(),
+        by: caller.principal.as_ref().clone(),
         given_key,
         own_keys: own_passphrases(state),
         within: RESTORE_TIMEOUT,

@@ -80,7 +80,7 @@ async fn sign_in(state: &EdgeState, request: LoginRequest) -> ApiResult<(Princip
             })?;
             state.check_vouched(&principal)?;
             let token = state.access.open_session(&principal).await?;
-            Ok((principal, token))
+            Ok((Principal::clone(&principal), token))
         }
         _ => {
             let detail = "set either the field `code` (from a login link) or the field `key`";

@@ -92,7 +92,7 @@ pub async fn copy_here(state: &EdgeState, caller: &Caller, leaving: NodeId) -> A
     staying.remove(&leaving);
     // Operators may drain, and only administrators read the audit log: the node reads it for itself.
     let own = Caller {
-        principal: Principal::node(),
+        principal: Principal::node().into(),
         ..caller.clone()
     };
     let events = copy_audit_log(state, &own, leaving).await?;

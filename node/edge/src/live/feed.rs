@@ -51,7 +51,7 @@ pub async fn feed(
     }
     let lines = select_all(events)
         .map(|text| Ok::<_, Infallible>(line_of(&text)))
-        .take_until(ended(state, caller.principal));
+        .take_until(ended(state, caller.principal.as_ref().clone()));
     let kind = HeaderValue::from_static("application/x-ndjson");
     let headers = [(header::CONTENT_TYPE, kind), UNBUFFERED];
     Ok((headers, Body::from_stream(lines)).into_response())

@@ -141,7 +141,7 @@ pub fn check_modern(
     })?;
     check_method(headers, message)?;
     check_name(headers, message)?;
-    Ok(ClientCapabilities::new(capabilities.to_owned()))
+    Ok(ClientCapabilities::new(capabilities))
 }
 
 fn check_version(headers: &McpHeaders<'_>, meta: &Meta<'_>) -> Result<(), Fault> {

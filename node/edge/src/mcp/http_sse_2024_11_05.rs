@@ -333,7 +333,7 @@ async fn receive(
         Err(fault) => return Err(with_request_id(&state, request, fault).await),
     };
     let (parts, body) = request.into_parts();
-    let body = Arc::new(read_message(&state, &parts, body).await?);
+    let body = read_message(&state, &parts, body).await?;
     let message = Message::parse(&body).map_err(|error| Fault::not_a_message(&error))?;
     let mut headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of(&message))?;
     headers.session_id = parts.uri.query().and_then(session_in);
@@ -343,7 +343,7 @@ async fn receive(
     };
     let context = Context::new(&state, endpoint, caller, headers, accepts);
     let mut context = context.map_err(|fault| fault.of(&message))?;
-    context.body = Some(Arc::clone(&body));
+    context.body = Some(body.clone());
     context.path = parts.uri.path_and_query().cloned();
     let taken = take(&context, &message, &parts.headers).await;
     taken.map_err(|fault| fault.of(&message))
@@ -468,7 +468,7 @@ async fn call(
     let answering = trace::within(trace::current(), answering);
     let call = deliver(
         Arc::clone(to_client),
-        reply_to.id,
+        reply_to.id.into(),
         in_session,
         answering,
         notifications,

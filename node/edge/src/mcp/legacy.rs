@@ -16,7 +16,7 @@ use troupe_actors::session::{
     Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice,
     Refusal, Session,
 };
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Identity, Principal};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, method};
 
@@ -70,7 +70,7 @@ pub(super) async fn session_of(context: &Context<'_>) -> Result<Arc<Session>, Fa
     let session = context
         .state
         .gateway
-        .session(id, &owner_of(&context.principal))
+        .session(id, &Identity(&context.principal))
         .await;
     let session = session.filter(|session| session.settled.endpoint == context.endpoint);
     let session = session.ok_or_else(|| match context.state.sessions.is_elsewhere(id) {
@@ -92,7 +92,7 @@ async fn initialize(context: &Context<'_>, message: &Message<'_>) -> Result<Resp
         .await
     {
         Ok(introduction) => introduction,
-        Err(refusal) => return Ok(reply_to.answer(&refusal.into_answer(Era::Legacy))),
+        Err(refusal) => return Ok(reply_to.answer(refusal.into_answer(Era::Legacy))),
     };
     let session = context
         .state
@@ -100,7 +100,7 @@ async fn initialize(context: &Context<'_>, message: &Message<'_>) -> Result<Resp
         .open(settled)
         .await
         .map_err(|error| Fault::unavailable(error.to_string()))?;
-    let mut response = reply_to.answer(&Answer::Result(initialize_result(version, &introduction).into()));
+    let mut response = reply_to.answer(Answer::Result(initialize_result(version, &introduction).into()));
     let id =
         HeaderValue::from_str(session.id.as_str()).map_err(|error| Fault::unavailable(error.to_string()))?;
     response
@@ -122,7 +122,7 @@ pub(super) fn settle(context: &Context<'_>, message: &Message<'_>) -> Result<New
         let message = format!("params.capabilities exceeds {CAPABILITIES_BYTES_MAX} bytes");
         return Err(Fault::invalid_params(message));
     }
-    let capabilities = capabilities.map(|capabilities| ClientCapabilities::new(capabilities.to_owned()));
+    let capabilities = capabilities.map(ClientCapabilities::new);
     Ok(NewSession {
         owner: owner_of(&context.principal).into(),
         endpoint: context.endpoint.clone(),
@@ -186,7 +186,7 @@ async fn call(
         ..reply_to(context, message)
     };
     let Some(in_session) = session.begin_call(&reply_to.id) else {
-        return Ok(reply_to.answer(&Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX).into_answer(Era::Legacy)));
+        return Ok(reply_to.answer(Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX).into_answer(Era::Legacy)));
     };
     let (notifications, received) = context
         .accepts
@@ -203,7 +203,7 @@ async fn call(
     let call: PendingCall = Box::pin(trace::within(trace::current(), answered));
     Ok(reply_to
         .call(
-            Box::pin(context.state.sessions.unhurried(call)),
+            context.state.sessions.unhurried(call),
             received,
             &context.state.timers,
         )
@@ -224,7 +224,7 @@ pub(super) fn client_request(
             principal: context.principal.clone(),
             capabilities: session.settled.client_capabilities.clone(),
         },
-        method: message.method().to_owned(),
+        method: message.method().into(),
         params: message.params.map(RawValue::to_owned),
         notifications,
         session: Some(Arc::clone(session)),

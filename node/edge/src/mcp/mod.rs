@@ -168,7 +168,7 @@ struct Context<'a> {
     is_handed_on: bool,
     /// The body, if there is one. Tasks that handle the message share it, so that it uses the memory budget until they are done,
     /// even if the client disconnects earlier.
-    body: Option<Arc<WholeBody>>,
+    body: Option<WholeBody>,
     /// The path of the request, if it differs from that of the endpoint.
     path: Option<http::uri::PathAndQuery>,
 }
@@ -187,7 +187,7 @@ impl<'a> Context<'a> {
             state,
             endpoint,
             is_handed_on: caller.proof == Proof::Node,
-            principal: caller.principal.into(),
+            principal: caller.principal,
             headers,
             accepts,
             body: None,
@@ -295,15 +295,12 @@ async fn endpoint_of(
     name: &str,
     is_virtual: bool,
 ) -> Result<Endpoint, Fault> {
-    let find = || {
-        let server = ServerName::new(name).ok()?;
-        match is_virtual {
-            true => state
-                .gateway
-                .knows_virtual(name)
-                .then_some(Endpoint::Virtual(server)),
-            false => state.gateway.knows(name).then_some(Endpoint::Server(server)),
-        }
+    let find = || match is_virtual {
+        true => ServerName::new(name)
+            .ok()
+            .filter(|_| state.gateway.knows_virtual(name))
+            .map(Endpoint::Virtual),
+        false => state.gateway.known_name(name).map(Endpoint::Server),
     };
     let is_shown = || caller.is_some_and(|caller| state.shows_server(&caller.principal, name));
     let is_disabled = || state.registry.view().get(name).is_some();
@@ -339,11 +336,11 @@ async fn take(
         Err(fault) => return Err(Box::pin(with_request_id(state, request, fault)).await),
     };
     let (parts, body) = request.into_parts();
-    let body = Arc::new(read_message(state, &parts, body).await?);
+    let body = read_message(state, &parts, body).await?;
     let headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of_body(&body))?;
     let context = Context::new(state, endpoint, caller, headers, accepts);
     let mut context = context.map_err(|fault| fault.of_body(&body))?;
-    context.body = Some(Arc::clone(&body));
+    context.body = Some(body.clone());
     let message = match Message::parse(&body) {
         Ok(message) => message,
         // Boxed, because it is rare.

@@ -73,7 +73,7 @@ async fn discover(context: &Context<'_>, message: &Message<'_>) -> Result<Respon
         Ok(introduction) => Answer::Result(discover_result(&introduction).into()),
         Err(refusal) => refusal.into_answer(Era::Modern),
     };
-    Ok(reply_to(context, message).answer(&answer))
+    Ok(reply_to(context, message).answer(answer))
 }
 
 fn discover_result(introduction: &Introduction) -> String {
@@ -115,7 +115,7 @@ async fn call(
             principal: context.principal.clone(),
             capabilities,
         },
-        method: message.method().to_owned(),
+        method: message.method().into(),
         params: message.params.map(RawValue::to_owned),
         notifications,
         session: None,

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::response::Response;
+use compact_str::CompactString;
 use http::header::{CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use tokio::sync::mpsc;
@@ -26,7 +27,7 @@ const STREAM_AFTER: Duration = Duration::from_secs(10);
 /// How to respond to a request.
 pub struct ReplyTo {
     /// The request's id, as JSON text.
-    pub id: Box<str>,
+    pub id: CompactString,
     pub era: Era,
     /// The formats that the client accepts.
     pub accepts: Accepts,
@@ -36,19 +37,20 @@ pub struct ReplyTo {
 
 impl ReplyTo {
     /// Responds with a known result.
-    pub fn answer(&self, answer: &Answer) -> Response {
-        let text = answer.to_response(&self.id);
+    pub fn answer(&self, answer: Answer) -> Response {
         if !self.accepts.json {
-            return event_stream::single_event(&text);
+            return event_stream::single_event(&answer.to_response(&self.id));
         }
-        let status = status_of(self.era, answer);
-        let mut response = json(status, text);
-        if let Answer::Error {
-            not_begun: Some(NotBegun::NoRoom { after_s } | NotBegun::LeftAlone { after_s }),
-            ..
-        } = answer
-        {
-            response.headers_mut().insert(RETRY_AFTER, (*after_s).into());
+        let retry_after_s = match answer {
+            Answer::Error {
+                not_begun: Some(NotBegun::NoRoom { after_s } | NotBegun::LeftAlone { after_s }),
+                ..
+            } => Some(after_s),
+            _ => None,
+        };
+        let mut response = json(status_of(self.era, &answer), answer.into_response(&self.id));
+        if let Some(after_s) = retry_after_s {
+            response.headers_mut().insert(RETRY_AFTER, after_s.into());
         }
         response
     }
@@ -56,15 +58,15 @@ impl ReplyTo {
     /// Responds when the call is complete, and streams earlier notifications.
     pub async fn call(
         self,
-        mut call: PendingCall,
+        mut call: impl Future<Output = Answer> + Send + Unpin + 'static,
         notifications: Option<mpsc::Receiver<RawMessage>>,
         timers: &Timers,
     ) -> Response {
         if !self.accepts.event_stream {
-            return self.answer(&call.await);
+            return self.answer(call.await);
         }
         if !self.accepts.json {
-            return self.stream(call, None, notifications);
+            return self.stream(Box::pin(call), None, notifications);
         }
         let mut notifications = notifications;
         let stream_after = self.resumable.as_ref().and_then(Resumable::stream_after);
@@ -72,12 +74,11 @@ impl ReplyTo {
         loop {
             let first = tokio::select! {
                 biased;
-                answer = call.as_mut() => {
+                answer = &mut call => {
                     let Some(before) = notifications.as_mut().and_then(|waiting| waiting.try_recv().ok()) else {
-                        return self.answer(&answer);
+                        return self.answer(answer);
                     };
-                    call = Box::pin(std::future::ready(answer));
-                    Some(before)
+                    return self.stream(Box::pin(std::future::ready(answer)), Some(before), notifications);
                 }
                 notification = event_stream::receive(&mut notifications) => {
                     if notification.is_none() {
@@ -88,7 +89,7 @@ impl ReplyTo {
                 }
                 () = timers.until(stream_at) => None,
             };
-            return self.stream(call, first, notifications);
+            return self.stream(Box::pin(call), first, notifications);
         }
     }
 
@@ -99,7 +100,7 @@ impl ReplyTo {
         notifications: Option<mpsc::Receiver<RawMessage>>,
     ) -> Response {
         let numbered = self.resumable.map(Resumable::begin);
-        event_stream::of_call(call, self.id, first, notifications, numbered)
+        event_stream::of_call(call, self.id.into(), first, notifications, numbered)
     }
 }
 
@@ -108,8 +109,8 @@ impl ReplyTo {
 const HEADERS_USUAL: usize = 12;
 
 /// A body of JSON.
-pub fn json(status: StatusCode, text: String) -> Response {
-    let mut response = Response::new(Body::from(text));
+pub fn json(status: StatusCode, text: impl Into<Body>) -> Response {
+    let mut response = Response::new(text.into());
     *response.status_mut() = status;
     *response.headers_mut() = HeaderMap::with_capacity(HEADERS_USUAL);
     response
@@ -267,7 +268,7 @@ mod tests {
                 era,
                 ..reply_to(BOTH)
             };
-            let response = to.answer(&answer);
+            let response = to.answer(answer);
             assert_eq!(response.status(), status);
             assert_eq!(response.headers()[RETRY_AFTER], after);
             let (_, body) = text(response).await;

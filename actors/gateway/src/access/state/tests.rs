@@ -49,7 +49,7 @@ fn a_key_proves_its_principal_and_nothing_else_does() {
     let view = view(&state);
     let key = key.into_secret();
     let key = key.expose_secret();
-    assert_eq!(view.authenticate_key(key, at(1)), Some(admin));
+    assert_eq!(view.authenticate_key(key, at(1)), Some(admin.into()));
     for wrong in [
         "",
         "trp_",

@@ -161,7 +161,7 @@ fn the_record_keeps_the_beginning_of_a_long_name() {
     gate.record_to(Arc::clone(&kept) as Arc<dyn CallRecorder>);
     let params = format!(r#"{{"uri":"{}"}}"#, "é".repeat(200_000));
     drop(enter(&gate, method::RESOURCES_READ, params).unwrap());
-    let length = kept.0.lock()[0].name.as_ref().map(String::len);
+    let length = kept.0.lock()[0].name.as_deref().map(str::len);
     assert_eq!(length, Some(2_048));
 }
 

@@ -64,7 +64,7 @@ pub(in crate::session) fn about(
 ) -> Result<AboutTask, Refusal> {
     // Modern clients receive the result with `tasks/get`.
     if request.client.era == Era::Modern && request.method == method::TASKS_RESULT {
-        return Err(Refusal::MethodNotFound(request.method.clone()));
+        return Err(Refusal::MethodNotFound(request.method.to_string()));
     }
     let params = request.params.as_deref();
     let exposed = params
@@ -229,7 +229,7 @@ impl Gateway {
                 let look = ClientRequest {
                     endpoint: request.endpoint.clone(),
                     client: request.client.clone(),
-                    method: method::TASKS_GET.to_owned(),
+                    method: method::TASKS_GET.into(),
                     params: mapping::raw(&params),
                     notifications: None,
                     session: request.session.clone(),
@@ -276,7 +276,7 @@ mod tests {
                 principal: Principal::anonymous().into(),
                 capabilities: ClientCapabilities::default(),
             },
-            method: method.to_owned(),
+            method: method.into(),
             params: mapping::raw(params),
             notifications: None,
             session: None,

@@ -248,7 +248,7 @@ impl Bed {
         let request = ClientRequest {
             endpoint,
             client,
-            method,
+            method: method.into(),
             params,
             notifications: None,
             session: None,

@@ -32,7 +32,7 @@ impl UpstreamsHandle {
         params: Option<&RawValue>,
     ) -> CallTimeout {
         let tool = || match method {
-            method::TOOLS_CALL => frame::name_of(method, params),
+            method::TOOLS_CALL => frame::name_of(method, params).map(String::from),
             _ => None,
         };
         let own = self.connection_pool.servers.call_timeout(server, &tool);

@@ -11,10 +11,11 @@
 //!   callers
 //! - `timeout`: when a call times out
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
+use compact_str::CompactString;
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::{mpsc, oneshot};
@@ -30,7 +31,7 @@ use troupe_protocol::upstream::{CallId, CallInFlight};
 use crate::upstream::error::Failure;
 use crate::upstream::to_client::questions::QuestionsTo;
 use crate::upstream::to_client::roots::Roots;
-use troupe_runtime::Timers;
+use troupe_runtime::{FastMap, Timers};
 
 mod attribution;
 mod deferred;
@@ -69,8 +70,8 @@ pub(in crate::upstream) struct ProgressTo {
 /// A call to insert into the table.
 #[derive(Debug, Clone)]
 pub(in crate::upstream) struct NewCall {
-    pub method: String,
-    pub name: Option<String>,
+    pub method: CompactString,
+    pub name: Option<CompactString>,
     pub principal: Option<Arc<Principal>>,
     pub correlation_id: Option<CorrelationId>,
     pub progress: Option<ProgressTo>,
@@ -82,7 +83,7 @@ impl NewCall {
     /// A request of Troupe itself.
     pub fn own(method: &str) -> Self {
         Self {
-            method: method.to_owned(),
+            method: method.into(),
             name: None,
             principal: None,
             correlation_id: None,
@@ -119,7 +120,7 @@ struct Awaited {
 /// The calls in flight to one server.
 pub(in crate::upstream) struct CallTable {
     server: ServerName,
-    entries: Mutex<HashMap<u64, Entry>>,
+    entries: Mutex<FastMap<u64, Entry>>,
     /// Locked after the entries, or alone.
     abandoned: Mutex<Abandoned>,
     deferred: Deferred,
@@ -368,8 +369,8 @@ impl CallTable {
             node: None,
             id: CallId(*id),
             server: self.server.clone(),
-            method: entry.call.method.clone(),
-            name: entry.call.name.clone(),
+            method: entry.call.method.to_string(),
+            name: entry.call.name.as_deref().map(str::to_owned),
             principal: entry
                 .call
                 .principal

@@ -29,7 +29,7 @@ use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 use troupe_cluster::ClusterHandle;
 use troupe_cluster::shared_status::SharedStatus;
-use troupe_runtime::{AskError, Deadline, Mailbox, SupervisorHandle, System};
+use troupe_runtime::{AskError, Deadline, FastMap, Mailbox, SupervisorHandle, System};
 
 /// Dedicated connections by server and key.
 pub(in crate::upstream) type ConnectionsByKey = HashMap<(ServerName, ConnectionKey), Arc<PooledServer>>;
@@ -47,7 +47,7 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     pub supervisor: SupervisorHandle,
     pub events: broadcast::Sender<UpstreamEvent>,
     /// Shared connections, one per server.
-    pub shared: ArcSwap<HashMap<ServerName, Arc<PooledServer>>>,
+    pub shared: ArcSwap<FastMap<ServerName, Arc<PooledServer>>>,
     /// Dedicated connections: to legacy servers for clients that accept requests, and to any server for principals or
     /// sessions that do not share a connection.
     pub dedicated: ArcSwap<ConnectionsByKey>,
@@ -67,7 +67,7 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
     /// Times of the last announced list changes.
     pub announced_list_changes: Arc<AnnouncedListChanges>,
     pub logs: ServerLogs,
-    pub builtins: ArcSwap<HashMap<ServerName, Arc<Builtin>>>,
+    pub builtins: ArcSwap<FastMap<ServerName, Arc<Builtin>>>,
     /// OAuth tokens of personal accounts.
     pub account_bearers: AccountBearers,
     pub rejected_accounts: RejectedAccounts,
@@ -84,7 +84,7 @@ impl UpstreamConnectionPool {
         self.shared.load().get(name).cloned()
     }
 
-    fn update_shared(&self, change: impl Fn(&mut HashMap<ServerName, Arc<PooledServer>>)) {
+    fn update_shared(&self, change: impl Fn(&mut FastMap<ServerName, Arc<PooledServer>>)) {
         self.shared.rcu(|shared| {
             let mut shared = HashMap::clone(shared);
             change(&mut shared);

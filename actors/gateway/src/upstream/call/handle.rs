@@ -237,7 +237,7 @@ impl UpstreamsHandle {
         }
         let pooled_server = match self.connection_pool.pooled_server(name) {
             Some(pooled_server) => pooled_server,
-            None => self.connection_pool.ensure(name, deadline).await?,
+            None => Box::pin(self.connection_pool.ensure(name, deadline)).await?,
         };
         let connection = pooled_server.ready(deadline).await?;
         let info = Arc::clone(&connection.info);
@@ -298,8 +298,8 @@ impl UpstreamsHandle {
         };
         let pooled_server = self
             .connection_pool
-            .server_for(&pooled_server.name, &connection_key, deadline)
-            .await?;
+            .server_for(&pooled_server.name, &connection_key, deadline);
+        let pooled_server = Box::pin(pooled_server).await?;
         let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
         Ok(UpstreamHandle {
             target: Target::Live {

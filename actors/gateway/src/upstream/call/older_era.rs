@@ -40,10 +40,9 @@ impl UpstreamsHandle {
                         info,
                     })
                 };
-                connected.await
+                Box::pin(connected).await
             }
-            Target::Placed(placed) => placed
-                .in_older_era(connection_key, deadline)
+            Target::Placed(placed) => Box::pin(placed.in_older_era(connection_key, deadline))
                 .await
                 .map(Target::Placed),
             Target::Live { .. } | Target::Builtin(_) => return upstream,

@@ -209,15 +209,13 @@ async fn discover_http(
 ) -> Result<Option<Probe>, (Option<Era>, Failure)> {
     link.set_dialect(Dialect::MODERN);
     let call = begin(dependencies, method::DISCOVER)?;
-    let line = Dialect::MODERN
-        .request(
-            call.id,
-            method::DISCOVER,
-            None,
-            &ClientCapabilities::default(),
-            false,
-        )
-        .into();
+    let line = Dialect::MODERN.request(
+        call.id,
+        method::DISCOVER,
+        None,
+        &ClientCapabilities::default(),
+        false,
+    );
     let outgoing = Outgoing::plain(call.id, method::DISCOVER, line);
     match timeout(probe_timeout, link.call(outgoing)).await {
         Ok(Ok(reply)) => Ok(Some(judge_discover(&reply))),

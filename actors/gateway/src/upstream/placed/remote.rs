@@ -144,7 +144,7 @@ impl Remote {
         options: &CallOptions,
     ) -> Result<RawReply, RemoteCallError> {
         let call = NewCall {
-            method: method.to_owned(),
+            method: method.into(),
             name: frame::name_of(method, params),
             principal: options.principal.clone(),
             correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),

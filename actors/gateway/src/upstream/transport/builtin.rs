@@ -112,7 +112,7 @@ impl Builtin {
     ) -> Result<RawReply, UpstreamError> {
         let server = self.calls.server();
         let call = NewCall {
-            method: method.to_owned(),
+            method: method.into(),
             name: frame::name_of(method, params),
             principal: options.principal.clone(),
             correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),

@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use reqwest::header::HeaderMap;
 use serde_json::value::RawValue;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::jsonrpc::RawReply;
@@ -140,13 +139,13 @@ impl Connection {
         );
         let answered = match &self.link {
             Link::Stdio(link) => link.call(call.id, line).await,
-            Link::Sse(link) => link.call(call.id, call.caller, line).await,
+            Link::Sse(link) => Box::pin(link.call(call.id, call.caller, line)).await,
             Link::Local(_) => Err(Failure::NotSent("the server has no connection".to_owned())),
             Link::Http(link) => {
-                let mirrored = match (call.mirrors, call.params) {
-                    (Some(mirrors), Some(params)) => http::headers_for(mirrors, params),
-                    _ => HeaderMap::new(),
-                };
+                let mirrored = call
+                    .mirrors
+                    .zip(call.params)
+                    .map(|(mirrors, params)| http::headers_for(mirrors, params));
                 let Call {
                     id,
                     method,
@@ -158,7 +157,7 @@ impl Connection {
                     id,
                     method,
                     name,
-                    mirrored,
+                    mirrored: mirrored.as_ref(),
                     trace,
                     caller: call.caller,
                     line: line.into(),
@@ -284,8 +283,7 @@ impl Connection {
                 Former::Request(former)
             }
             Link::Http(link) => {
-                let outgoing =
-                    line.map(|line| http::Outgoing::plain(id, method::SUBSCRIPTIONS_LISTEN, line.into()));
+                let outgoing = line.map(|line| http::Outgoing::plain(id, method::SUBSCRIPTIONS_LISTEN, line));
                 Former::Stream(link.listen_to_resources(outgoing))
             }
             // Servers over SSE are legacy and have no such request; local servers have no resources.
@@ -366,7 +364,6 @@ impl Connection {
                     }
                     Link::Sse(_) | Link::Local(_) => {}
                     Link::Http(link) => {
-                        let line = line.into();
                         link.listen(Some(http::Outgoing::plain(
                             id,
                             method::SUBSCRIPTIONS_LISTEN,

@@ -98,6 +98,15 @@ impl ConnectionContext {
         })
     }
 
+    /// Completes a call, unless its caller has cancelled it. A returned line must be sent to the server.
+    pub fn received_reply(&self, id: u64, reply: RawReply) -> Option<String> {
+        self.tell_missed_lists();
+        self.has_responded.store(true, Ordering::Relaxed);
+        self.calls.complete(id, Ok(reply));
+        let ended = self.forbidden.answered(&self.calls, self.connection);
+        ended.map(cancelled)
+    }
+
     /// Handles a message that arrived on the stream of a call (over HTTP) or on the shared channel. A returned line
     /// must be sent to the server; `answer_to` sends a later answer.
     pub fn received(
@@ -111,16 +120,7 @@ impl ConnectionContext {
         }
         self.tell_missed_lists();
         match decide(message) {
-            Incoming::Response(id) => {
-                self.has_responded.store(true, Ordering::Relaxed);
-
-                // The caller may have cancelled the call meanwhile.
-                if let Some(reply) = reply_of(message) {
-                    self.calls.complete(id, Ok(reply));
-                    let ended = self.forbidden.answered(&self.calls, self.connection);
-                    return ended.map(cancelled);
-                }
-            }
+            Incoming::Response(id) => return self.received_reply(id, reply_of(message)?),
             Incoming::Progress(id) => {
                 self.has_responded.store(true, Ordering::Relaxed);
                 self.calls.progress(id, message);

@@ -2,8 +2,10 @@
 
 use std::borrow::Cow;
 
+use compact_str::{CompactString, ToCompactString};
 use serde_json::value::RawValue;
-use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
+use smallvec::SmallVec;
+use troupe_protocol::jsonrpc::edit::{self, Edits, ObjectEdits};
 use troupe_protocol::mcp::{ClientCapabilities, Era, Profile, ProtocolVersion, header, meta, method};
 use troupe_protocol::trace::TraceParent;
 
@@ -65,30 +67,29 @@ impl Dialect {
         progress: bool,
         trace: Option<TraceParent>,
     ) -> String {
-        let id = id.to_string();
-        let mut edits = ObjectEdits {
-            set: Vec::with_capacity(HOP_KEYS.len() + 2),
-            remove: Vec::with_capacity(HOP_KEYS.len() + 1),
-        };
+        let id = id.to_compact_string();
+        let (mut set, mut remove) = (SmallVec::<[_; 5]>::new(), SmallVec::<[_; 4]>::new());
         match self.era() {
-            Era::Modern => edits.set.extend(self.hop_members(client)),
-            Era::Legacy => edits.remove.extend(HOP_KEYS),
+            Era::Modern => set.extend(self.hop_members(client)),
+            Era::Legacy => remove.extend(HOP_KEYS),
         }
         if progress {
-            edits.set.push((meta::PROGRESS_TOKEN, Cow::Borrowed(&id)));
+            set.push((meta::PROGRESS_TOKEN, Cow::Borrowed(id.as_str())));
         } else {
-            edits.remove.push(meta::PROGRESS_TOKEN);
+            remove.push(meta::PROGRESS_TOKEN);
         }
         if let Some(parent) = trace {
-            edits
-                .set
-                .push((meta::TRACEPARENT, Cow::Owned(format!("\"{parent}\""))));
+            set.push((meta::TRACEPARENT, Cow::Owned(format!("\"{parent}\""))));
         }
-        let nothing_to_set = edits.set.is_empty();
-        if nothing_to_set && !params.is_some_and(may_have_meta) {
-            edits.remove.clear();
-        }
-        edit::call(Some(&id), method, params, &edits)
+        edit::call(
+            Some(&id),
+            method,
+            params,
+            Edits {
+                set: &set,
+                remove: &remove,
+            },
+        )
     }
 
     /// A notification as one line.
@@ -155,10 +156,6 @@ pub(in crate::upstream) fn listen(id: u64, capabilities: &serde_json::Value) -> 
     ))
 }
 
-fn may_have_meta(params: &RawValue) -> bool {
-    edit::may_have_meta(params.get())
-}
-
 /// The parameters with this progress token.
 pub(in crate::upstream) fn with_progress_token(
     params: Option<&RawValue>,
@@ -173,16 +170,16 @@ pub(in crate::upstream) fn with_progress_token(
 
 /// The caller's progress token.
 pub(in crate::upstream) fn progress_token(params: &RawValue) -> Option<Box<RawValue>> {
-    if !may_have_meta(params) {
+    if !edit::may_have_meta(params.get()) {
         return None;
     }
-    let meta = edit::member(params, "_meta")?;
-    edit::member(meta, meta::PROGRESS_TOKEN).map(ToOwned::to_owned)
+    let [token] = edit::find_in(params, "_meta", [meta::PROGRESS_TOKEN]);
+    token.map(ToOwned::to_owned)
 }
 
 /// The name or URI in the request, for methods that have one.
-pub(in crate::upstream) fn name_of(method: &str, params: Option<&RawValue>) -> Option<String> {
-    header::name_of(method, params).map(Cow::into_owned)
+pub(in crate::upstream) fn name_of(method: &str, params: Option<&RawValue>) -> Option<CompactString> {
+    header::name_of(method, params).map(CompactString::from)
 }
 
 #[cfg(test)]

@@ -4,18 +4,18 @@
 //! closes its stream, which cancels it at a modern server. A legacy server that rejects an MCP session as unknown
 //! ([`unknown_session`]) has not processed the request, which is repeated in a new session.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use bytes::Bytes;
 use parking_lot::RwLock;
 use reqwest::Method;
 use reqwest::header::HeaderMap;
 use tokio::task::JoinSet;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::jsonrpc::RawReply;
-use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, method};
+use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, method};
 use troupe_protocol::trace::TraceParent;
 use url::Url;
 
@@ -30,6 +30,7 @@ mod call_stream;
 pub mod caller_name;
 pub mod client;
 mod cookies;
+mod events;
 mod exchange;
 mod http1_pool;
 mod listen;
@@ -41,7 +42,7 @@ mod transport;
 pub mod trust;
 mod unknown_session;
 
-use exchange::{HttpLinkState, PROTOCOL_VERSION, SESSION_ID};
+use exchange::HttpLinkState;
 pub use mirror::ParamHeaders;
 pub(in crate::upstream) use mirror::{Mirror, check, check_call, headers_for, mirrors_of};
 pub(in crate::upstream) use sse::SseLink;
@@ -61,26 +62,25 @@ pub(in crate::upstream) struct Outgoing<'a> {
     /// `params.name` or `params.uri`.
     pub name: Option<&'a str>,
     /// Headers that mirror arguments.
-    pub mirrored: HeaderMap,
+    pub mirrored: Option<&'a HeaderMap>,
     /// The span of the request, if traces are exported.
     pub trace: Option<TraceParent>,
     /// The caller's name, if a header contains it.
     pub caller: Option<&'a str>,
-    /// Shared, because the request may be repeated in a new session.
-    pub line: Bytes,
+    pub line: Cow<'a, str>,
 }
 
 impl<'a> Outgoing<'a> {
     /// A request without a name or URI.
-    pub fn plain(id: u64, method: &'a str, line: Bytes) -> Self {
+    pub fn plain(id: u64, method: &'a str, line: impl Into<Cow<'a, str>>) -> Self {
         Self {
             id,
             method,
             name: None,
-            mirrored: HeaderMap::new(),
+            mirrored: None,
             trace: None,
             caller: None,
-            line,
+            line: line.into(),
         }
     }
 }
@@ -151,7 +151,7 @@ impl HttpLink {
 
     /// Sends a notification or response.
     pub async fn send(&self, method: &str, line: String) -> Result<(), Failure> {
-        self.link_state.send(method, line.into()).await
+        self.link_state.send(method, &line).await
     }
 
     /// Opens the stream for notifications and requests of the server. `listen` is the request for it at a modern
@@ -199,7 +199,7 @@ impl HttpLink {
             return;
         }
         farewells.spawn(async move {
-            let farewell = link_state.send(method::NOTIFICATION_CANCELLED, line.into());
+            let farewell = link_state.send(method::NOTIFICATION_CANCELLED, &line);
             let _ = tokio::time::timeout(FAREWELL_TIMEOUT, farewell).await;
         });
     }
@@ -209,13 +209,12 @@ impl HttpLink {
         drop(self.listening_to_resources.lock().take());
         if let Some(session) = self.link_state.session.swap(None) {
             let target = &self.link_state.target;
-            let headers = || {
-                let mut headers = target.headers();
-                headers.append(SESSION_ID, session.id.clone());
-                headers.append(PROTOCOL_VERSION, self.link_state.version());
-                headers
-            };
-            let farewell = target.send(None, Method::DELETE, headers, Bytes::new());
+            let headers = [
+                ("accept", &b"*/*"[..]),
+                (header::SESSION_ID, session.id.as_bytes()),
+                (header::PROTOCOL_VERSION, self.link_state.version()),
+            ];
+            let farewell = target.send(None, Method::DELETE, &headers, "");
             // Servers need not support this, so a failure is ignored.
             let _ = tokio::time::timeout(FAREWELL_TIMEOUT, farewell).await;
         }

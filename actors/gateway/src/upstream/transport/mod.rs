@@ -18,3 +18,7 @@ pub(super) mod http;
 pub(super) mod incoming;
 pub(super) mod local_call;
 pub(super) mod stdio;
+
+/// A message of unknown length that has grown to this size gets room for the largest message at once. Pages count only when they
+/// are written, whereas each step of growth would leave a copy behind.
+const LARGE_MESSAGE_BYTES: usize = 1024 * 1024;

@@ -4,6 +4,7 @@
 //! output ends, or on request. Callers put lines into its bounded queue and receive their answers through the call
 //! table.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -16,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio_util::codec::FramedRead;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
-use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply};
+use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply, edit};
 use troupe_protocol::upstream::LogSource;
 
 use super::connection_context::ConnectionContext;
@@ -325,7 +326,7 @@ impl Pump {
         let mut lines = FramedRead::with_capacity(stdout, Lines::new(self.message_bytes_max), 16 * 1024);
         loop {
             match lines.next().await {
-                Some(Ok(Line::Whole(line))) => self.received(&line),
+                Some(Ok(Line::Whole(line))) => self.received(line),
                 Some(Ok(Line::TooLong { id })) => self.passed_over(id),
                 Some(Err(error)) => {
                     return format!("cannot read the standard output of the process ({error})");
@@ -360,20 +361,34 @@ impl Pump {
         }
     }
 
-    fn received(&self, line: &Bytes) {
+    /// Completes a call in the memory of its line: a large result is not copied.
+    fn received_result(&self, id: u64, line: Vec<u8>, span: Range<usize>) {
+        let reply = edit::into_part(line, span).map(RawReply::Result);
+        if let Some(answer) = reply.and_then(|reply| self.connection_context.received_reply(id, reply)) {
+            (self.answer_to())(answer);
+        }
+    }
+
+    fn received(&self, line: Bytes) {
         if line.iter().all(u8::is_ascii_whitespace) {
             return;
         }
-        match Message::parse_within(line, self.message_bytes_max) {
-            Ok(message) => self.received_message(&message),
+        match Message::parse_within(&line, self.message_bytes_max) {
+            Ok(message) => match message.id_u64().zip(message.result) {
+                Some((id, result)) => {
+                    let span = edit::span_in(&line, result);
+                    self.received_result(id, line.into(), span);
+                }
+                None => self.received_message(&message),
+            },
             Err(ParseError::Batch) => {
-                for message in messages_of_batch(line) {
+                for message in messages_of_batch(&line) {
                     self.received_message(&message);
                 }
             }
             Err(error) => {
                 // Many servers print other text to standard output, which is mostly harmless.
-                self.connection_context.unreadable(line, &error);
+                self.connection_context.unreadable(&line, &error);
                 let beginning = String::from_utf8_lossy(&line[..line.len().min(200)]).into_owned();
                 if says_it_listens(&beginning) {
                     self.startup.listens();

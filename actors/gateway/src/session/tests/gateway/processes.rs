@@ -93,7 +93,7 @@ fn call_of(tool: &str, principal: Principal) -> ClientRequest {
             principal: principal.into(),
             capabilities: ClientCapabilities::default(),
         },
-        method: "tools/call".to_owned(),
+        method: "tools/call".into(),
         params: Some(to_raw_value(&json!({ "name": tool })).unwrap()),
         notifications: None,
         session: None,

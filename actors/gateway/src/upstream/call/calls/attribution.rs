@@ -17,6 +17,7 @@ use tokio::time::Instant;
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::{Message, RawMessage, edit};
 use troupe_protocol::mcp::{LogLevel, meta, method};
+use troupe_runtime::FastMap;
 
 use super::{CallTable, Entry, ProgressTo};
 use crate::upstream::to_client::questions::{Question, QuestionsTo};
@@ -314,7 +315,7 @@ impl CallTable {
     }
 
     /// The caller of all calls that the server is processing, if it is the same for all.
-    fn only_caller(&self, entries: &HashMap<u64, Entry>) -> Result<Option<CallerId>, Unattributed> {
+    fn only_caller(&self, entries: &FastMap<u64, Entry>) -> Result<Option<CallerId>, Unattributed> {
         let mut calls = entries.values().filter(|entry| entry.is_at_server());
         let call = calls.next().ok_or(Unattributed::NoCall)?;
         let is_only =

@@ -20,7 +20,7 @@ fn principal(name: &str) -> Arc<Principal> {
 }
 
 fn new_call(progress: Option<ProgressTo>) -> NewCall {
-    let (method, name) = ("tools/call".to_owned(), Some("now".to_owned()));
+    let (method, name) = ("tools/call".into(), Some("now".into()));
     NewCall {
         method,
         name,

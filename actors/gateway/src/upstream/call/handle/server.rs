@@ -306,7 +306,7 @@ impl UpstreamHandle {
         match &self.target {
             Target::Live { pooled_server, .. } => pooled_server.check_params(params, given, deadline).await,
             Target::Placed(placed) => {
-                let tools = placed.list(ListKind::Tools, deadline).await;
+                let tools = Box::pin(placed.list(ListKind::Tools, deadline)).await;
                 // If the list cannot be read, the server itself reports the error.
                 tools.map_or(Ok(()), |tools| http::check_call(&tools, params, given))
             }

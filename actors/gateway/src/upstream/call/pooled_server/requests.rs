@@ -8,8 +8,8 @@
 //!   times out
 //! - `send_on_live_connection`: waits for a connection
 
-use std::borrow::Cow;
 use std::collections::HashMap;
+use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -88,7 +88,7 @@ impl PooledServer {
             self.log.set_owner(|| principal.identity());
         }
         let call = NewCall {
-            method: method.to_owned(),
+            method: method.into(),
             name: name.clone(),
             principal: options.principal,
             correlation_id: trace::current().map(|context| context.correlation_id),
@@ -232,7 +232,7 @@ impl PooledServer {
         loop {
             let connection = match self.connection() {
                 Some(connection) => connection,
-                None => match self.ready(outgoing.deadline).await {
+                None => match Box::pin(self.ready(outgoing.deadline)).await {
                     Ok(connection) => {
                         // The timeout does not include the start of the server.
                         self.calls.restart_timeout(id);
@@ -350,7 +350,7 @@ impl PooledServer {
             return Ok(());
         };
         let tool = frame::name_of(method::TOOLS_CALL, params);
-        let mirrors = tool.and_then(|tool| of_tools.get(&tool));
+        let mirrors = tool.and_then(|tool| of_tools.get(tool.as_str()));
         mirrors.map_or(Ok(()), |mirrors| http::check(mirrors, params, given))
     }
 
@@ -393,13 +393,25 @@ pub(in crate::upstream) async fn traced(
     let Some(context) = trace::current() else {
         return work.await;
     };
-    let title: Cow<'static, str> = match name.filter(|_| has_public_name(method)) {
-        Some(name) => format!("{method} {name}").into(),
-        None => method.to_owned().into(),
-    };
+    let title = Title { method, name };
     system
         .trace(path, kind, title, context.correlation_id, work, outcome_of)
         .await
+}
+
+/// The title of a request in traces.
+struct Title<'a> {
+    method: &'a str,
+    name: Option<&'a str>,
+}
+
+impl fmt::Display for Title<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.name.filter(|_| has_public_name(self.method)) {
+            Some(name) => write!(f, "{} {name}", self.method),
+            None => f.write_str(self.method),
+        }
+    }
 }
 
 /// A request before it has an id.

@@ -1,17 +1,14 @@
-//! Reads the responses of HTTP servers: a JSON message or a stream of events.
+//! Reads the responses of HTTP servers: the type of the body, a whole body, a refusal.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, SystemTime};
 
-use bytes::{Bytes, BytesMut};
-use futures::{Stream, StreamExt, TryStreamExt};
-use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderValue, LOCATION, WWW_AUTHENTICATE};
-use sse_stream::{Sse, SseByteStream};
+use futures::TryStreamExt;
+use reqwest::header::{HeaderMap, HeaderValue, WWW_AUTHENTICATE};
 use troupe_protocol::retry::retry_after;
 use url::Url;
 
 use crate::upstream::error::Failure;
+use crate::upstream::transport::LARGE_MESSAGE_BYTES;
 
 use super::response::Response;
 
@@ -28,20 +25,20 @@ pub(super) enum Body {
 
 /// The type that the response declares for its body.
 pub(super) fn body_of(response: &Response) -> Body {
-    let value = response
-        .headers()
-        .get(CONTENT_TYPE)
-        .and_then(|value| value.to_str().ok())
-        .unwrap_or_default();
-    let essence = value.split(';').next().unwrap_or_default().trim();
-    let ends_with = |suffix: &str| {
+    let value = response.header("content-type").unwrap_or_default();
+    let essence = value
+        .split(|byte| *byte == b';')
+        .next()
+        .unwrap_or_default()
+        .trim_ascii();
+    let ends_with = |suffix: &[u8]| {
         let at = essence.len().checked_sub(suffix.len());
         at.and_then(|at| essence.get(at..))
             .is_some_and(|end| end.eq_ignore_ascii_case(suffix))
     };
-    if essence.eq_ignore_ascii_case("application/json") || ends_with("+json") {
+    if essence.eq_ignore_ascii_case(b"application/json") || ends_with(b"+json") {
         Body::Json
-    } else if essence.eq_ignore_ascii_case("text/event-stream") {
+    } else if essence.eq_ignore_ascii_case(b"text/event-stream") {
         Body::Events
     } else {
         Body::Other
@@ -53,7 +50,7 @@ pub(super) fn redirect_of(response: &Response) -> Option<Url> {
     if !response.status().is_redirection() {
         return None;
     }
-    let mut url: Url = response.headers().get(LOCATION)?.to_str().ok()?.parse().ok()?;
+    let mut url: Url = str::from_utf8(response.header("location")?).ok()?.parse().ok()?;
     url.set_query(None);
     url.set_fragment(None);
     Some(url)
@@ -69,37 +66,28 @@ pub(super) fn asks_for_token(headers: &HeaderMap) -> bool {
 }
 
 /// Reads the whole body, up to a maximum size.
-pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Bytes, Failure> {
-    let expected = response.bytes_expected();
-    if expected.is_some_and(|bytes| bytes > bytes_max as u64) {
+pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, Failure> {
+    let expected = response.bytes_expected().unwrap_or_default();
+    if expected > bytes_max as u64 {
         return Err(Failure::TooLarge(bytes_max));
     }
-    let Some(first) = response.chunk().await.map_err(Failure::Lost)? else {
-        return Ok(Bytes::new());
-    };
-    if expected == Some(first.len() as u64) {
-        return Ok(first);
-    }
-    let Some(second) = response.chunk().await.map_err(Failure::Lost)? else {
-        return Ok(first);
-    };
-    let announced = expected.and_then(|bytes| usize::try_from(bytes).ok());
-    let mut body = BytesMut::with_capacity(announced.unwrap_or(2 * (first.len() + second.len())));
-    body.extend_from_slice(&first);
-    body.extend_from_slice(&second);
-    while let Some(chunk) = response.chunk().await.map_err(Failure::Lost)? {
+    let mut body = Vec::with_capacity(expected as usize);
+    while let Some(chunk) = response.try_next().await.map_err(Failure::Lost)? {
         if body.len() + chunk.len() > bytes_max {
             return Err(Failure::TooLarge(bytes_max));
         }
+        if body.len() > LARGE_MESSAGE_BYTES && body.capacity() < body.len() + chunk.len() {
+            body.reserve_exact(bytes_max - body.len());
+        }
         body.extend_from_slice(&chunk);
     }
-    Ok(body.freeze())
+    Ok(body)
 }
 
 /// Reads an error response as a failure with the beginning of its body.
 pub(super) async fn refusal(response: Response) -> Failure {
     let status = response.status().as_u16();
-    let requested = retry_after(response.headers(), SystemTime::now());
+    let requested = retry_after(&response.headers(), SystemTime::now());
     let body = whole(response, 64 * 1024).await.unwrap_or_default();
     refused(status, &body, requested)
 }
@@ -117,58 +105,6 @@ pub(super) fn refused(status: u16, body: &[u8], retry_after: Option<Duration>) -
         status,
         body: words,
         retry_after,
-    }
-}
-
-/// The events of a stream. An event that exceeds the size limit ends the stream.
-pub(super) struct Events<S> {
-    events: S,
-    since_last: Arc<AtomicUsize>,
-}
-
-#[derive(Debug, thiserror::Error)]
-enum StreamError {
-    #[error("{0}")]
-    Broken(String),
-    #[error("an event has more than {0} bytes")]
-    TooLarge(usize),
-}
-
-/// The events in a response's body.
-pub(super) fn events(
-    response: Response,
-    bytes_max: usize,
-) -> Events<impl Stream<Item = Result<Sse, sse_stream::Error>> + Send + Unpin> {
-    let since_last = Arc::new(AtomicUsize::new(0));
-    let counter = Arc::clone(&since_last);
-    let bytes = response.into_stream().map_err(StreamError::Broken);
-    // The parser buffers incomplete events, so their size is limited here.
-    let bounded = bytes.and_then(move |chunk| {
-        let total = counter.fetch_add(chunk.len(), Ordering::Relaxed) + chunk.len();
-        std::future::ready(if total > bytes_max {
-            Err(StreamError::TooLarge(bytes_max))
-        } else {
-            Ok(chunk)
-        })
-    });
-    Events {
-        events: SseByteStream::new(Box::pin(bounded)),
-        since_last,
-    }
-}
-
-impl<S: Stream<Item = Result<Sse, sse_stream::Error>> + Unpin> Events<S> {
-    /// The next event; `None` at the end of the stream.
-    pub async fn next(&mut self) -> Option<Result<Sse, Failure>> {
-        let event = self.events.next().await?;
-        self.since_last.store(0, Ordering::Relaxed);
-        Some(event.map_err(|error| match error {
-            sse_stream::Error::Body(source) => match source.downcast_ref::<StreamError>() {
-                Some(StreamError::TooLarge(bytes_max)) => Failure::TooLarge(*bytes_max),
-                _ => Failure::Lost(format!("the response stream was interrupted ({source})")),
-            },
-            other => Failure::Protocol(format!("the response is not an event stream ({other})")),
-        }))
     }
 }
 
@@ -203,21 +139,12 @@ mod tests {
         let calls = async {
             let mut ends = Vec::new();
             for _ in 0..2 {
-                let own = target
-                    .send(None, Method::POST, HeaderMap::new, Bytes::new())
-                    .await
-                    .unwrap();
+                let own = target.send(None, Method::POST, &[], "").await.unwrap();
                 let general = target
-                    .send_with_client(
-                        None,
-                        Method::POST,
-                        target.url.clone(),
-                        HeaderMap::new(),
-                        Bytes::new(),
-                    )
+                    .send_with_client(None, Method::POST, target.url.clone(), &[], "")
                     .await
                     .unwrap();
-                for response in [own, Response::General(general)] {
+                for response in [own, general.into()] {
                     ends.push(whole(response, 1_024).await.unwrap_err());
                 }
             }

@@ -1,9 +1,11 @@
 //! The event stream of one call: read up to the response, and resumed after an interruption.
 
+use std::ops::Range;
 use std::time::Duration;
 
+use compact_str::CompactString;
 use reqwest::StatusCode;
-use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply};
+use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply, edit};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::upstream::LogSource;
 
@@ -14,6 +16,7 @@ use crate::upstream::transport::incoming::{Incoming, decide, messages_of_batch};
 
 use super::Outgoing;
 use super::answer::{self, Body};
+use super::events::Events;
 use super::exchange::HttpLinkState;
 use super::listen;
 use super::response::Response;
@@ -39,8 +42,11 @@ impl HttpLinkState {
         let mut resume = Resume::default();
         let mut response = response;
         for _ in 0..RESUMPTIONS_MAX {
-            let (ended, is_broken) = match self.read_stream(outgoing, response, &mut resume).await {
-                Ok(Some(reply)) => return Ok(reply),
+            let (ended, is_broken) = match self.read_stream(outgoing, &mut response, &mut resume).await {
+                Ok(Some(reply)) => {
+                    response.release();
+                    return Ok(reply);
+                }
                 Ok(None) => {
                     let words = "the response stream ended before the response".to_owned();
                     (Failure::Lost(words), false)
@@ -48,11 +54,12 @@ impl HttpLinkState {
                 Err(failure @ Failure::Lost(_)) => (failure, true),
                 Err(failure) => return Err(failure),
             };
+            drop(response);
             let is_legacy = self.dialect.read().era() == Era::Legacy;
             let Some(last_event_id) = resume.last_event_id.as_deref().filter(|_| is_legacy) else {
                 return Err(ended);
             };
-            let taken_up = self.take_up(last_event_id, resume.pause, is_broken).await;
+            let taken_up = Box::pin(self.take_up(last_event_id, resume.pause, is_broken)).await;
             response = taken_up.ok_or(ended)?;
         }
         Err(Failure::Lost(format!(
@@ -92,22 +99,20 @@ impl HttpLinkState {
     async fn read_stream(
         &self,
         outgoing: &Outgoing<'_>,
-        response: Response,
+        response: &mut Response,
         resume: &mut Resume,
     ) -> Result<Option<RawReply>, Failure> {
-        let mut events = answer::events(response, self.message_bytes_max);
-        while let Some(event) = events.next().await {
-            let event = event?;
-            resume.last_event_id = event.id.or(resume.last_event_id.take());
+        let mut events = Events::new(response, self.message_bytes_max);
+        while let Some(mut event) = events.next().await? {
+            resume.last_event_id = event.id.take().or(resume.last_event_id.take());
             resume.pause = event
-                .retry
+                .retry_ms
                 .map_or(resume.pause, Duration::from_millis)
                 .min(RESUME_PAUSE_MAX);
-            // Some servers send other events, such as `ping`, to keep the stream open.
-            let is_message = event.event.as_deref().is_none_or(|kind| kind == "message");
-            let Some(data) = event.data.filter(|data| is_message && !data.is_empty()) else {
+            if !event.has_message() {
                 continue;
-            };
+            }
+            let data = event.data;
             let message = match Message::parse_str(&data) {
                 Err(ParseError::Batch) => {
                     match Box::pin(self.received_batch(outgoing.id, data.as_bytes())).await {
@@ -125,13 +130,16 @@ impl HttpLinkState {
                 }
                 Ok(message) => message,
             };
+            if let Some(span) = result_span(outgoing.id, &message, data.as_bytes()) {
+                return result_at(data.into_bytes(), span).map(Some);
+            }
             if let Some(answer) = answer_in(outgoing.id, &message) {
                 return answer.map(Some);
             }
             if is_forbidden_request(&message) && self.dialect.read().era() == Era::Modern {
                 return Err(forbidden_request(message.method()));
             }
-            self.received_with_call(outgoing.id, &message).await;
+            Box::pin(self.received_with_call(outgoing.id, &message)).await;
         }
         Ok(None)
     }
@@ -168,7 +176,7 @@ fn is_message_of_protocol(text: &str) -> bool {
 
 /// The position and delay for resuming a stream.
 struct Resume {
-    last_event_id: Option<String>,
+    last_event_id: Option<CompactString>,
     pause: Duration,
 }
 
@@ -179,6 +187,18 @@ impl Default for Resume {
             pause: Duration::from_secs(1),
         }
     }
+}
+
+/// Where the result is in the text of a message, if the message is the response to this request.
+pub(super) fn result_span(id: u64, message: &Message<'_>, text: &[u8]) -> Option<Range<usize>> {
+    let result = message.result.filter(|_| message.id_u64() == Some(id))?;
+    Some(edit::span_in(text, result))
+}
+
+/// The result with this span, without a copy.
+pub(super) fn result_at(text: Vec<u8>, span: Range<usize>) -> Result<RawReply, Failure> {
+    let result = edit::into_part(text, span).map(RawReply::Result);
+    result.ok_or_else(|| Failure::Protocol("the result is invalid".to_owned()))
 }
 
 /// The reply, if the message is the response to this request. Some servers send errors with `id: null`, also for an

@@ -21,6 +21,9 @@ pub(super) const AGENT: &str = concat!("troupe/", env!("CARGO_PKG_VERSION"));
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of redirects within one origin: some servers redirect `/mcp` to `/mcp/`.
 const REDIRECTS_MAX: usize = 3;
+/// A server with TLS rejects plain text with a TLS alert.
+pub(super) const NOT_HTTP: &str =
+    "the server did not respond with HTTP; if the server uses TLS, use https:// instead of http://";
 /// Maximum number of redirects for a download.
 const DOWNLOAD_REDIRECTS_MAX: usize = 10;
 /// Maximum number of clients with certificates of their own that are kept for further connections.
@@ -218,13 +221,9 @@ pub fn with_remedy(cause: String) -> String {
 }
 
 /// The cause of a missing or invalid response, without the terms of the HTTP library.
-pub(super) fn response_cause(cause: &dyn Error) -> String {
+fn response_cause(cause: &dyn Error) -> String {
     match cause.to_string().as_str() {
-        // A server with TLS rejects plain text with a TLS alert.
-        "invalid HTTP version parsed" => {
-            "the server did not respond with HTTP; if the server uses TLS, use https:// instead of http://"
-                .to_owned()
-        }
+        "invalid HTTP version parsed" => NOT_HTTP.to_owned(),
         cause => cause.to_owned(),
     }
 }

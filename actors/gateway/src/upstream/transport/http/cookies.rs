@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use cookie_store::CookieStore;
-use http::header::{COOKIE, SET_COOKIE};
+use http::header::SET_COOKIE;
 use http::{HeaderMap, HeaderValue};
 use parking_lot::RwLock;
 use url::Url;
@@ -31,12 +31,10 @@ impl Cookies {
         }
     }
 
-    /// Cookies from the server's entry have precedence.
-    pub fn add_to(&self, url: &Url, request: &mut HeaderMap) {
-        let Some(store) = self.0.get().map(RwLock::read) else {
-            return;
-        };
-        let given = request.get(COOKIE).and_then(|given| given.to_str().ok());
+    /// The header `Cookie`, if the server has set any. Those that are `given` in the server's entry have precedence.
+    pub fn header(&self, url: &Url, given: Option<&HeaderValue>) -> Option<HeaderValue> {
+        let store = self.0.get()?.read();
+        let given = given.and_then(|given| given.to_str().ok());
         let is_given = |name| {
             given
                 .unwrap_or_default()
@@ -49,11 +47,10 @@ impl Cookies {
             .into_iter()
             .chain(kept.map(|(name, value)| format!("{name}={value}")))
             .collect();
-        if !all.is_empty()
-            && let Ok(mut value) = HeaderValue::try_from(all.join("; "))
-        {
-            value.set_sensitive(true);
-            request.insert(COOKIE, value);
-        }
+        let mut header = HeaderValue::try_from(all.join("; "))
+            .ok()
+            .filter(|header| !header.is_empty())?;
+        header.set_sensitive(true);
+        Some(header)
     }
 }

@@ -4,10 +4,10 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, SystemTime};
 
 use arc_swap::ArcSwapOption;
-use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
-use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderName, HeaderValue};
+use reqwest::header::HeaderValue;
 use reqwest::{Method, StatusCode};
+use smallvec::SmallVec;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
@@ -24,18 +24,11 @@ use crate::upstream::transport::frame::{self, Dialect};
 
 use super::Outgoing;
 use super::answer::{self, Body};
-use super::call_stream::answer_in;
+use super::call_stream::{answer_in, result_at, result_span};
 use super::http1_pool::SendError;
-use super::mirror::header_value;
 use super::response::Response;
-use super::transport::Target;
+use super::transport::{Header, Target};
 use super::unknown_session::{self, SessionVerdict, error_names_unknown_session};
-
-pub(super) const SESSION_ID: HeaderName = HeaderName::from_static(header::SESSION_ID);
-pub(super) const PROTOCOL_VERSION: HeaderName = HeaderName::from_static(header::PROTOCOL_VERSION);
-const METHOD: HeaderName = HeaderName::from_static(header::METHOD);
-const NAME: HeaderName = HeaderName::from_static(header::NAME);
-const TRACEPARENT: HeaderName = HeaderName::from_static(meta::TRACEPARENT);
 
 /// Time for which a 400 response without a reason does not count as an unknown MCP session, after a new session did
 /// not help.
@@ -64,7 +57,7 @@ impl Session {
 /// A response with an error status, read to its end.
 struct Rejection {
     status: StatusCode,
-    body: Bytes,
+    body: Vec<u8>,
     wants_login: bool,
     retry_after: Option<Duration>,
 }
@@ -89,8 +82,8 @@ pub(super) struct HttpLinkState {
 }
 
 impl HttpLinkState {
-    pub fn version(&self) -> HeaderValue {
-        HeaderValue::from_static(self.dialect.read().version.as_str())
+    pub fn version(&self) -> &'static [u8] {
+        self.dialect.read().version.as_str().as_bytes()
     }
 
     pub async fn post(
@@ -99,37 +92,45 @@ impl HttpLinkState {
         session: Option<&Session>,
     ) -> Result<Response, Failure> {
         let dialect = *self.dialect.read();
-        let headers = || {
-            let mut headers = self.target.headers();
-            headers.append(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-            headers.append(
-                ACCEPT,
-                HeaderValue::from_static("application/json, text/event-stream"),
+        let is_modern = dialect.era() == Era::Modern;
+        let texts = [
+            (
+                header::METHOD,
+                is_modern.then(|| header::encode_value(outgoing.method)),
+            ),
+            (
+                header::NAME,
+                outgoing.name.filter(|_| is_modern).map(header::encode_value),
+            ),
+            (
+                meta::TRACEPARENT,
+                outgoing.trace.map(|parent| parent.to_string().into()),
+            ),
+        ];
+        let mut headers = SmallVec::<[Header<'_>; 6]>::new();
+        headers.push(("content-type", b"application/json"));
+        headers.push(("accept", b"application/json, text/event-stream"));
+        if let Some(session) = session {
+            headers.push((header::SESSION_ID, session.id.as_bytes()));
+        }
+        if outgoing.method != method::INITIALIZE {
+            headers.push((header::PROTOCOL_VERSION, dialect.version.as_str().as_bytes()));
+        }
+        for (name, text) in &texts {
+            if let Some(text) = text {
+                headers.push((name, text.as_bytes()));
+            }
+        }
+        if let Some(mirrored) = outgoing.mirrored.filter(|_| is_modern) {
+            headers.extend(
+                mirrored
+                    .iter()
+                    .map(|(name, value)| (name.as_str(), value.as_bytes())),
             );
-            if let Some(session) = session {
-                headers.append(SESSION_ID, session.id.clone());
-            }
-            if outgoing.method != method::INITIALIZE {
-                let version = HeaderValue::from_static(dialect.version.as_str());
-                headers.append(PROTOCOL_VERSION, version);
-            }
-            if dialect.era() == Era::Modern {
-                headers.append(METHOD, header_value(outgoing.method));
-                if let Some(name) = outgoing.name {
-                    headers.append(NAME, header_value(name));
-                }
-                headers.extend(outgoing.mirrored.clone());
-            }
-            if let Some(parent) = outgoing.trace.map(|parent| parent.to_string())
-                && let Ok(parent) = HeaderValue::try_from(parent)
-            {
-                headers.insert(TRACEPARENT, parent);
-            }
-            headers
-        };
+        }
         let sent = self
             .target
-            .send(outgoing.caller, Method::POST, headers, outgoing.line.clone());
+            .send(outgoing.caller, Method::POST, &headers, &outgoing.line);
         sent.await.map_err(|failed| match failed {
             SendError::Broken(words) => Failure::Lost(words),
             SendError::NotConnected(words) => {
@@ -240,9 +241,9 @@ impl HttpLinkState {
 
     /// Sends a notification. If the server no longer knows the MCP session, the notification is repeated in a new
     /// one.
-    pub async fn send(&self, mcp_method: &str, line: Bytes) -> Result<(), Failure> {
+    pub async fn send(&self, mcp_method: &str, line: &str) -> Result<(), Failure> {
         let session = self.session.load_full();
-        let Err(rejection) = self.send_in(session.as_deref(), mcp_method, line.clone()).await? else {
+        let Err(rejection) = self.send_in(session.as_deref(), mcp_method, line).await? else {
             return Ok(());
         };
         let verdict = rejection.verdict(session.as_deref(), None);
@@ -261,7 +262,7 @@ impl HttpLinkState {
         &self,
         session: Option<&Session>,
         mcp_method: &str,
-        line: Bytes,
+        line: &str,
     ) -> Result<Result<(), Rejection>, Failure> {
         let response = self.post(&Outgoing::plain(0, mcp_method, line), session).await?;
         if response.status().is_success() {
@@ -278,9 +279,9 @@ impl HttpLinkState {
         version: ProtocolVersion,
     ) -> Result<RawReply, Failure> {
         let line = frame::initialize(id, profile, version);
-        let outgoing = Outgoing::plain(id, method::INITIALIZE, line.into());
+        let outgoing = Outgoing::plain(id, method::INITIALIZE, line);
         let response = self.post(&outgoing, None).await?;
-        let session = response.headers().get(SESSION_ID).cloned();
+        let session = response.headers().get(header::SESSION_ID).cloned();
         let reply = self.read_answer(&outgoing, response).await?;
         if matches!(reply, RawReply::Result(_)) {
             *self.announced.lock() = profile;
@@ -318,9 +319,9 @@ impl HttpLinkState {
             )));
         }
         let dialect = *self.dialect.read();
-        let initialized = dialect.notification(method::INITIALIZED, None).into();
+        let initialized = dialect.notification(method::INITIALIZED, None);
         let session = self.session.load_full();
-        let sent = self.send_in(session.as_deref(), method::INITIALIZED, initialized);
+        let sent = self.send_in(session.as_deref(), method::INITIALIZED, &initialized);
         if let Err(rejection) = sent.await? {
             return Err(self.failure_of(&rejection));
         }
@@ -343,11 +344,14 @@ impl HttpLinkState {
         response: Response,
     ) -> Result<RawReply, Failure> {
         match (response.status().is_success(), answer::body_of(&response)) {
-            (true, Body::Events) => Box::pin(self.read_events(outgoing, response)).await,
+            (true, Body::Events) => self.read_events(outgoing, response).await,
             (true, Body::Json) => {
                 let body = answer::whole(response, self.message_bytes_max).await?;
                 let answer = match Message::parse_within(&body, self.message_bytes_max) {
-                    Ok(message) => answer_in(outgoing.id, &message),
+                    Ok(message) => match result_span(outgoing.id, &message, &body) {
+                        Some(span) => return result_at(body, span),
+                        None => answer_in(outgoing.id, &message),
+                    },
                     Err(ParseError::Batch) => Box::pin(self.received_batch(outgoing.id, &body)).await,
                     Err(error) => {
                         return Err(Failure::Protocol(format!("the response is invalid ({error})")));
@@ -374,10 +378,10 @@ impl HttpLinkState {
 
     async fn rejection(&self, response: Response) -> Result<Rejection, Failure> {
         let (status, wants_login) = (response.status(), self.target.wants_login(&response));
-        let retry_after = retry_after(response.headers(), SystemTime::now());
+        let retry_after = retry_after(&response.headers(), SystemTime::now());
         let moved_to = answer::redirect_of(&response);
         let body = if wants_login {
-            Bytes::new()
+            Vec::new()
         } else if let Some(moved_to) = moved_to {
             // Credentials are not sent to another origin.
             format!("redirect to {moved_to}; if the server has moved, {SET_URL}").into()
@@ -424,7 +428,7 @@ impl HttpLinkState {
     /// Sends the response to a request of the server.
     async fn answer(&self, line: String) {
         let session = self.session.load_full();
-        let outgoing = Outgoing::plain(0, "", line.into());
+        let outgoing = Outgoing::plain(0, "", line);
         if let Err(failure) = self.post(&outgoing, session.as_deref()).await {
             tracing::debug!(
                 reason = failure.reason(),

@@ -1,49 +1,40 @@
 //! A pool of unencrypted HTTP/1.1 connections to one server.
 //!
-//! The task that uses a connection also drives it. The connection has no task of its own, so a response wakes only
-//! the caller: a call stays in one task from the client to the server and back. Dropping a response before its end
-//! closes the connection, which cancels the call at a modern server.
+//! The task that uses a connection also drives it, so a call stays in one task from the client to the server and back. Dropping a
+//! response before its end closes the connection, which cancels the call at a modern server.
 //!
 //! A request is repeated only if the idle connection was closed before anything of the request was written.
 
+mod connection;
+mod framing;
+
 use std::collections::VecDeque;
 use std::error::Error;
-use std::future::poll_fn;
 use std::io;
-use std::pin::{Pin, pin};
 use std::sync::{Arc, OnceLock, Weak};
-use std::task::{Context, Poll, Waker, ready};
-use std::thread::{self, ThreadId};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::{Request, Response, Uri};
-use http_body::Body as _;
-use http_body_util::Full;
-use hyper::body::Incoming;
-use hyper::client::conn::http1::{self, Connection, SendRequest};
+use http::Uri;
 use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
-use tokio::net::TcpStream;
-use tokio::runtime::Handle;
+use tokio::runtime::{self, Handle};
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tower_service::Service;
 use troupe_protocol::error::innermost;
 
-use super::client::{
-    CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, IDLE_TIMEOUT, connection_cause, response_cause,
-};
+use super::client::{CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, IDLE_TIMEOUT, connection_cause};
+use connection::{Connection, Readiness};
+use framing::{Head, Next};
 
 /// Interval at which old and closed idle connections are removed.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
-/// Maximum number of idle connections; further ones are closed after use.
+/// Maximum number of idle connections; the oldest are closed.
 const IDLE_MAX: usize = 256;
-/// Maximum number of idle connections that are searched for one of the current thread.
-const SEARCHED_MAX: usize = 16;
-/// Maximum number of frames to read after the caller has dropped a response, so that its connection can be reused.
-const LAST_FRAMES_MAX: usize = 4;
+/// Time in which a server must end a stream after its last message, for the connection to be reused.
+const ENDED_WITHIN: Duration = Duration::from_secs(1);
 /// Idle time before the first TCP keepalive probe, and between probes.
 const KEEPALIVE: Duration = Duration::from_secs(15);
 /// Number of unanswered probes after which the connection is closed.
@@ -71,28 +62,18 @@ pub(super) struct Http1Pool {
 }
 
 struct Idle {
-    connection: PooledConnection,
+    connection: Box<Connection>,
     since: Instant,
-    /// The thread that used the connection last.
-    thread: ThreadId,
+    /// The runtime that watches the socket. Another one would depend on its thread for each response.
+    runtime: runtime::Id,
 }
 
-struct PooledConnection {
-    sender: SendRequest<Full<Bytes>>,
-    /// `None` once the connection has ended.
-    driver: Option<Pin<Box<Driver>>>,
-}
-
-type Driver = Connection<TokioIo<TcpStream>, Full<Bytes>>;
-/// A request that was not sent.
-type Unsent = Option<Request<Full<Bytes>>>;
-
-/// The body of a response. At its end, the connection returns to the pool.
-pub(super) struct PooledBody {
-    incoming: Incoming,
-    /// `None` at the end of the body.
-    connection: Option<PooledConnection>,
-    is_begun: bool,
+/// A response. When it is dropped after its end, the connection returns to the pool.
+pub(super) struct PooledResponse {
+    /// `None` only while the response is dropped.
+    connection: Option<Box<Connection>>,
+    /// Whether the caller has all that it needs, so that the call need not be cancelled.
+    pub is_answered: bool,
     home: Arc<Http1Pool>,
 }
 
@@ -114,107 +95,79 @@ impl Http1Pool {
         }
     }
 
-    /// Sends a request over an idle connection, or over a new one.
+    /// Sends a request over an idle connection, or over a new one. `write_head` writes the lines before `Content-Length`.
     pub async fn send(
         self: &Arc<Self>,
-        mut request: Request<Full<Bytes>>,
-    ) -> Result<Response<PooledBody>, SendError> {
-        while let Some(connection) = self.take_idle() {
-            match self.exchange(connection, request).await {
-                Ok(response) => return Ok(response),
-                // The server has closed the connection without receiving the request.
-                Err((_, Some(unsent))) => request = unsent,
-                Err((error, None)) => return Err(SendError::Broken(in_words(&error))),
+        write_head: impl Fn(&mut Vec<u8>),
+        body: &[u8],
+    ) -> Result<PooledResponse, SendError> {
+        loop {
+            let (mut connection, was_idle) = match self.take_idle() {
+                Some(connection) => (connection, true),
+                None => (
+                    Box::pin(self.connect()).await.map_err(SendError::NotConnected)?,
+                    false,
+                ),
+            };
+            match connection.exchange(&write_head, body).await {
+                Ok(()) => {
+                    return Ok(PooledResponse {
+                        connection: Some(connection),
+                        is_answered: false,
+                        home: Arc::clone(self),
+                    });
+                }
+                Err(_) if was_idle && connection.written == 0 => {}
+                Err(cause) => return Err(SendError::Broken(cause)),
             }
         }
-        let connecting = Box::pin(self.connect());
-        let connection = connecting.await.map_err(SendError::NotConnected)?;
-        let exchanged = self.exchange(connection, request).await;
-        exchanged.map_err(|(error, _)| SendError::Broken(in_words(&error)))
     }
 
-    async fn connect(&self) -> Result<PooledConnection, String> {
+    async fn connect(&self) -> Result<Box<Connection>, String> {
         let connecting = self.connector.clone().call(self.origin.clone());
         let connected = timeout(CONNECT_TIMEOUT, connecting).await;
         let stream = connected
             .map_err(|_| CONNECTING_TOOK_TOO_LONG.to_owned())?
             .map_err(|error| not_connected(&error))?;
-        let (sender, driver) = http1::handshake(stream)
-            .await
-            .map_err(|error| not_connected(&error))?;
-        Ok(PooledConnection {
-            sender,
-            driver: Some(Box::pin(driver)),
-        })
+        Ok(Box::new(Connection::new(stream.into_inner())))
     }
 
-    /// One of the most recently used open connections, so that surplus connections age and are closed.
-    fn take_idle(&self) -> Option<PooledConnection> {
-        loop {
-            let Idle {
-                mut connection,
-                since,
-                ..
-            } = self.newest()?;
-            if since.elapsed() < IDLE_TIMEOUT && connection.is_still_free() {
-                return Some(connection);
+    /// The most recently used free connection, so that surplus connections age and are closed.
+    fn take_idle(&self) -> Option<Box<Connection>> {
+        let (runtime, now) = (Handle::try_current().ok()?.id(), Instant::now());
+        let mut idle = self.idle.lock();
+        for place in (0..idle.len()).rev() {
+            if idle[place].runtime != runtime {
+                continue;
+            }
+            match idle[place].readiness(now) {
+                Readiness::Free => return idle.remove(place).map(|idle| idle.connection),
+                Readiness::Ending => {}
+                Readiness::Unusable => drop(idle.remove(place)),
             }
         }
+        None
     }
 
-    /// The most recently used connection. Among the last few, one that this thread used is preferred, because its processor still has
-    /// the connection's state in its cache.
-    fn newest(&self) -> Option<Idle> {
-        let thread = thread::current().id();
-        let mut idle = self.idle.lock();
-        let mut newest_first = idle.iter().rev().take(SEARCHED_MAX);
-        let own = newest_first.position(|idle| idle.thread == thread);
-        let place = idle.len().checked_sub(1 + own.unwrap_or(0))?;
-        idle.remove(place)
-    }
-
-    fn keep(self: &Arc<Self>, connection: PooledConnection) {
+    fn keep(self: &Arc<Self>, connection: Box<Connection>) {
         // Without a runtime, the process is about to end.
         let Ok(runtime) = Handle::try_current() else {
             return;
         };
+        let kept = Idle {
+            connection,
+            since: Instant::now(),
+            runtime: runtime.id(),
+        };
         let mut idle = self.idle.lock();
-        if idle.len() < IDLE_MAX {
-            idle.push_back(Idle {
-                connection,
-                since: Instant::now(),
-                thread: thread::current().id(),
-            });
+        if idle.len() >= IDLE_MAX {
+            idle.pop_front();
         }
+        idle.push_back(kept);
         drop(idle);
         // The pool owns the task, which ends with it.
         self.sweeping
             .get_or_init(|| AbortOnDropHandle::new(runtime.spawn(sweep(Arc::downgrade(self)))));
-    }
-
-    /// Sends a request and reads the head of its response. Returns the request if nothing of it was sent.
-    async fn exchange(
-        self: &Arc<Self>,
-        mut connection: PooledConnection,
-        request: Request<Full<Bytes>>,
-    ) -> Result<Response<PooledBody>, (hyper::Error, Unsent)> {
-        let mut answering = pin!(connection.sender.try_send_request(request));
-        let answered = poll_fn(|context| {
-            connection.drive(context);
-            answering.as_mut().poll(&mut noop_context())
-        });
-        match answered.await {
-            Ok(response) => Ok(response.map(|incoming| PooledBody {
-                incoming,
-                connection: Some(connection),
-                is_begun: false,
-                home: Arc::clone(self),
-            })),
-            Err(mut error) => {
-                let unsent = error.take_message();
-                Err((error.into_error(), unsent))
-            }
-        }
     }
 }
 
@@ -225,106 +178,57 @@ async fn sweep(connections: Weak<Http1Pool>) {
         let Some(connections) = connections.upgrade() else {
             return;
         };
-        let mut idle = connections.idle.lock();
-        idle.retain_mut(|idle| idle.since.elapsed() < IDLE_TIMEOUT && idle.connection.is_still_free());
+        let (mut idle, now) = (connections.idle.lock(), Instant::now());
+        idle.retain_mut(|idle| idle.readiness(now) != Readiness::Unusable);
         if idle.is_empty() {
             idle.shrink_to_fit();
         }
     }
 }
 
-/// A context without a waker, for futures that make progress only while their connection is driven: they are always
-/// polled again afterwards.
-fn noop_context() -> Context<'static> {
-    Context::from_waker(Waker::noop())
-}
-
-impl PooledConnection {
-    /// Reads and writes available data.
-    fn drive(&mut self, context: &mut Context<'_>) {
-        let driver = self.driver.as_mut();
-        if driver.is_some_and(|driver| driver.as_mut().poll(context).is_ready()) {
-            self.driver = None;
+impl Idle {
+    fn readiness(&mut self, now: Instant) -> Readiness {
+        match (self.connection.settle(), now - self.since) {
+            (Readiness::Free, age) if age < IDLE_TIMEOUT => Readiness::Free,
+            (Readiness::Ending, age) if age < ENDED_WITHIN => Readiness::Ending,
+            _ => Readiness::Unusable,
         }
     }
-
-    /// Reads pending data, and returns whether the next request can be sent.
-    fn is_still_free(&mut self) -> bool {
-        self.drive(&mut noop_context());
-        self.driver.is_some() && self.sender.is_ready()
-    }
 }
 
-impl PooledBody {
-    /// The remaining length in bytes, if it is known.
+impl PooledResponse {
+    pub fn head(&self) -> &Head {
+        static DROPPED: Head = Head::EMPTY;
+        self.connection
+            .as_ref()
+            .map_or(&DROPPED, |connection| &connection.head)
+    }
+
+    /// The remaining length of the body in bytes, if it is known.
     pub fn bytes_expected(&self) -> Option<u64> {
-        self.incoming.size_hint().exact()
+        match self.connection.as_ref()?.next {
+            Next::Bytes(left) => Some(left),
+            Next::Nothing => Some(0),
+            _ => None,
+        }
     }
 
     /// The next part of the body; `None` at its end.
-    pub async fn chunk(&mut self) -> Result<Option<Bytes>, String> {
-        poll_fn(|context| self.poll_chunk(context)).await
-    }
-
-    fn poll_chunk(&mut self, context: &mut Context<'_>) -> Poll<Result<Option<Bytes>, String>> {
-        while self.connection.is_some() {
-            let Some(frame) = ready!(self.poll_frame(context)) else {
-                self.give_back();
-                break;
-            };
-            let frame = frame.map_err(|error| {
-                self.connection = None;
-                in_words(&error)
-            })?;
-            // Trailers are ignored.
-            if let Ok(data) = frame.into_data() {
-                if self.incoming.is_end_stream() {
-                    self.give_back();
-                }
-                return Poll::Ready(Ok(Some(data)));
-            }
-        }
-        Poll::Ready(Ok(None))
-    }
-
-    fn poll_frame(
-        &mut self,
-        context: &mut Context<'_>,
-    ) -> Poll<Option<Result<http_body::Frame<Bytes>, hyper::Error>>> {
-        if !std::mem::replace(&mut self.is_begun, true)
-            && let Some(connection) = &mut self.connection
-        {
-            // The connection reads the body only on request. The request wakes the task that drove the connection
-            // last, which is this one.
-            connection.drive(&mut noop_context());
-        }
-        let frame = Pin::new(&mut self.incoming).poll_frame(&mut noop_context());
-        let (Poll::Pending, Some(connection)) = (&frame, &mut self.connection) else {
-            return frame;
-        };
-        connection.drive(context);
-        Pin::new(&mut self.incoming).poll_frame(&mut noop_context())
-    }
-
-    /// The response is complete, so the connection returns to the pool.
-    fn give_back(&mut self) {
-        let Some(mut connection) = self.connection.take() else {
-            return;
-        };
-        if connection.is_still_free() {
-            self.home.keep(connection);
-        }
+    pub fn poll_body(&mut self, context: &mut Context<'_>) -> Poll<Result<Option<Bytes>, String>> {
+        let connection = self.connection.as_mut();
+        connection.map_or(Poll::Ready(Ok(None)), |connection| connection.poll_body(context))
     }
 }
 
-impl Drop for PooledBody {
-    /// Reuses the connection if the rest of the response has already arrived. Otherwise the connection is closed.
+impl Drop for PooledResponse {
     fn drop(&mut self) {
-        for _ in 0..LAST_FRAMES_MAX {
-            match self.poll_chunk(&mut noop_context()) {
-                Poll::Ready(Ok(Some(_))) => {}
-                Poll::Ready(_) | Poll::Pending => return,
-            }
+        let Some(mut connection) = self.connection.take() else {
+            return;
+        };
+        match connection.settle() {
+            Readiness::Free => self.home.keep(connection),
+            Readiness::Ending if self.is_answered => self.home.keep(connection),
+            Readiness::Ending | Readiness::Unusable => {}
         }
     }
 }
@@ -339,10 +243,6 @@ fn not_connected(error: &(dyn Error + 'static)) -> String {
     } else {
         connection_cause(cause)
     }
-}
-
-fn in_words(error: &hyper::Error) -> String {
-    response_cause(innermost(error))
 }
 
 #[cfg(test)]

@@ -4,8 +4,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use bytes::Bytes;
-use reqwest::header::{ACCEPT, HeaderValue};
+use reqwest::header::HeaderValue;
 use reqwest::{Method, StatusCode};
 use tokio::time::Instant;
 use troupe_protocol::jsonrpc::{Message, ParseError};
@@ -14,8 +13,10 @@ use troupe_protocol::retry::{Backoff, retry_after};
 
 use super::Outgoing;
 use super::answer::{self, Body};
-use super::exchange::{HttpLinkState, PROTOCOL_VERSION, SESSION_ID};
+use super::events::{Event, Events};
+use super::exchange::HttpLinkState;
 use super::response::Response;
+use super::transport::Header;
 use crate::upstream::transport::incoming::messages_of_batch;
 
 /// The pauses before the stream is reopened.
@@ -41,7 +42,7 @@ pub(super) async fn run(link_state: Arc<HttpLinkState>, listen: Option<Outgoing<
         let _ = link_state.has_listened.set(()); // at the first time
         let mut requested = None;
         if let Some(response) = opened {
-            requested = retry_after(response.headers(), SystemTime::now());
+            requested = retry_after(&response.headers(), SystemTime::now());
             let is_stream = response.status().is_success() && answer::body_of(&response) == Body::Events;
             if link_state.target.wants_login(&response) {
                 // The stream opens after the token was renewed or a person has logged in.
@@ -92,34 +93,28 @@ fn is_permanent(status: StatusCode, has_token: bool) -> bool {
 pub(super) async fn open(link_state: &HttpLinkState, last_event_id: Option<&str>) -> Option<Response> {
     let session = link_state.session.load_full();
     let after = last_event_id.map(HeaderValue::from_str).transpose().ok()?;
-    let headers = || {
-        let mut headers = link_state.target.headers();
-        headers.append(ACCEPT, HeaderValue::from_static("text/event-stream"));
-        headers.append(PROTOCOL_VERSION, link_state.version());
-        if let Some(session) = &session {
-            headers.append(SESSION_ID, session.id.clone());
-        }
-        if let Some(id) = &after {
-            headers.append(header::LAST_EVENT_ID, id.clone());
-        }
-        headers
-    };
-    link_state
-        .target
-        .send(None, Method::GET, headers, Bytes::new())
-        .await
-        .ok()
+    let mut headers: Vec<Header<'_>> = vec![
+        ("accept", b"text/event-stream"),
+        (header::PROTOCOL_VERSION, link_state.version()),
+    ];
+    headers.extend(
+        session
+            .as_ref()
+            .map(|session| (header::SESSION_ID, session.id.as_bytes())),
+    );
+    headers.extend(after.as_ref().map(|id| (header::LAST_EVENT_ID, id.as_bytes())));
+    link_state.target.send(None, Method::GET, &headers, "").await.ok()
 }
 
 async fn read(link_state: &HttpLinkState, response: Response, last_event_id: &mut Option<String>) {
-    let mut events = answer::events(response, link_state.message_bytes_max);
-    while let Some(Ok(event)) = events.next().await {
-        if event.id.is_some() {
-            *last_event_id = event.id;
+    let mut events = Events::new(response, link_state.message_bytes_max);
+    while let Ok(Some(Event { id, data, .. })) = events.next().await {
+        if let Some(id) = id {
+            *last_event_id = Some(id.into());
         }
-        let Some(data) = event.data.filter(|data| !data.is_empty()) else {
+        if data.is_empty() {
             continue;
-        };
+        }
         match Message::parse_str(&data) {
             Ok(message) => link_state.received(&message, None).await,
             Err(ParseError::Batch) => {

@@ -172,7 +172,7 @@ fn mirror(annotation: &Value, kind: Option<&Value>, path: &[String]) -> Result<M
 }
 
 /// Encodes a header value as revision 2026-07-28 requires.
-pub(super) fn header_value(text: &str) -> HeaderValue {
+fn header_value(text: &str) -> HeaderValue {
     HeaderValue::from_str(&header::encode_value(text)).unwrap_or_else(|_| HeaderValue::from_static(""))
 }
 

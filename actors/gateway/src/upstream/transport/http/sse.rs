@@ -10,12 +10,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use bytes::Bytes;
-use futures::Stream;
 use parking_lot::Mutex;
-use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue};
 use reqwest::{Method, StatusCode};
-use sse_stream::Sse;
 use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -31,7 +27,8 @@ use crate::upstream::transport::endpoint::Endpoint;
 use crate::upstream::transport::incoming::messages_of_batch;
 
 use super::FAREWELL_TIMEOUT;
-use super::answer::{self, Body, Events};
+use super::answer::{self, Body};
+use super::events::{Event, Events};
 use super::http1_pool::SendError;
 use super::response::Response;
 use super::transport::Target;
@@ -76,15 +73,19 @@ impl SseLink {
     ) -> Result<Self, Failure> {
         let target = super::target_of(endpoint, dependencies)?;
         let message_bytes_max = dependencies.settings.message_bytes_max;
-        let mut headers = target.headers();
-        headers.append(ACCEPT, HeaderValue::from_static("text/event-stream"));
-        let asked = target.send_with_client(None, Method::GET, target.url.clone(), headers, Bytes::new());
+        let asked = target.send_with_client(
+            None,
+            Method::GET,
+            target.url.clone(),
+            &[("accept", b"text/event-stream")],
+            "",
+        );
         let response = asked.await.map_err(|failed| match failed {
             SendError::NotConnected(words) | SendError::Broken(words) => Failure::NotSent(words),
         })?;
         // Relative URLs are relative to the URL after redirects.
         let base = response.url().clone();
-        let response = Response::General(response);
+        let response = Response::from(response);
         if target.wants_login(&response) {
             return Err(target.challenged());
         }
@@ -96,7 +97,7 @@ impl SseLink {
                 "the response to GET is not an event stream".to_owned(),
             ));
         }
-        let mut events = answer::events(response, message_bytes_max);
+        let mut events = Events::new(response, message_bytes_max);
         let endpoint = timeout(ENDPOINT_WITHIN, endpoint_of(&mut events, &base)).await;
         let endpoint = endpoint.unwrap_or_else(|_| {
             let within = ENDPOINT_WITHIN.as_secs();
@@ -169,14 +170,15 @@ impl SseLinkState {
         if line.len() > self.message_bytes_max {
             return Err(Failure::TooLarge(self.message_bytes_max));
         }
-        let mut headers = self.target.headers();
-        headers.append(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-        let line = Bytes::from(line);
         let response = loop {
             let endpoint = Url::clone(&self.endpoint.load());
-            let sent =
-                self.target
-                    .send_with_client(caller, Method::POST, endpoint, headers.clone(), line.clone());
+            let sent = self.target.send_with_client(
+                caller,
+                Method::POST,
+                endpoint,
+                &[("content-type", b"application/json")],
+                &line,
+            );
             let response = sent.await.map_err(|failed| match failed {
                 SendError::Broken(words) => Failure::Lost(words),
                 SendError::NotConnected(words) => {
@@ -187,7 +189,7 @@ impl SseLinkState {
             let other = self.endpoint_below_prefix.lock().take();
             match other.filter(|_| response.status() == StatusCode::NOT_FOUND) {
                 Some(other) => self.endpoint.store(Arc::new(other)),
-                None => break Response::General(response),
+                None => break Response::from(response),
             }
         };
         let status = response.status();
@@ -233,15 +235,12 @@ impl SseLinkState {
     }
 
     /// Reads the stream to its end, which ends the connection.
-    async fn read(
-        self: Arc<Self>,
-        mut events: Events<impl Stream<Item = Result<Sse, sse_stream::Error>> + Unpin>,
-    ) {
+    async fn read(self: Arc<Self>, mut events: Events<Response>) {
         let reason = loop {
             match events.next().await {
-                None => break "the server ended the event stream".to_owned(),
-                Some(Err(failure)) => break failure.reason(),
-                Some(Ok(event)) => self.received(event),
+                Ok(None) => break "the server ended the event stream".to_owned(),
+                Err(failure) => break failure.reason(),
+                Ok(Some(event)) => self.received(event),
             }
         };
         self.connection_context.lost(&reason);
@@ -256,11 +255,11 @@ impl SseLinkState {
         }
     }
 
-    fn received(&self, event: Sse) {
-        let is_message = event.event.as_deref().is_none_or(|kind| kind == "message");
-        let Some(data) = event.data.filter(|data| is_message && !data.is_empty()) else {
+    fn received(&self, event: Event) {
+        if !event.has_message() {
             return;
-        };
+        }
+        let data = event.data;
         match Message::parse_str(&data) {
             Ok(message) => self.received_message(&message),
             Err(ParseError::Batch) => {
@@ -279,18 +278,13 @@ impl SseLinkState {
 }
 
 /// Reads the URL for messages from the first event.
-async fn endpoint_of(
-    events: &mut Events<impl Stream<Item = Result<Sse, sse_stream::Error>> + Unpin>,
-    base: &Url,
-) -> Result<Url, Failure> {
+async fn endpoint_of(events: &mut Events<Response>, base: &Url) -> Result<Url, Failure> {
     loop {
-        let event = events.next().await.unwrap_or_else(|| {
-            Err(Failure::Protocol(
-                "the event stream ended before the event `endpoint`".to_owned(),
-            ))
+        let event = events.next().await?.ok_or_else(|| {
+            Failure::Protocol("the event stream ended before the event `endpoint`".to_owned())
         })?;
-        if event.event.as_deref() == Some("endpoint") {
-            return endpoint_within(base, event.data.as_deref().unwrap_or_default().trim());
+        if event.kind.as_deref() == Some("endpoint") {
+            return endpoint_within(base, event.data.trim());
         }
     }
 }

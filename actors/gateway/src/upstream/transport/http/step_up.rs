@@ -37,7 +37,7 @@ impl HttpLinkState {
         let Some((bearer, scopes)) = self
             .target
             .bearer()
-            .zip(scopes_in(response.headers(), &self.target.url))
+            .zip(scopes_in(&response.headers(), &self.target.url))
         else {
             return self.read_answer(outgoing, response).await;
         };

@@ -4,13 +4,14 @@
 //! for each call: it parses the URL, checks for proxies and redirects, and runs a task for each connection. TLS,
 //! proxies, redirects and passwords in URLs need the general client.
 
+use std::borrow::Cow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use bytes::Bytes;
-use http::Uri;
-use http_body_util::Full;
-use reqwest::header::{ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, HOST, HeaderMap, HeaderValue, USER_AGENT};
+use reqwest::header::{
+    ACCEPT_ENCODING, AUTHORIZATION, CONTENT_LENGTH, COOKIE, HOST, HeaderMap, HeaderValue, TRANSFER_ENCODING,
+    USER_AGENT,
+};
 use reqwest::{Method, StatusCode};
 use tokio::sync::OnceCell;
 use troupe_protocol::address::is_on_this_machine;
@@ -25,15 +26,16 @@ use super::http1_pool::{Http1Pool, SendError};
 use super::response::Response;
 use super::{answer, caller_name};
 
-/// Usual maximum number of headers besides those of the server's entry, without mirrored arguments.
-const USUAL_HEADERS_MAX: usize = 12;
 /// The variables that name a proxy for plain HTTP.
 const PROXY_VARIABLES: [&str; 4] = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];
+
+/// A header that depends on the request: its name and its value.
+pub(super) type Header<'a> = (&'a str, &'a [u8]);
 
 /// A server's URL, its credentials, and the route to it.
 pub(super) struct Target {
     pub url: Url,
-    /// The headers from the server's entry, which may be secret.
+    /// The headers of all requests: those from the server's entry, which may be secret, and defaults.
     entry: HeaderMap,
     /// The token of an OAuth login, unless the entry has an `Authorization` header.
     bearer: Option<Arc<Bearer>>,
@@ -48,8 +50,8 @@ pub(super) struct Target {
 /// A pool of plain connections to the server.
 struct DirectRoute {
     connections: Arc<Http1Pool>,
-    path: Uri,
-    host: HeaderValue,
+    path: String,
+    host: String,
     /// Whether the server has redirected a request. The general client, which follows redirects, is then used.
     is_redirected: AtomicBool,
 }
@@ -58,7 +60,7 @@ impl Target {
     /// Creates the target. Sends nothing yet.
     pub fn new(
         url: Url,
-        entry: HeaderMap,
+        mut entry: HeaderMap,
         bearer: Option<Arc<Bearer>>,
         ca_certificate: Option<String>,
     ) -> Result<Self, Failure> {
@@ -73,6 +75,13 @@ impl Target {
             // all certificates that the machine trusts.
             for_server(&url, ca_certificate.as_deref()).map_err(Failure::NotSent)?;
         }
+        // A compressing proxy would hold back the events of a stream.
+        for (name, default) in [(ACCEPT_ENCODING, "identity"), (USER_AGENT, AGENT)] {
+            entry.entry(name).or_insert(HeaderValue::from_static(default));
+        }
+        // These describe a body.
+        entry.remove(CONTENT_LENGTH);
+        entry.remove(TRANSFER_ENCODING);
         Ok(Self {
             names_caller: entry.values().any(|value| caller_name::is_in(value.as_bytes())),
             cookies: Cookies::default(),
@@ -85,26 +94,20 @@ impl Target {
         })
     }
 
-    /// The headers of each request: those of the server's entry, and the token.
-    pub fn headers(&self) -> HeaderMap {
-        let mut headers = self.entry.clone();
-        headers.reserve(USUAL_HEADERS_MAX); // once, instead of whenever one more does not fit
-        if let Some(token) = self.bearer.as_ref().and_then(|bearer| bearer.header()) {
-            headers.append(AUTHORIZATION, token);
+    /// The headers of the entry, with the cookies and the caller's name if there are any.
+    fn common_headers(&self, url: &Url, caller: Option<&str>) -> Cow<'_, HeaderMap> {
+        let mut headers = Cow::Borrowed(&self.entry);
+        if let Some(cookie) = self.cookies.header(url, self.entry.get(COOKIE)) {
+            headers.to_mut().insert(COOKIE, cookie);
         }
-        headers
-    }
-
-    fn completed(&self, mut headers: HeaderMap, url: &Url, caller: Option<&str>) -> HeaderMap {
-        // A compressing proxy would hold back the events of a stream.
-        headers
-            .entry(ACCEPT_ENCODING)
-            .or_insert(HeaderValue::from_static("identity"));
-        self.cookies.add_to(url, &mut headers);
         match self.names_caller {
-            true => caller_name::filled_in(headers, caller),
+            true => Cow::Owned(caller_name::filled_in(headers.into_owned(), caller)),
             false => headers,
         }
+    }
+
+    fn token(&self) -> Option<HeaderValue> {
+        self.bearer.as_ref()?.header()
     }
 
     /// A cookie for a named caller may be that caller's login, so others must not send it.
@@ -114,30 +117,69 @@ impl Target {
         }
     }
 
-    /// Sends a request and waits for the head of its response. `headers` is called again if the server redirects the
-    /// request.
+    /// Sends a request with these further headers, and waits for the head of its response.
     pub async fn send(
         &self,
         caller: Option<&str>,
         method: Method,
-        headers: impl Fn() -> HeaderMap,
-        body: Bytes,
+        headers: &[Header<'_>],
+        body: &str,
     ) -> Result<Response, SendError> {
         let own = self.own.as_ref();
         if let Some(own) = own.filter(|own| !own.is_redirected.load(Ordering::Relaxed)) {
-            let headers = self.completed(headers(), &self.url, caller);
-            let response = own.send(method.clone(), headers, body.clone()).await?;
-            self.keep_cookies(response.headers(), &self.url, caller);
+            let write_head = |head: &mut Vec<u8>| self.write_head(head, own, caller, &method, headers);
+            let response = own.connections.send(write_head, body.as_bytes()).await?;
+            let response = Response::decoded(response).map_err(SendError::Broken)?;
+            if response.header("set-cookie").is_some() {
+                self.keep_cookies(&response.headers(), &self.url, caller);
+            }
             if !response.is_redirect() {
                 if self.may_want_login(response.status()) {
-                    Box::pin(self.look_for_login(response.headers())).await;
+                    Box::pin(async { self.look_for_login(&response.headers()).await }).await;
                 }
                 return Ok(response);
             }
             own.is_redirected.store(true, Ordering::Relaxed);
         }
-        let sent = self.send_with_client(caller, method, self.url.clone(), headers(), body);
-        Box::pin(sent).await.map(Response::General)
+        let sent = async {
+            self.send_with_client(caller, method, self.url.clone(), headers, body)
+                .await
+                .map(Response::from)
+        };
+        Box::pin(sent).await
+    }
+
+    fn write_head(
+        &self,
+        head: &mut Vec<u8>,
+        own: &DirectRoute,
+        caller: Option<&str>,
+        method: &Method,
+        headers: &[Header<'_>],
+    ) {
+        for part in [method.as_str(), " ", &own.path, " HTTP/1.1\r\n"] {
+            head.extend_from_slice(part.as_bytes());
+        }
+        let mut write = |name: &str, value: &[u8]| {
+            // A value must not add a header.
+            if memchr::memchr2(b'\r', b'\n', value).is_none() {
+                for part in [name.as_bytes(), b": ", value, b"\r\n"] {
+                    head.extend_from_slice(part);
+                }
+            }
+        };
+        if !self.entry.contains_key(HOST) {
+            write("host", own.host.as_bytes());
+        }
+        for (name, value) in &*self.common_headers(&self.url, caller) {
+            write(name.as_str(), value.as_bytes());
+        }
+        if let Some(token) = self.token() {
+            write("authorization", token.as_bytes());
+        }
+        for (name, value) in headers {
+            write(name, value);
+        }
     }
 
     /// Sends a request with the general client, possibly to another URL than the server's.
@@ -146,14 +188,18 @@ impl Target {
         caller: Option<&str>,
         method: Method,
         url: Url,
-        headers: HeaderMap,
-        body: Bytes,
+        headers: &[Header<'_>],
+        body: &str,
     ) -> Result<reqwest::Response, SendError> {
         let client =
             for_server(&self.url, self.ca_certificate.as_deref()).map_err(SendError::NotConnected)?;
-        let headers = self.completed(headers, &url, caller);
-        let request = client.request(method, url).headers(headers);
-        let sent = request.body(body).send().await;
+        let mut common = self.common_headers(&url, caller).into_owned();
+        common.extend(self.token().map(|token| (AUTHORIZATION, token)));
+        let request = client.request(method, url).headers(common);
+        let request = headers
+            .iter()
+            .fold(request, |request, (name, value)| request.header(*name, *value));
+        let sent = request.body(body.to_owned()).send().await;
         let response = sent.map_err(|error| {
             let words = in_words(&error);
             if error.is_connect() {
@@ -222,28 +268,10 @@ impl DirectRoute {
         let origin = format!("http://{authority}/").parse().ok()?;
         Some(Self {
             connections: Arc::new(Http1Pool::new(origin)),
-            path: path.parse().ok()?,
-            host: HeaderValue::from_str(&authority).ok()?,
+            path,
+            host: authority,
             is_redirected: AtomicBool::new(false),
         })
-    }
-
-    async fn send(&self, method: Method, mut headers: HeaderMap, body: Bytes) -> Result<Response, SendError> {
-        // The server's entry may set these headers.
-        let usual = [
-            (HOST, self.host.clone()),
-            (USER_AGENT, HeaderValue::from_static(AGENT)),
-            (ACCEPT, HeaderValue::from_static("*/*")),
-        ];
-        for (name, value) in usual {
-            headers.entry(name).or_insert(value);
-        }
-        let mut request = http::Request::new(Full::new(body));
-        *request.method_mut() = method;
-        *request.uri_mut() = self.path.clone();
-        *request.headers_mut() = headers;
-        let (parts, body) = self.connections.send(request).await?.into_parts();
-        Response::decoded(parts, body).map_err(SendError::Broken)
     }
 }
 
@@ -270,10 +298,7 @@ mod tests {
             ("http://localhost", "localhost", "/"),
         ] {
             let own = DirectRoute::to(&url.parse().unwrap()).unwrap();
-            assert_eq!(
-                (own.host.to_str().unwrap(), own.path.to_string().as_str()),
-                (host, path)
-            );
+            assert_eq!((own.host.as_str(), own.path.as_str()), (host, path));
         }
         for url in ["https://127.0.0.1/mcp", "http://ada:secret@127.0.0.1/mcp"] {
             assert!(DirectRoute::to(&url.parse().unwrap()).is_none(), "{url}");

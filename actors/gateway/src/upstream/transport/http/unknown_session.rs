@@ -3,7 +3,6 @@
 //! The specification asks for 404. Servers also answer 400, 401 or 410, in plain text or as a JSON-RPC error, with
 //! the ID of the request, another one or none.
 
-use bytes::Bytes;
 use reqwest::StatusCode;
 use serde_json::value::RawValue;
 use troupe_protocol::jsonrpc::{ErrorObject, Message, code};
@@ -38,7 +37,7 @@ pub(super) enum SessionVerdict {
 }
 
 /// Judges a response with an error status to the request with this ID.
-pub(super) fn judge(status: StatusCode, body: &Bytes, request: Option<u64>) -> SessionVerdict {
+pub(super) fn judge(status: StatusCode, body: &[u8], request: Option<u64>) -> SessionVerdict {
     if status.is_success() {
         return SessionVerdict::Known;
     }
@@ -87,7 +86,7 @@ mod tests {
 
     fn judged(status: u16, body: &'static str) -> SessionVerdict {
         let status = StatusCode::from_u16(status).unwrap_or_default();
-        judge(status, &Bytes::from_static(body.as_bytes()), Some(7))
+        judge(status, body.as_bytes(), Some(7))
     }
 
     #[test]

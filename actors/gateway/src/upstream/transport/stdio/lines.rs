@@ -6,6 +6,7 @@ use std::io;
 use bytes::{Buf, Bytes, BytesMut};
 use tokio_util::codec::Decoder;
 
+use crate::upstream::transport::LARGE_MESSAGE_BYTES;
 use crate::upstream::transport::answer_id::{self, END_BYTES};
 
 /// Initial size of the buffer, also after a line that was too long.
@@ -48,7 +49,7 @@ impl Decoder for Lines {
 
     fn decode(&mut self, buffer: &mut BytesMut) -> io::Result<Option<Line>> {
         let searched = self.searched.min(buffer.len());
-        let end = buffer[searched..].iter().position(|byte| *byte == b'\n');
+        let end = memchr::memchr(b'\n', &buffer[searched..]);
         let end = end.map(|end| searched + end);
         let bytes = end.unwrap_or(buffer.len());
         if self.passing_over.is_none() && bytes > self.bytes_max {
@@ -58,6 +59,13 @@ impl Decoder for Lines {
         }
         self.searched = 0;
         match (end, self.passing_over.is_some()) {
+            // A large line takes the buffer with it.
+            (Some(end), false) if end > LARGE_MESSAGE_BYTES => {
+                let mut line = std::mem::replace(buffer, BytesMut::with_capacity(BUFFER_BYTES));
+                buffer.extend_from_slice(&line[end + 1..]);
+                line.truncate(end);
+                Ok(Some(Line::Whole(line.freeze())))
+            }
             (Some(end), false) => {
                 let line = buffer.split_to(end).freeze();
                 buffer.advance(1);
@@ -69,6 +77,9 @@ impl Decoder for Lines {
             }
             (None, false) => {
                 self.searched = buffer.len();
+                if buffer.len() > LARGE_MESSAGE_BYTES {
+                    buffer.reserve(self.bytes_max + 1 - buffer.len());
+                }
                 Ok(None)
             }
             (None, true) => {
@@ -155,6 +166,13 @@ mod tests {
         assert_eq!(found("12345\n123456\n12345", 5, 3).len(), 3);
         assert_eq!(found("12345\n123456\n12345", 5, 3)[1], Line::TooLong { id: None });
         assert_eq!(found("1234567", 5, 2), [Line::TooLong { id: None }]);
+    }
+
+    #[test]
+    fn a_large_line_leaves_the_lines_around_it_whole() {
+        let large = "x".repeat(2 * LARGE_MESSAGE_BYTES);
+        let found = found(&format!("one\n{large}\ntwo\n"), 4 * LARGE_MESSAGE_BYTES, 70_000);
+        assert!(found == [whole("one"), Line::Whole(large.into()), whole("two")]);
     }
 
     #[test]

@@ -1,10 +1,11 @@
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 use super::*;
 
+use std::future::poll_fn;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 const ONE: &str = "HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\none";
@@ -62,24 +63,28 @@ fn connections_to(port: u16) -> Arc<Http1Pool> {
     Arc::new(Http1Pool::new(origin))
 }
 
+fn post(head: &mut Vec<u8>) {
+    head.extend_from_slice(b"POST / HTTP/1.1\r\nhost: x\r\n");
+}
+
+async fn next_part(response: &mut PooledResponse) -> Result<Option<Bytes>, String> {
+    timeout(PATIENCE, poll_fn(|context| response.poll_body(context)))
+        .await
+        .unwrap()
+}
+
 impl Server {
-    async fn ask(&self) -> Result<Response<PooledBody>, SendError> {
-        let request = Request::post("/").header("host", "x");
-        let asked = self
-            .connections
-            .send(request.body(Full::from("question")).unwrap());
-        timeout(PATIENCE, asked).await.unwrap()
+    async fn ask(&self) -> Result<PooledResponse, SendError> {
+        timeout(PATIENCE, self.connections.send(post, b"question"))
+            .await
+            .unwrap()
     }
 
     async fn text(&self) -> Result<String, SendError> {
-        let mut body = self.ask().await?.into_body();
+        let mut response = self.ask().await?;
         let mut text = Vec::new();
-        while let Some(chunk) = timeout(PATIENCE, body.chunk())
-            .await
-            .unwrap()
-            .map_err(SendError::Broken)?
-        {
-            text.extend_from_slice(&chunk);
+        while let Some(part) = next_part(&mut response).await.map_err(SendError::Broken)? {
+            text.extend_from_slice(&part);
         }
         Ok(String::from_utf8(text).unwrap())
     }
@@ -107,26 +112,60 @@ async fn a_connection_is_reused_after_each_kind_of_response() {
     }
 }
 
+async fn pool_with_listener() -> (Arc<Http1Pool>, TcpListener) {
+    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
+    (connections_to(listener.local_addr().unwrap().port()), listener)
+}
+
+async fn answer_first(listener: &TcpListener, response: &str) -> TcpStream {
+    let (mut stream, _) = listener.accept().await.unwrap();
+    assert!(stream.read(&mut [0; 4096]).await.unwrap() > 0);
+    stream.write_all(response.as_bytes()).await.unwrap();
+    stream
+}
+
 #[tokio::test]
-async fn a_thread_prefers_the_connection_that_it_used_last() {
-    let server = server(&[]).await;
-    let connections = Arc::clone(&server.connections);
-    let (own, newer) = (
-        connections.connect().await.unwrap(),
-        connections.connect().await.unwrap(),
+async fn a_stream_that_ends_after_its_answer_keeps_its_connection() {
+    let (connections, listener) = pool_with_listener().await;
+    let (response, mut stream) = tokio::join!(
+        connections.send(post, b"question"),
+        answer_first(&listener, UNENDED)
     );
-    connections.keep(own);
-    let elsewhere = Arc::clone(&connections);
-    tokio::task::spawn_blocking(move || elsewhere.keep(newer))
-        .await
-        .unwrap();
+    let mut response = response.unwrap();
+    assert_eq!(next_part(&mut response).await.unwrap().unwrap(), "one");
+    response.is_answered = true;
+    drop(response);
+    assert!(connections.take_idle().is_none(), "the stream has not ended");
+    stream.write_all(b"0\r\n\r\n").await.unwrap();
+    let is_free = async {
+        while connections.idle.lock()[0].connection.settle() != Readiness::Free {
+            tokio::task::yield_now().await;
+        }
+    };
+    timeout(PATIENCE, is_free).await.unwrap();
     assert!(connections.take_idle().is_some());
-    assert_ne!(connections.idle.lock()[0].thread, thread::current().id());
-    assert!(
-        connections.take_idle().is_some(),
-        "no further connection is opened"
+}
+
+#[tokio::test]
+async fn a_large_request_gets_an_early_refusal_and_outlasts_an_early_head() {
+    let body = vec![b'x'; 32 << 20];
+    let (connections, listener) = pool_with_listener().await;
+    let refusal = "HTTP/1.1 413 Too Large\r\ncontent-length: 0\r\n\r\n";
+    let both = async { tokio::join!(connections.send(post, &body), answer_first(&listener, refusal)) };
+    let (response, _unread) = timeout(PATIENCE, both).await.unwrap();
+    assert_eq!(response.unwrap().head().status, 413);
+    assert!(connections.idle.lock().is_empty());
+
+    let reading = async {
+        let mut stream = answer_first(&listener, UNENDED).await;
+        stream.read_exact(&mut vec![0; body.len() - 4096]).await.unwrap();
+        stream
+    };
+    let both = async { tokio::join!(connections.send(post, &body), reading) };
+    assert_eq!(
+        timeout(PATIENCE, both).await.unwrap().0.unwrap().head().status,
+        200
     );
-    assert_eq!(server.idle(), 0);
 }
 
 #[tokio::test]
@@ -156,8 +195,8 @@ async fn dropping_a_response_closes_its_connection() {
     let server = server(&[&[UNENDED], &[UNENDED], &[ONE]]).await;
     drop(server.ask().await.unwrap());
     server.closed(1).await;
-    let mut body = server.ask().await.unwrap().into_body();
-    assert_eq!(body.chunk().await.unwrap().unwrap(), "one");
+    let mut body = server.ask().await.unwrap();
+    assert_eq!(next_part(&mut body).await.unwrap().unwrap(), "one");
     drop(body);
     server.closed(2).await;
     assert_eq!(server.idle(), 0);
@@ -180,8 +219,8 @@ async fn a_connection_is_reused_if_the_rest_of_a_dropped_response_has_arrived() 
     let server = server(&[&[NONE, AT_ONCE, ONE]]).await;
     drop(server.ask().await.unwrap());
     assert_eq!(server.idle(), 1);
-    let mut body = server.ask().await.unwrap().into_body();
-    assert_eq!(body.chunk().await.unwrap().unwrap(), "one");
+    let mut body = server.ask().await.unwrap();
+    assert_eq!(next_part(&mut body).await.unwrap().unwrap(), "one");
     drop(body);
     assert_eq!(server.idle(), 1);
     assert_eq!(server.text().await.unwrap(), "one");
@@ -192,8 +231,7 @@ async fn a_refused_connection_is_reported_as_not_sent() {
     let free = std::net::TcpListener::bind(("127.0.0.1", 0)).unwrap();
     let port = free.local_addr().unwrap().port();
     drop(free);
-    let request = Request::get("/").header("host", "x").body(Full::default());
-    let Err(SendError::NotConnected(words)) = connections_to(port).send(request.unwrap()).await else {
+    let Err(SendError::NotConnected(words)) = connections_to(port).send(post, b"").await else {
         panic!("the port is in use");
     };
     assert_eq!(words, "Connection refused");

@@ -1,0 +1,147 @@
+//! One HTTP/1.1 connection. It has no task, and all its requests use the same buffers.
+
+use std::future::poll_fn;
+use std::io::{IoSlice, Write as _};
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker, ready};
+
+use bytes::{Bytes, BytesMut};
+use tokio::io::AsyncWrite;
+use tokio::net::TcpStream;
+use tokio_util::io::poll_read_buf;
+
+use super::framing::{Head, Next};
+
+/// Maximum size of one read. Only the part that responses fill takes memory.
+const READ_BYTES_MAX: usize = 64 * 1024;
+/// Maximum number of parts that are discarded at once to reach the end of a response.
+const LAST_PARTS_MAX: usize = 4;
+
+pub(super) struct Connection {
+    stream: TcpStream,
+    /// The head of the request.
+    output: Vec<u8>,
+    /// Bytes of the request that the server may have received.
+    pub written: usize,
+    input: BytesMut,
+    pub head: Head,
+    pub next: Next,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Readiness {
+    Free,
+    /// The end of the last response has not arrived yet.
+    Ending,
+    Unusable,
+}
+
+impl Connection {
+    pub fn new(stream: TcpStream) -> Self {
+        Self {
+            stream,
+            output: Vec::new(),
+            written: 0,
+            input: BytesMut::new(),
+            head: Head::EMPTY,
+            next: Next::Nothing,
+        }
+    }
+
+    /// Sends a request and reads the head of its response. `write_head` writes the lines before `Content-Length`.
+    pub async fn exchange(
+        &mut self,
+        write_head: impl FnOnce(&mut Vec<u8>),
+        body: &[u8],
+    ) -> Result<(), String> {
+        self.output.clear();
+        write_head(&mut self.output);
+        if !body.is_empty() {
+            let _ = write!(self.output, "content-length: {}\r\n", body.len()); // writing to memory cannot fail
+        }
+        self.output.extend_from_slice(b"\r\n");
+        (self.written, self.next) = (0, Next::Head);
+        poll_fn(|context| self.poll_exchange(context, body)).await
+    }
+
+    /// Reads while it writes, because a server may refuse a large request without reading it.
+    fn poll_exchange(&mut self, context: &mut Context<'_>, body: &[u8]) -> Poll<Result<(), String>> {
+        let sent = self.poll_send(context, body);
+        while self.next == Next::Head {
+            if ready!(self.poll_input(context))? == 0 {
+                return Poll::Ready(Err("connection closed before message completed".to_owned()));
+            }
+            self.next = self.head.read(&mut self.input)?;
+        }
+        if sent.is_pending() && self.head.status.is_success() {
+            return Poll::Pending;
+        }
+        self.head.keeps_alive &= sent == Poll::Ready(true);
+        Poll::Ready(Ok(()))
+    }
+
+    /// Returns whether the whole request was written. The cause of a failure shows when the response is read.
+    fn poll_send(&mut self, context: &mut Context<'_>, body: &[u8]) -> Poll<bool> {
+        while self.written < self.output.len() + body.len() {
+            let of_head = self.written.min(self.output.len());
+            let parts = [&self.output[of_head..], &body[self.written - of_head..]].map(IoSlice::new);
+            match ready!(Pin::new(&mut self.stream).poll_write_vectored(context, &parts)) {
+                Ok(0) | Err(_) => return Poll::Ready(false),
+                Ok(written) => self.written += written,
+            }
+        }
+        Poll::Ready(true)
+    }
+
+    fn poll_input(&mut self, context: &mut Context<'_>) -> Poll<Result<usize, String>> {
+        // Moves back to the start of the buffer, unless a part of the body is still in use.
+        if !self.input.try_reclaim(READ_BYTES_MAX) && self.input.len() == self.input.capacity() {
+            self.input.reserve(READ_BYTES_MAX);
+        }
+        poll_read_buf(Pin::new(&mut self.stream), context, &mut self.input).map_err(|error| error.to_string())
+    }
+
+    /// The next part of the body; `None` at its end.
+    pub fn poll_body(&mut self, context: &mut Context<'_>) -> Poll<Result<Option<Bytes>, String>> {
+        let polled = self.poll_part(context);
+        if matches!(polled, Poll::Ready(Err(_))) {
+            (self.next, self.head.keeps_alive) = (Next::Nothing, false);
+        }
+        polled
+    }
+
+    fn poll_part(&mut self, context: &mut Context<'_>) -> Poll<Result<Option<Bytes>, String>> {
+        loop {
+            let part = self.next.read_body(&mut self.input)?;
+            if part.is_some() || self.next == Next::Nothing {
+                return Poll::Ready(Ok(part));
+            }
+            if ready!(self.poll_input(context))? == 0 {
+                if self.next != Next::BytesUntilClose {
+                    return Poll::Ready(Err("end of file before the end of the response".to_owned()));
+                }
+                (self.next, self.head.keeps_alive) = (Next::Nothing, false);
+            }
+        }
+    }
+
+    /// Discards what has arrived of the last response. Does not wait.
+    pub fn settle(&mut self) -> Readiness {
+        let mut context = Context::from_waker(Waker::noop());
+        for _ in 0..LAST_PARTS_MAX {
+            match self.poll_body(&mut context) {
+                _ if !self.head.keeps_alive => break,
+                Poll::Pending => return Readiness::Ending,
+                Poll::Ready(Ok(Some(_))) => {}
+                // Anything further is the end of the connection, or belongs to no request.
+                Poll::Ready(Ok(None))
+                    if self.input.is_empty() && self.poll_input(&mut context).is_pending() =>
+                {
+                    return Readiness::Free;
+                }
+                Poll::Ready(_) => break,
+            }
+        }
+        Readiness::Unusable
+    }
+}
