@@ -44,6 +44,14 @@ pub fn resident_bytes(pid: u32) -> io::Result<u64> {
     status_bytes(pid, "VmRSS:")
 }
 
+/// The most resident memory that a process has had, in bytes.
+///
+/// # Errors
+/// As [`cpu_time`].
+pub fn peak_resident_bytes(pid: u32) -> io::Result<u64> {
+    status_bytes(pid, "VmHWM:")
+}
+
 /// The part of the resident memory that is not read from files, in bytes.
 ///
 /// # Errors

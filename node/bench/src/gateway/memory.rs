@@ -1,4 +1,4 @@
-//! Memory of a node with many sessions of legacy clients.
+//! Memory of a node with many idle sessions of legacy clients, and the cost of a call among them.
 
 use std::{path::Path, time::Duration};
 
@@ -8,12 +8,14 @@ use serde_json::json;
 use troupe_protocol::mcp::Era;
 use troupe_testbed::process::{anonymous_bytes, resident_bytes};
 
+use super::{GatewayArgs, call_statistics::CallStatistics};
 use crate::{
     BenchError, Progress,
     fixture::HttpFixture,
+    load::{self, LoadResult, MeasuredProcesses},
     node::{BenchNode, NodeSetup},
     report::{Limit, Section, Table},
-    target::{HttpConnection, HttpTarget},
+    target::{HttpConnection, HttpTarget, Target},
 };
 
 /// Connections. Further sessions share them.
@@ -21,7 +23,9 @@ const CLIENTS: usize = 64;
 /// By then the node has released temporary memory.
 const SETTLE: Duration = Duration::from_secs(2);
 /// Limits of the resident memory: number of sessions, MB.
-const LIMITS_MB: [(usize, f64); 2] = [(64, 30.0), (10_000, 60.0)];
+const LIMITS_MB: [(usize, f64); 3] = [(64, 30.0), (10_000, 60.0), (100_000, 400.0)];
+/// Concurrent callers among the idle sessions.
+const CALLERS: usize = 32;
 
 /// Memory with this number of sessions.
 #[derive(Debug, Serialize)]
@@ -31,31 +35,71 @@ pub struct MemoryRow {
     /// The part that is not read from files.
     #[serde(rename = "own_bytes")]
     anonymous_bytes: u64,
+    /// CPU time of a call, relative to a node without idle sessions. Measured with the most sessions only, because calls use memory.
+    call_cpu_by_empty: Option<f64>,
 }
 
 /// Measures with each number of sessions, the fewest first.
 pub async fn measure(
-    numbers: &[usize],
+    args: &GatewayArgs,
     folder: &Path,
     progress: Progress<'_>,
 ) -> Result<Vec<MemoryRow>, BenchError> {
     let fixture = HttpFixture::start(Era::Legacy).await?;
-    let node = BenchNode::start(NodeSetup::new(folder, "memory")?).await?;
-    let measured = measure_node(numbers, &node, &fixture.url, progress).await;
+    let mut setup = NodeSetup::new(folder, "memory")?;
+    let sessions_max = ("TROUPE_MCP_SESSIONS_MAX".into(), "1000000".into());
+    setup.command.environment.push(sessions_max);
+    let node = BenchNode::start(setup).await?;
+    let empty = BenchNode::start(NodeSetup::new(folder, "empty")?).await?;
+    let measured = async {
+        let (target, of_empty) = (
+            target_at(&node, &fixture).await?,
+            target_at(&empty, &fixture).await?,
+        );
+        let mut rows = measure_node(&args.sessions, &node, &target, progress).await?;
+        let ratio = compare_calls(args, [(&node, target), (&empty, of_empty)]).await?;
+        if let Some(last) = rows.last_mut() {
+            last.call_cpu_by_empty = Some(ratio);
+        }
+        Ok(rows)
+    };
+    let measured = measured.await;
     node.stop().await;
+    empty.stop().await;
     measured
+}
+
+async fn target_at(node: &BenchNode, fixture: &HttpFixture) -> Result<HttpTarget, BenchError> {
+    node.register(&json!({ "name": "outside", "url": fixture.url }))
+        .await?;
+    let url = format!("{}/mcp/servers/outside", node.url);
+    HttpTarget::new(&url, Some(&node.key), Era::Legacy)
+}
+
+/// CPU time of a call in the first node, relative to the second. They take turns.
+async fn compare_calls(args: &GatewayArgs, nodes: [(&BenchNode, HttpTarget); 2]) -> Result<f64, BenchError> {
+    let turn = Duration::from_secs_f64(args.seconds / f64::from(args.turns));
+    let mut routes = nodes.map(|(node, target)| (node.pid, Target::http(target), LoadResult::default()));
+    for _ in 0..args.turns {
+        for (pid, target, result) in &mut routes {
+            let processes = MeasuredProcesses {
+                client: std::process::id(),
+                gateway: vec![*pid],
+                server: target.caller().await?.pid_of_server().await?,
+            };
+            result.add(load::run(target, CALLERS, turn, &processes).await?);
+        }
+    }
+    let [first, second] = routes.map(|(.., mut result)| CallStatistics::of(&mut result).cpu_gateway_us);
+    Ok(first / second)
 }
 
 async fn measure_node(
     numbers: &[usize],
     node: &BenchNode,
-    upstream: &str,
+    target: &HttpTarget,
     progress: Progress<'_>,
 ) -> Result<Vec<MemoryRow>, BenchError> {
-    node.register(&json!({ "name": "outside", "url": upstream }))
-        .await?;
-    let url = format!("{}/mcp/servers/outside", node.url);
-    let target = HttpTarget::new(&url, Some(&node.key), Era::Legacy)?;
     let mut numbers = numbers.to_vec();
     numbers.sort_unstable();
     let mut rows = vec![memory_of(node, 0).await?];
@@ -95,6 +139,7 @@ async fn memory_of(node: &BenchNode, sessions: usize) -> Result<MemoryRow, Bench
         sessions,
         resident_bytes: resident_bytes(node.pid)?,
         anonymous_bytes: anonymous_bytes(node.pid)?,
+        call_cpu_by_empty: None,
     })
 }
 
@@ -121,10 +166,13 @@ pub fn text(rows: &[MemoryRow]) -> [Section; 2] {
             row.sessions.to_string(),
             mb(row.resident_bytes),
             mb(row.anonymous_bytes),
+            row.call_cpu_by_empty
+                .map(|ratio| format!("{ratio:.2}"))
+                .unwrap_or_default(),
         ]
     };
     let table = Table {
-        headings: vec!["sessions", "resident MB", "own MB"],
+        headings: vec!["sessions", "resident MB", "own MB", "call CPU, x empty node"],
         rows: rows.iter().map(row).collect(),
     };
     [

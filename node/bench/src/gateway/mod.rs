@@ -8,7 +8,8 @@
 //! - here: the parts and the report
 //! - [`calls`]: CPU time, latency and throughput of calls; [`call_statistics`]: of one route
 //! - [`access`]: what call records, rules and limits add; [`meter`]: the share of the call metrics
-//! - [`memory`]: memory of sessions; [`start`]: from the start of the process to its first answer
+//! - [`memory`]: memory of sessions; [`large_result`]: memory for one result
+//! - [`start`]: from the start of the process to its first answer
 //! - [`restart`]: clients of a server that is killed and started again
 //! - [`first_token`]: what a node adds before the first token of a language model
 
@@ -16,6 +17,7 @@ mod access;
 mod call_statistics;
 mod calls;
 mod first_token;
+mod large_result;
 mod memory;
 mod meter;
 mod restart;
@@ -62,6 +64,7 @@ enum Part {
     Access,
     Meter,
     Memory,
+    LargeResult,
     Start,
     Restart,
     FirstToken,
@@ -75,6 +78,7 @@ struct Figures {
     access: Option<Vec<access::AccessRow>>,
     meter: Option<meter::MeterReport>,
     memory: Option<Vec<memory::MemoryRow>>,
+    large_result: Option<Vec<large_result::LargeResultRow>>,
     start: Option<start::StartReport>,
     restart: Option<Vec<restart::RestartRow>>,
     first_token: Option<first_token::FirstTokenReport>,
@@ -110,9 +114,14 @@ pub async fn run(args: &GatewayArgs, progress: Progress<'_>) -> Result<Report, B
         figures.meter = Some(measured);
     }
     if args.wants(Part::Memory) {
-        let rows = memory::measure(&args.sessions, folder.path(), progress).await?;
+        let rows = memory::measure(args, folder.path(), progress).await?;
         figures.limits.extend(memory::limits(&rows));
         figures.memory = Some(rows);
+    }
+    if args.wants(Part::LargeResult) {
+        let rows = large_result::measure(folder.path(), progress).await?;
+        figures.limits.extend(large_result::limits(&rows));
+        figures.large_result = Some(rows);
     }
     if args.wants(Part::Start) {
         let measured = start::measure(args.repeats, folder.path(), progress).await?;
@@ -143,13 +152,13 @@ impl GatewayArgs {
         let sessions_fit = self
             .sessions
             .iter()
-            .all(|sessions| (1..=10_000).contains(sessions));
+            .all(|sessions| (1..=100_000).contains(sessions));
         if time_fits && callers_fit && sessions_fit && (1..=100).contains(&self.repeats) {
             return Ok(());
         }
         Err(BenchError::Usage(
             "allowed: --seconds from 0.1 to 600, --turns and --repeats from 1 to 100, --callers from 1 to 1024, \
-             --sessions from 1 to 10000"
+             --sessions from 1 to 100000"
                 .to_owned(),
         ))
     }
