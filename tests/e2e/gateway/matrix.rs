@@ -47,6 +47,7 @@ struct Server {
     name: &'static str,
     eras: &'static str,
     transport: Transport,
+    process_per_capabilities: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -61,11 +62,16 @@ const fn server(name: &'static str, eras: &'static str, transport: Transport) ->
         name,
         eras,
         transport,
+        process_per_capabilities: false,
     }
 }
 
-const OF_BOTH_ERAS: [Server; 3] = [
+const OF_BOTH_ERAS: [Server; 4] = [
     server("stdio", "both", Transport::Stdio),
+    Server {
+        process_per_capabilities: true,
+        ..server("processes", "both", Transport::Stdio)
+    },
     server("http", "both", Transport::StreamableHttp),
     server("sse", "both", Transport::Sse),
 ];
@@ -127,6 +133,9 @@ impl Server {
                 (Some(fixture), new)
             }
         };
+        if self.process_per_capabilities {
+            new["process_per_capabilities"] = json!(true);
+        }
         new["tool_timeouts_ms"] = json!({ "test_long_call": LONG_CALL_TIMEOUT_MS });
         node.api.post("/api/v1/servers", &new).await.ok();
         node.wait_online(name).await;
@@ -165,9 +174,12 @@ impl Server {
         }
     }
 
-    /// The era in which the server handles a client of this era, if it supports both: that of the client.
+    /// The era in which the server handles a client of this era, if it supports both: that of the client, unless one process
+    /// serves all clients.
     fn era_for(&self, client: Era) -> Option<Era> {
-        (self.eras == "both" && self.transport != Transport::Sse).then_some(client)
+        let is_one_process = self.transport == Transport::Stdio && !self.process_per_capabilities;
+        let era = if is_one_process { Era::Modern } else { client };
+        (self.eras == "both" && self.transport != Transport::Sse).then_some(era)
     }
 }
 

@@ -207,11 +207,7 @@ async fn a_process_can_ask_clients_on_all_nodes_and_moves_despite_open_questions
     };
     let owner = cluster.nodes.iter().position(|node| runs(node) > 0);
     let owner = owner.expect("a node runs it");
-    assert_eq!(
-        runs(&cluster.nodes[owner]),
-        2,
-        "one process for clients that fill in forms, one for the rest"
-    );
+    assert_eq!(runs(&cluster.nodes[owner]), 1, "one process for all clients");
     let elsewhere = (owner + 1) % 3;
     let asked = Asked::at(&cluster.nodes[elsewhere].api).await;
     assert_eq!(cluster.nodes[owner].stop(Duration::from_secs(60)).await, Some(0));

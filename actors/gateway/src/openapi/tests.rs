@@ -303,7 +303,7 @@ async fn answers_of_all_kinds_are_results() {
     let list = result("list").await.unwrap();
     assert_eq!(
         list,
-        json!({"content": [{"type": "text", "text": "[1,2]"}]}),
+        json!({"content": [{"type": "text", "text": "[1,2]"}], "structuredContent": {"result": [1, 2]}}),
         "structured content is an object"
     );
     drop(service);

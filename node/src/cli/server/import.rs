@@ -288,6 +288,6 @@ mod tests {
         assert!(!has_failed(&report(
             json!({"skipped": 1, "skipped_names": ["x"]})
         )));
-        assert!(!has_failed(&report(json!({}))));
+        assert!(has_failed(&report(json!({}))));
     }
 }

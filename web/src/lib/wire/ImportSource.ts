@@ -21,4 +21,8 @@ dry_run?: boolean,
  * Names of manually registered servers that may be replaced by entries of the file. Other manually registered
  * servers stay as they are.
  */
-replace?: Array<string>, };
+replace?: Array<string>, 
+/**
+ * Absolute path of the project's folder on the node's machine, to which relative paths in the file refer.
+ */
+folder?: string, };

@@ -102,4 +102,12 @@ tool_timeouts_ms?: { [key in string]: number },
 /**
  * Maximum number of concurrent calls per connection.
  */
-calls_max?: number, };
+calls_max?: number, 
+/**
+ * Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
+ */
+process_per_capabilities?: boolean, 
+/**
+ * Certificates in PEM format that are trusted for this server: of its authority, or its own.
+ */
+ca_certificate?: string, };

@@ -17,6 +17,10 @@ bytes: number,
  */
 url?: string, 
 /**
+ * Tags, beginnings of paths and IDs of the operations that become tools. Default: all.
+ */
+operations?: Array<string>, 
+/**
  * Notes on missing credentials, and the first 20 on parts of the document that were left out or changed.
  */
 notes?: Array<string>, };

@@ -18,6 +18,10 @@ url?: string,
  */
 base_url?: string, 
 /**
+ * Tags, beginnings of paths and IDs of the operations that become tools; empty for all.
+ */
+operations?: Array<string>, 
+/**
  * Credentials for the security schemes of the document, by the names of the schemes: a key, a token, or
  * `USER:PASSWORD`. `null` removes a credential.
  */

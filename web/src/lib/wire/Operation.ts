@@ -54,6 +54,14 @@ tool_timeouts_ms?: { [key in string]: number },
  */
 calls_max?: number, 
 /**
+ * Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
+ */
+process_per_capabilities?: boolean, 
+/**
+ * Certificates in PEM format that are trusted for this server: of its authority, or its own.
+ */
+ca_certificate?: string, 
+/**
  * Time of the last request to restart the server. Every node then replaces its connections to the server.
  */
 restarted_at?: string, };

@@ -99,4 +99,12 @@ tool_timeouts_ms?: { [key in string]: number },
 /**
  * Maximum number of concurrent calls per connection; 0 for the node's default.
  */
-calls_max?: number, };
+calls_max?: number, 
+/**
+ * Whether a command runs once more for each set of client capabilities.
+ */
+process_per_capabilities?: boolean, 
+/**
+ * Certificates in PEM format that are trusted for this server: of its authority, or its own; empty for none.
+ */
+ca_certificate?: string, };

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind, Epoch};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
-use troupe_protocol::mcp::ClientCapabilities;
+use troupe_protocol::mcp::{ClientCapabilities, Profile};
 use troupe_protocol::server::ServerName;
 
 use super::finishing::{end, may_finish};
@@ -255,7 +255,12 @@ async fn answer(
                 .map(ClientCapabilities::new)
                 .unwrap_or_default();
             let (sender, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
-            let (to, questions) = QuestionsTo::channel(connection_key.profile);
+            // The key of a process for all clients has no capabilities.
+            let profile = match connection_key.profile.is_none() {
+                true => Profile::of(&client),
+                false => connection_key.profile,
+            };
+            let (to, questions) = QuestionsTo::channel(profile);
             let options = CallOptions {
                 deadline,
                 principal: principal.0.map(Arc::new),

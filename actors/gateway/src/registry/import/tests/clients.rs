@@ -432,10 +432,10 @@ fn members_without_effect_are_named() {
     assert_eq!(
         notes_of(&report),
         [
-            "x: Troupe ignores these settings: timeout, disabledTools, envFile",
+            "x: the file switches tools off; to keep them off, run `troupe access deny everyone x --tool rm`, then `troupe server enable x`",
+            "x: Troupe ignores these settings: timeout, envFile",
             "x: to set a timeout, run `troupe server set x` with --call-timeout-ms or --start-timeout-ms",
             "x: to set the variables from envFile, run `troupe server set x --env NAME=VALUE`",
-            "x: all tools are offered; to offer only some, create a virtual server",
         ]
     );
     assert_eq!(report.disabled_names.len(), 1);
