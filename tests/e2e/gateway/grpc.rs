@@ -95,6 +95,19 @@ async fn methods_are_called_from_mcp_clients_and_the_command_line() {
 }
 
 #[tokio::test]
+async fn a_value_in_a_question_is_sent_or_nothing_is_called() {
+    let Some((node, _service)) = start().await else {
+        return;
+    };
+    let answer = node.ask("show order 1").await;
+    assert_eq!(answer["calls"][0]["arguments"], json!({ "id": 1 }), "{answer}");
+    assert!(answer["answer"].as_str().unwrap().contains("Ada"), "{answer}");
+
+    let answer = node.ask("count the orders 12").await;
+    assert_eq!(answer["calls"], json!([]), "{answer}");
+}
+
+#[tokio::test]
 async fn streams_outlast_the_timeout_and_endless_ones_end() {
     let Some((node, _service)) = start().await else {
         return;
@@ -162,7 +175,7 @@ async fn errors_say_whose_mistake_it_was() {
         .await
         .ok();
     assert_eq!(large["result"]["isError"], true);
-    assert!(large.to_string().contains("too large"), "{large}");
+    assert!(large.to_string().contains("16777216 bytes"), "{large}");
 
     // The service counts only a call that it has begun before the timeout.
     let timeout = [

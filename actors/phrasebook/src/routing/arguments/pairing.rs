@@ -214,6 +214,11 @@ impl Sheet<'_> {
                     .value_at(*at)
                     .is_some_and(|other| other.kind != Kind::Code)
             };
+            // A bare `id` is that of the tool's subject: "order 7". In gRPC it is never marked as required.
+            let is_own_id = slot.words == ["id"] && matches!(mention.kind, Kind::Number(_) | Kind::Code);
+            if is_own_id && !slot.parameter.required && self.is_in(at, &self.profile.name) {
+                return self.is_subject(at);
+            }
             // In "create a task 'Tax'", "task" is the tool's word, not that of `parent_task`.
             if !slot.parameter.required && !is_number && self.is_in(at, &self.profile.name) {
                 return false;
