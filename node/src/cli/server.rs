@@ -19,7 +19,9 @@ use serde_json::{Value, json};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus, TestReport},
     mcp::Era,
-    server::{Accounts, NewServer, OpenApiSource, ServerDetail, ServerPage, Sharing, TransportKind},
+    server::{
+        Accounts, NewServer, OpenApiSource, ServerDetail, ServerPage, Sharing, Transport, TransportKind,
+    },
     text::escaped,
 };
 
@@ -507,6 +509,9 @@ fn detail_in_words(detail: ServerDetail) -> String {
     line("description", in_one_line(&server.description));
     line("transport", or_dash(server.transport.as_ref()));
     line("endpoint", or_dash(server.endpoint.as_ref()));
+    if let Some(Transport::Stdio { cwd, .. }) = &detail.operation.transport {
+        line("folder", or_dash(cwd.as_ref()));
+    }
     line("manifest", format!("{} {}", detail.manifest.name, server.version));
     line(
         "MCP versions",

@@ -161,4 +161,21 @@ async fn an_import_keeps_the_paths_and_the_choice_of_tools() {
         let client = node.mcp(&format!("/mcp/servers/{server}"), Era::Legacy).await;
         assert!(mcp::call(&client, "hurry", json!({})).await.is_err());
     }
+    let again = node.cli(&["server", "import", file.to_str().unwrap()]).await.ok();
+    assert!(
+        again.contains("deny everyone denying --tool hurry") && !again.contains("server disable"),
+        "{again}"
+    );
+
+    let changed = node
+        .cli(&["server", "set", "denying", "--", "python3", "./main.py"])
+        .await;
+    let folder = project.to_str().unwrap();
+    assert!(changed.stderr.contains(folder), "{}", changed.stderr);
+    assert!(
+        node.cli(&["server", "show", "denying"])
+            .await
+            .ok()
+            .contains(folder)
+    );
 }

@@ -181,6 +181,11 @@ pub async fn run(client: &Client, mut args: SetArgs, output: Output) -> Result<E
             .as_str()
             .filter(|cwd| cwd.starts_with(['/', '$']))
             .map(str::to_owned);
+        if let Some(folder) = &args.cwd {
+            output.note(&format!(
+                "the server still runs in {folder}; --cwd sets another folder"
+            ));
+        }
     }
     local_files::resolve(client, &mut args.command, &mut args.env, &mut args.cwd, output);
     let patch = ServerPatch {

@@ -93,6 +93,7 @@ fn item(index: usize, row: Row) -> Item {
         shares_values: false,
         enabled: false,
         labels,
+        tool_rules: None,
         originals: Map::new(),
         notes,
     }

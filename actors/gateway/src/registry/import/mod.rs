@@ -70,6 +70,8 @@ pub(crate) struct Item {
     pub shares_values: bool,
     /// Whether to enable the server when no value is missing.
     pub enabled: bool,
+    /// Commands for the access rules that keep tools off, if the server is disabled only for want of them.
+    pub tool_rules: Option<String>,
     pub labels: Vec<String>,
     /// What the official shape has no place for, kept under [`META_IMPORTED`].
     pub originals: Map<String, Value>,

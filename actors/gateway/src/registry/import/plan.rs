@@ -177,9 +177,14 @@ impl Planner<'_> {
         };
         changes.extend(description.is_some().then(|| "description".to_owned()));
         if !item.enabled && item.shares_values && record.operation.enabled {
-            let note = format!(
-                "the file disables the server or some of its tools, but the import does not; run `troupe server disable {name}`"
-            );
+            let note = match &item.tool_rules {
+                Some(rules) => format!(
+                    "the file switches tools off, but the import adds no access rules; unless you have done so, run {rules}"
+                ),
+                None => format!(
+                    "the file disables the server, but the import does not; run `troupe server disable {name}`"
+                ),
+            };
             self.note(item.index, &name, note);
         }
         if changes.is_empty() {

@@ -289,6 +289,7 @@ pub(super) fn from_manifest(index: usize, manifest: ServerJson, enabled: bool) -
         shares_values: false,
         enabled,
         labels: Vec::new(),
+        tool_rules: None,
         originals: Map::new(),
         notes: derived.notes,
     }

@@ -35,6 +35,8 @@ pub(super) struct ServerEntry<'a> {
     pub inputs: Option<&'a Value>,
     /// The folder of the project to which the server belongs.
     pub project: Option<&'a str>,
+    /// Tools that the file switches off outside of the entry.
+    pub tools_off: &'a [String],
     pub context: &'a ImportContext,
 }
 
@@ -85,9 +87,14 @@ impl ServerEntry<'_> {
                 "{filled} {verb} taken from this node's environment variables"
             ));
         }
-        let tool_choice = tool_choice::take(&mut members.0, self.server);
-        let enabled = !is_disabled && tool_choice.is_none();
-        notes.extend(tool_choice);
+        let tool_rules = tool_choice::take(&mut members.0, self.tools_off, self.server);
+        let enabled = !is_disabled && tool_rules.is_none();
+        notes.extend(tool_rules.iter().map(|rules| {
+            format!(
+                "the file switches tools off; to keep them off, run {rules}, then `troupe server enable {}`",
+                self.server
+            )
+        }));
         notes.extend(members.ignored(self.server));
         Ok(Item {
             index: self.index,
@@ -98,6 +105,7 @@ impl ServerEntry<'_> {
             missing: values.missing,
             shares_values: true,
             enabled,
+            tool_rules: tool_rules.filter(|_| !is_disabled),
             labels: Vec::new(),
             originals: Map::new(),
             notes,

@@ -127,6 +127,7 @@ pub(super) fn read(
                     .project
                     .or(folder)
                     .filter(|folder| folder.starts_with('/')),
+                tools_off: &tool_choice::switched_off_in(root, name),
                 context,
             };
             match entry.read(value) {

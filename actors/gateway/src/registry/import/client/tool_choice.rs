@@ -14,9 +14,36 @@ const INCLUDING: [&str; 6] = [
     "tools",
 ];
 
-/// Takes the members that switch tools off, and returns the note with the commands that do the same.
-pub(super) fn take(members: &mut Map<String, Value>, server: &ServerName) -> Option<String> {
-    let mut options = Vec::new();
+/// The tools of a server that opencode switches off at the top of its file, with patterns for `SERVER_TOOL`.
+pub(super) fn switched_off_in(root: &Value, server: &str) -> Vec<String> {
+    let prefix = format!("{server}_");
+    let settings = ["tools", "permission"]
+        .into_iter()
+        .filter_map(|member| root[member].as_object())
+        .flatten();
+    let off = settings
+        .filter(|(_, setting)| root["mcp"].is_object() && (**setting == false || **setting == "deny"));
+    let tool_of = |pattern: &str| {
+        let covers_server = pattern
+            .strip_suffix('*')
+            .is_some_and(|start| prefix.starts_with(start));
+        let tool = if covers_server {
+            "*"
+        } else {
+            pattern.strip_prefix(&prefix)?
+        };
+        Some(tool.to_owned())
+    };
+    off.filter_map(|(pattern, _)| tool_of(pattern)).collect()
+}
+
+/// Takes the members that switch tools off, and returns the commands that do the same for these and for the further tools.
+pub(super) fn take(
+    members: &mut Map<String, Value>,
+    further: &[String],
+    server: &ServerName,
+) -> Option<String> {
+    let mut options = Vec::from_iter(options_of_rule(EXCLUDING[0], &further.into()));
     members.retain(|member, value| {
         let found = options_of_rule(member, value);
         options.extend(found.clone());
@@ -26,12 +53,7 @@ pub(super) fn take(members: &mut Map<String, Value>, server: &ServerName) -> Opt
         .iter()
         .map(|options| format!("`troupe access deny everyone {server} {options}`"))
         .collect();
-    (!rules.is_empty()).then(|| {
-        format!(
-            "the file switches tools off; to keep them off, run {}, then `troupe server enable {server}`",
-            rules.join(" and ")
-        )
-    })
+    (!rules.is_empty()).then(|| rules.join(" and "))
 }
 
 fn options_of_rule(member: &str, value: &Value) -> Option<String> {

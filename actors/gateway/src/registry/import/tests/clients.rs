@@ -442,6 +442,21 @@ fn members_without_effect_are_named() {
 }
 
 #[test]
+fn tools_that_opencode_switches_off_stay_off() {
+    let local = json!({"type": "local", "command": ["run"]});
+    let file = json!({"mcp": {"a": local, "b": local, "c": local},
+        "tools": {"a_write": false, "c_read": true}, "permission": {"b*": "deny", "bash": "deny"}});
+    let report = Imports::default().import(&file.to_string()).unwrap();
+    let note = |server: &str, tool: &str| {
+        format!(
+            "{server}: the file switches tools off; to keep them off, run `troupe access deny everyone {server} --tool {tool}`, then `troupe server enable {server}`"
+        )
+    };
+    assert_eq!(notes_of(&report), [note("a", "write"), note("b", "'*'")]);
+    assert_eq!(report.disabled_names.len(), 2);
+}
+
+#[test]
 fn a_login_of_the_client_is_repeated_with_its_client_id() {
     for (login, options) in [
         (json!({"oauth": {"clientId": "1234"}}), " --client-id 1234"),
