@@ -6,7 +6,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::sync::{Arc, LazyLock};
 
-use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr};
+use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue};
 use cel::objects::{Key, Map};
 use cel::parser::PrattParser;
 use cel::{Context, Env, ExecutionError, Value};
@@ -297,6 +297,14 @@ pub(super) fn parts_of(expression: &IdedExpr) -> Vec<&IdedExpr> {
             .flat_map(|entry| of_entry(&entry.expr))
             .collect(),
         Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => Vec::new(),
+    }
+}
+
+/// All string literals in an expression.
+pub(super) fn strings_in(expression: &IdedExpr) -> Vec<&str> {
+    match &expression.expr {
+        Expr::Literal(LiteralValue::String(text)) => vec![text.inner()],
+        _ => parts_of(expression).into_iter().flat_map(strings_in).collect(),
     }
 }
 

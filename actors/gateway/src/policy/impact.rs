@@ -12,9 +12,10 @@ use troupe_protocol::virtual_server::VirtualKind;
 
 use super::action::{Action, Arguments, is_usable_at};
 use super::caller::Caller;
+use super::condition::strings_in;
 use super::decision::Policy;
 use super::pattern::without_server;
-use super::rule::Applies;
+use super::rule::{Applies, CompiledRule};
 use crate::registry::VirtualServer;
 
 /// The most examples that are decided for one change.
@@ -102,6 +103,14 @@ pub fn impact_of(before: &Policy, after: &Policy, known: &Known) -> AccessImpact
     comparison.impact
 }
 
+/// The tools of a rule, and the texts in its condition that may be names of tools.
+fn tools_named(compiled: &CompiledRule) -> impl Iterator<Item = &str> {
+    let conditions = compiled.condition.iter().flatten();
+    let by_name = conditions.filter(|condition| condition.is_about_tools && !condition.needs_arguments);
+    let listed = compiled.rule.definition.tools.iter().map(String::as_str);
+    listed.chain(by_name.flat_map(|condition| strings_in(&condition.expression)))
+}
+
 struct Comparison<'a> {
     before: &'a Policy,
     after: &'a Policy,
@@ -120,13 +129,11 @@ impl<'a> Comparison<'a> {
         let rules = before
             .rules_about(None, server)
             .chain(after.rules_about(None, server));
-        let of_rules: Vec<&String> = rules
-            .flat_map(|compiled| &compiled.rule.definition.tools)
-            .collect();
+        let of_rules: Vec<&str> = rules.flat_map(tools_named).collect();
         self.compare(server, |caller| {
             let of_key = caller.key().into_iter().flat_map(|key| &key.scope.tools);
-            let named = of_rules.iter().copied().chain(of_key);
-            let named = named.map(|tool| without_server(tool, server).unwrap_or(tool.as_str()));
+            let named = of_rules.iter().copied().chain(of_key.map(String::as_str));
+            let named = named.map(|tool| without_server(tool, server).unwrap_or(tool));
             let tools: BTreeSet<&str> = named.filter(|tool| *tool != "*").chain([OTHER_TOOL]).collect();
             let tools = tools.into_iter().map(|tool| Some((tool, tool))).chain([None]);
             tools

@@ -199,7 +199,12 @@ fn a_change_names_who_gains_and_who_loses_what() {
     let read_only = rule(RuleEffect::Allow, "everyone", "wiki", |rule| {
         rule.annotations = vec![ToolAnnotation::ReadOnly]
     });
-    let cases: [(AccessRule, &[&str], &[&str]); 7] = [
+    let only_drafts = rule(RuleEffect::Deny, "user:ada", "wiki", |rule| {
+        rule.tools = vec!["*".to_owned()];
+        rule.condition = Some(r#"!(tool in ["drafts"])"#.to_owned());
+    });
+    let cases: [(AccessRule, &[&str], &[&str]); 8] = [
+        (only_drafts, &[], &["wiki: all tools except drafts"]),
         (
             with_tools(allow("user:ada", "wiki"), &["drafts"]),
             &["wiki"],
