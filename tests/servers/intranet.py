@@ -7,6 +7,7 @@ import gzip
 import json
 import ssl
 import sys
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 DOCUMENT = {
@@ -44,6 +45,10 @@ class Intranet(BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers["Content-Length"]))
         if self.path == "/mcp":
             return self.mcp(json.loads(body))
+        if self.path == "/closing":  # closes each connection without notice
+            self.mcp(json.loads(body))
+            self.close_connection = True
+            return time.sleep(0.2)
         if self.headers["Authorization"] != f"Basic {base64.b64encode(b'app:sesame').decode()}" or body != b"grant_type=client_credentials":
             return self.send(401, {"error": "invalid_client"})
         self.send(200, {"access_token": f"token-{Intranet.token}", "token_type": "Bearer", "expires_in": 3600})

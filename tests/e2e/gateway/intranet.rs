@@ -58,6 +58,15 @@ async fn a_server_gets_each_callers_name_and_only_the_balancers_cookie() {
 }
 
 #[tokio::test]
+async fn the_handshake_outlasts_a_connection_that_the_server_closes() {
+    let (node, (_server, url)) = (Node::start().await, start(&[]).await);
+    node.cli(&["server", "add", "crm", "--url", &format!("{url}/closing")])
+        .await
+        .ok();
+    node.wait_online("crm").await;
+}
+
+#[tokio::test]
 async fn a_certificate_is_trusted_only_for_its_server() {
     let node = Node::start().await;
     let saved = |name: &str, text: String| {

@@ -128,10 +128,20 @@ impl HttpLinkState {
                     .map(|(name, value)| (name.as_str(), value.as_bytes())),
             );
         }
-        let sent = self
-            .target
-            .send(outgoing.caller, Method::POST, &headers, &outgoing.line);
-        sent.await.map_err(|failed| match failed {
+        let send = || {
+            self.target
+                .send(outgoing.caller, Method::POST, &headers, &outgoing.line)
+        };
+        let sent = match send().await {
+            // A server may close a kept connection at any time, and the handshake can be repeated safely.
+            Err(SendError::Broken(_))
+                if matches!(outgoing.method, method::INITIALIZE | method::INITIALIZED) =>
+            {
+                Box::pin(send()).await
+            }
+            sent => sent,
+        };
+        sent.map_err(|failed| match failed {
             SendError::Broken(words) => Failure::Lost(words),
             SendError::NotConnected(words) => {
                 // The connection's actor reconnects, and this request can wait for the new connection.

@@ -19,7 +19,7 @@ use bytes::Bytes;
 use http::Uri;
 use hyper_util::client::legacy::connect::HttpConnector;
 use parking_lot::Mutex;
-use tokio::runtime::{self, Handle};
+use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tower_service::Service;
@@ -64,8 +64,6 @@ pub(super) struct Http1Pool {
 struct Idle {
     connection: Box<Connection>,
     since: Instant,
-    /// The runtime that watches the socket. Another one would depend on its thread for each response.
-    runtime: runtime::Id,
 }
 
 /// A response. When it is dropped after its end, the connection returns to the pool.
@@ -134,12 +132,9 @@ impl Http1Pool {
 
     /// The most recently used free connection, so that surplus connections age and are closed.
     fn take_idle(&self) -> Option<Box<Connection>> {
-        let (runtime, now) = (Handle::try_current().ok()?.id(), Instant::now());
+        let now = Instant::now();
         let mut idle = self.idle.lock();
         for place in (0..idle.len()).rev() {
-            if idle[place].runtime != runtime {
-                continue;
-            }
             match idle[place].readiness(now) {
                 Readiness::Free => return idle.remove(place).map(|idle| idle.connection),
                 Readiness::Ending => {}
@@ -150,14 +145,9 @@ impl Http1Pool {
     }
 
     fn keep(self: &Arc<Self>, connection: Box<Connection>) {
-        // Without a runtime, the process is about to end.
-        let Ok(runtime) = Handle::try_current() else {
-            return;
-        };
         let kept = Idle {
             connection,
             since: Instant::now(),
-            runtime: runtime.id(),
         };
         let mut idle = self.idle.lock();
         if idle.len() >= IDLE_MAX {
@@ -165,9 +155,14 @@ impl Http1Pool {
         }
         idle.push_back(kept);
         drop(idle);
-        // The pool owns the task, which ends with it.
-        self.sweeping
-            .get_or_init(|| AbortOnDropHandle::new(runtime.spawn(sweep(Arc::downgrade(self)))));
+        // The pool owns the task, which ends with it. Without a runtime, the process is about to end.
+        if self.sweeping.get().is_none()
+            && let Ok(runtime) = Handle::try_current()
+        {
+            let _ = self
+                .sweeping
+                .set(AbortOnDropHandle::new(runtime.spawn(sweep(Arc::downgrade(self)))));
+        }
     }
 }
 
