@@ -190,3 +190,8 @@ answer:
     28 InvalidNodeMessage:
       server: text
       reason: text
+    29 Throttled:
+      server: text
+      method: text
+      reason: text
+      retry_in_ms: u64
