@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
 
-/// A proxied call makes about sixty allocations: 6,700 instructions with mimalloc, 14,900 with the C library's allocator.
+/// The C library's allocator takes twice as many instructions for the allocations of a proxied call.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
