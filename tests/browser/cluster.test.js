@@ -80,6 +80,9 @@ test("actors of the other node are seen, live, and reached", async () => {
   const page = await loggedIn(browser, alpha);
   await page.goto(`${alpha.base}/#/console/actors`);
   await page.getByRole("searchbox").fill("beta registry");
+  // The rows move when the filter takes effect.
+  await page.getByRole("link", { name: "beta/registry" }).waitFor();
+  await eventually("only actors of beta", 60_000, async () => (await page.getByRole("link", { name: /^alpha\// }).count()) === 0);
   await page.getByRole("link", { name: "beta/registry" }).click();
   await page.getByText("on beta").waitFor();
   await page.getByRole("region", { name: "State" }).waitFor();
@@ -92,6 +95,20 @@ test("actors of the other node are seen, live, and reached", async () => {
   await page.goBack();
   await page.getByRole("button", { name: "Suspend" }).waitFor();
   assertNoComplaints(page, "an actor of the other node");
+});
+
+test("a search that was just typed does not undo a followed link", async () => {
+  const page = await loggedIn(browser, alpha);
+  await page.goto(`${alpha.base}/#/console/actors`);
+  const address = await page.getByRole("searchbox").evaluate(async (field) => {
+    field.value = "registry";
+    field.dispatchEvent(new Event("input", { bubbles: true }));
+    // As after a click: the address has changed, and the event has not arrived.
+    history.pushState(null, "", "#/console/events");
+    await new Promise((resolve) => setTimeout(resolve, 1_000));
+    return location.hash;
+  });
+  assert.equal(address, "#/console/events");
 });
 
 test("a node is drained, undrained and removed after typing its name", async () => {

@@ -13,5 +13,6 @@ export function withParams(changes: Query): string {
 
 /** For what is typed: adds no entry to the history. */
 export function setParams(changes: Query): void {
-  void replace(withParams(changes));
+  // The router hears of a followed link a moment later, and must not be sent back.
+  if (location.hash.slice(1).split("?")[0] === router.location) void replace(withParams(changes));
 }
