@@ -23,7 +23,7 @@ RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RE
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: web web-check bench bench-requests bench-index bench-cluster bench-company bench-documents bench-browser lint deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-cluster bench-company bench-documents bench-browser lint deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -110,6 +110,9 @@ bench-browser: build ## how fast a long chat opens and streams, beside a short o
 
 bench-index: ## what 17,578 tools cost: memory, search, restart; needs setup and build once; minutes
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture index::
+
+bench-catalog: ## what a search of a catalogue, the sandbox and idle servers cost; needs setup and build once
+	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture --test-threads=1 catalog::costs
 
 bench-cluster: ## what a cluster costs and how fast it recovers: ten minutes on a quiet machine
 	$(CARGO) run --profile dist -- bench cluster

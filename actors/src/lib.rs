@@ -1,5 +1,5 @@
 //! All actors of a node under one name, and what builds on several of them: [`backup`], TLS certificates from an
-//! authority ([`acme`]), the connected [`language_model`], the [`history`] of calls, the cluster's [`events`] and the list of stored
+//! authority ([`acme`]), the [`catalog`] of servers, the connected [`language_model`], the [`history`] of calls, the cluster's [`events`] and the list of stored
 //! [`trees`].
 //!
 //! # Layout
@@ -11,6 +11,7 @@
 //! | `gateway` | [`registry`], [`upstream`], [`openapi`], [`grpc`], [`health`], [`session`], [`policy`], [`access`], [`vault`], [`secret_sources`], [`audit`] |
 //! | `cluster` | [`cluster`]: identity, links, replicated log, leases, placement |
 //! | `models` | [`pipeline`]: models on text, speech and pictures; beside the others |
+//! | `sandbox` | [`sandbox`]: isolation of processes; beside the others |
 //! | `telemetry` | [`telemetry`]: export of traces, metrics and logs; beside the others |
 //! | `runtime` | [`runtime`]: the layer over ractor; [`store`] |
 //!
@@ -19,6 +20,7 @@
 
 pub mod acme;
 pub mod backup;
+pub mod catalog;
 pub mod events;
 pub mod history;
 pub mod language_model;
@@ -31,4 +33,5 @@ pub use troupe_gateway::{approvals, call_records, guards, limits, secret_sources
 pub use troupe_models as pipeline;
 pub use troupe_runtime as runtime;
 pub use troupe_runtime::store;
+pub use troupe_sandbox as sandbox;
 pub use troupe_telemetry as telemetry;

@@ -19,13 +19,19 @@ mod tree;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use troupe_actors::pipeline::onnx;
+use troupe_actors::{pipeline::onnx, sandbox};
 
 /// How long the process waits at its end for a model that is being loaded.
 const MODELS_END_WITHIN: Duration = Duration::from_secs(5);
 
 /// Runs the command line.
 pub fn main() -> ExitCode {
+    // Before anything else: each start of a server waits for this, and it needs a process with one thread.
+    if let [_, command, socket] = &std::env::args_os().take(4).collect::<Vec<_>>()[..]
+        && command == sandbox::COMMAND
+    {
+        return sandbox::serve(&socket.to_string_lossy());
+    }
     // Fails only if a provider is installed already, which serves as well.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let code = cli::run();

@@ -179,6 +179,9 @@ pub struct NodeStatus {
     pub index: IndexProgress,
     /// Number of servers by status.
     pub servers: StatusCounts,
+    /// Number of enabled servers that are processes without a sandbox.
+    #[serde(default)]
+    pub servers_without_sandbox: u32,
     /// Number of actors by status.
     pub actors: ActorCounts,
     /// Number of calls to servers that are waiting for a response.

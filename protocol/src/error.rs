@@ -154,6 +154,18 @@ codes! {
     GrpcInvalid = 2017, 422, "invalid gRPC descriptors",
         "Troupe cannot create tools from the descriptor set or .proto files of the gRPC service.",
         "Correct the part that the error message names. To write a complete descriptor set, run `protoc --include_imports --include_source_info --descriptor_set_out=FILE`.";
+    CatalogNotFound = 2018, 404, "catalogue not found",
+        "No catalogue with this name exists.",
+        "List the catalogues with `troupe catalog list`.";
+    CatalogUnreadable = 2019, 422, "catalogue unreadable",
+        "The node could not fetch the catalogue, or the content is not a list of servers.",
+        "Check the URL from the node's machine, or correct the part of the file that the error message names.";
+    CatalogEntryNotFound = 2020, 404, "entry not found",
+        "The catalogues have no entry with this name and version, or several entries have this name.",
+        "Find the full name with `troupe catalog search WORDS`.";
+    NotInstallable = 2021, 422, "entry not installable",
+        "The entry lacks a value, a program or a supported distribution, or its server failed the test. Nothing was saved.",
+        "Provide what the error message names. `troupe catalog show ENTRY` lists the inputs.";
 
     UpstreamUnreachable = 3001, 502, "server unreachable",
         "Troupe could not start the MCP server or connect to it, or the server rejected the request with an HTTP error. The server may still be starting.",

@@ -12,11 +12,13 @@
 //! - [`list`]: the console's list and detail
 //! - [`register`]: what a user sends to register, change or import servers
 //! - [`account`]: the accounts that people and programs have at servers
+//! - [`catalog`]: servers that can be installed; [`sandbox`]: the isolation of processes
 //!
 //! Storing, searching and importing live in `troupe_actors::registry`; how servers fare in [`crate::health`].
 
 pub mod account;
 pub mod audience;
+pub mod catalog;
 pub mod grpc;
 mod hidden_args;
 pub mod list;
@@ -25,6 +27,7 @@ pub mod name;
 pub mod official;
 pub mod operation;
 pub mod register;
+pub mod sandbox;
 pub mod validate;
 
 use std::sync::Arc;
@@ -36,6 +39,7 @@ use utoipa::ToSchema;
 pub use account::{AccountLogin, AccountLoginStarted, AccountValue, AccountValues, ServerAccount};
 pub use audience::Audience;
 pub use grpc::{GrpcDescriptors, GrpcSource};
+pub use hidden_args::names_credential;
 pub use list::{ServerDetail, ServerPage, ServerQuery, ServerSort, ServerSummary, StatusCounts};
 pub use manifest::{
     AdvertisedTool, Argument, ArgumentKind, Icon, Input, KeyValueInput, Package, PackageTransport, RawJson,
@@ -48,6 +52,7 @@ pub use register::{
     ClearText, ImportFormat, ImportNote, ImportReport, ImportSource, MissingSecret, NewServer, OpenApiSource,
     RejectedImport, ServerPatch,
 };
+pub use sandbox::{Restriction, Sandbox, SandboxChange, SandboxSupport};
 pub use validate::{Fault, FieldError};
 
 use crate::time::Timestamp;

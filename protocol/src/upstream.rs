@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
-use crate::server::{ClearText, ServerName};
+use crate::server::{ClearText, SandboxSupport, ServerName};
 use crate::time::Timestamp;
 
 /// The ID of a running call to a server, unique on its node until the node restarts.
@@ -155,6 +155,27 @@ pub struct UpstreamInfo {
     pub capabilities: serde_json::Value,
     /// Instructions of the server for models.
     pub instructions: Option<String>,
+    /// What the node that runs the server knows of its process. Only for other nodes.
+    #[serde(default, skip_serializing_if = "ProcessInfo::is_plain")]
+    #[ts(skip)]
+    #[schema(ignore)]
+    pub process: ProcessInfo,
+}
+
+/// The state of a server's process.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ProcessInfo {
+    /// Whether the process is stopped until the next call.
+    pub is_idle: bool,
+    /// The means of its sandbox, if it has one.
+    pub sandbox: Option<SandboxSupport>,
+}
+
+impl ProcessInfo {
+    fn is_plain(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 impl UpstreamInfo {

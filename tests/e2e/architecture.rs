@@ -11,7 +11,7 @@ fn root() -> PathBuf {
 }
 
 /// The crates of the actors, and the crate that puts them together.
-const ACTORS: [&str; 9] = [
+const ACTORS: [&str; 10] = [
     "actors",
     "actors/assistant",
     "actors/cluster",
@@ -20,6 +20,7 @@ const ACTORS: [&str; 9] = [
     "actors/phrasebook",
     "actors/reading",
     "actors/runtime",
+    "actors/sandbox",
     "actors/telemetry",
 ];
 

@@ -23,6 +23,7 @@
 //!   [`server`]: programs of others; [`issue_tracker`]: a stand-in for a service at which each person has an account
 //! - [`events`]: event streams, read by hand; [`files`]: documents, good and bad
 //! - [`process`]: CPU time, memory and state of a process; signals
+//! - [`registries`]: stand-ins for the MCP registry, npm and PyPI
 //! - [`report`]: measured figures, said on the terminal
 //! - [`scene`]: nodes, servers and traffic as most of the cluster's tests want them, and what must hold
 //! - [`stage`]: a language model and its tools, which stand still where a test wants
@@ -52,6 +53,7 @@ pub mod node;
 pub mod parts;
 pub mod process;
 pub mod prometheus;
+pub mod registries;
 pub mod report;
 pub mod scene;
 pub mod server;

@@ -104,6 +104,11 @@ pub fn sqlite(file: &Path) -> Option<CommandLine> {
     )
 }
 
+/// The folder with the programs `mcp-server-fetch`, `uv` and `uvx`, if this machine can run a sandbox.
+pub fn sandbox() -> Option<PathBuf> {
+    fetched("sandbox", "sandbox/bin")
+}
+
 /// npm `server-everything` on stdio: legacy, 16 tools.
 pub fn everything() -> Option<CommandLine> {
     command("npm", "npm/node_modules/.bin/mcp-server-everything", &["stdio"])

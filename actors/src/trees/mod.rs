@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use troupe_protocol::id::NodeId;
 
 use crate::{
-    access, acme, approvals, audit, cluster, conversation, documents, events, guards, history,
+    access, acme, approvals, audit, catalog, cluster, conversation, documents, events, guards, history,
     language_model, limits, openapi, registry, router, screen, session, vault,
 };
 use troupe_runtime::store::{Store, StoreError};
@@ -31,6 +31,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     acme::open_trees(store);
     approvals::open_trees(store);
     audit::open_trees(store)?;
+    catalog::open_trees(store);
     cluster::open_trees(store)?;
     conversation::storage::ConversationTrees::open(store)?;
     documents::open_trees(store)?;

@@ -334,6 +334,8 @@ pub struct UpstreamConfig {
     pub hang_timeout_ms: Bounded<0, { 24 * HOUR_MS }>,
     /// Idle timeout of these connections, and of those for clients with special capabilities.
     pub connection_idle_ms_max: Bounded<100, { 24 * HOUR_MS }>,
+    /// Whether an HTTP proxy may enforce the allowed hosts of a sandbox where the system has no namespaces.
+    pub sandbox_proxy: bool,
     /// Limit for the address space of a server process; 0: the limit of the node.
     pub process_address_space_bytes_max: Bounded<0, { 1024 * 1024 * MIB }>,
     /// Limit for the open files of a server process; 0: the limit of the node.
@@ -357,6 +359,7 @@ impl Default for UpstreamConfig {
             move_back_after_ms: const { Bounded::new(5 * MINUTE_MS) },
             hang_timeout_ms: const { Bounded::new(30_000) },
             connection_idle_ms_max: const { Bounded::new(10 * MINUTE_MS) },
+            sandbox_proxy: false,
             process_address_space_bytes_max: const { Bounded::new(0) },
             process_open_files_max: const { Bounded::new(0) },
         }

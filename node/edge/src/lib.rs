@@ -179,6 +179,7 @@ async fn limit_time(State(state): State<EdgeState>, request: Request, next: Next
     let is_unbounded = |route: &str| {
         unbounded.contains(&route)
             || api::offers::CALL_PATHS.contains(&route)
+            || api::catalogs::SLOW_PATHS.contains(&route)
             || route.starts_with(api::cluster::MEMBERS_PATH)
     };
     if route.is_some_and(|route| is_unbounded(route.as_str())) {

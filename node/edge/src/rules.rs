@@ -100,6 +100,20 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/servers/{name}/tools/{tool}/call", USER),
     rule("POST", "/api/v1/servers/{name}/resources/read", USER),
     rule("POST", "/api/v1/servers/{name}/prompts/{prompt}/get", USER),
+    rule("POST", "/api/v1/servers/{name}/upgrade", ADMIN),
+    rule("GET", "/api/v1/sandbox", OPERATOR),
+    // catalogues
+    rule("GET", "/api/v1/catalogs", USER),
+    rule("PUT", "/api/v1/catalogs/{name}", ADMIN),
+    rule("DELETE", "/api/v1/catalogs/{name}", ADMIN),
+    rule("POST", "/api/v1/catalogs/{name}/refresh", ADMIN),
+    rule("GET", "/api/v1/catalog-entries", USER),
+    rule("GET", "/api/v1/catalog-entries/{name}", USER),
+    rule("POST", "/api/v1/catalog-entries/{name}/install", ADMIN),
+    rule("POST", "/api/v1/catalog-entries/{name}/requests", USER),
+    rule("DELETE", "/api/v1/catalog-entries/{name}/requests", ADMIN),
+    rule("GET", "/api/v1/catalog-requests", USER), // other callers than administrators see their own
+    rule("GET", "/api/v1/catalog-upgrades", ADMIN),
     // virtual servers
     rule("GET", "/api/v1/virtual", USER),
     rule("GET", "/api/v1/virtual/{name}", ADMIN), // fixed values may be confidential

@@ -19,6 +19,7 @@ use troupe_actors::{
     audit::{AuditHandle, NewAuditEvent},
     backup::BackupsHandle,
     call_records::CallRecordsHandle,
+    catalog::Catalogs,
     cluster::ClusterHandle,
     conversation::ConversationsHandle,
     documents::DocumentsHandle,
@@ -106,6 +107,7 @@ pub struct Handles {
     pub call_records: Option<CallRecordsHandle>,
     pub history: HistoryHandle,
     pub events: EventsHandle,
+    pub catalogs: Arc<Catalogs>,
     /// Backups of the cluster.
     pub backups: BackupsHandle,
     pub vault: VaultHandle,

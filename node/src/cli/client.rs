@@ -160,7 +160,19 @@ impl Client {
         body: &impl Serialize,
         timeout: Duration,
     ) -> Result<Value, CliError> {
-        let request = self.authorized(self.http.post(self.url(path, &[])));
+        self.send_within(Method::POST, path, &[], body, timeout).await
+    }
+
+    /// A request with a body that takes long.
+    pub async fn send_within(
+        &self,
+        method: Method,
+        path: &[&str],
+        query: &[(&str, String)],
+        body: &impl Serialize,
+        timeout: Duration,
+    ) -> Result<Value, CliError> {
+        let request = self.authorized(self.http.request(method, self.url(path, query)));
         self.answer_to(request.json(body).timeout(timeout)).await
     }
 

@@ -1,5 +1,6 @@
 //! `troupe doctor`: checks this machine, and the node that runs on it if there is one.
 
+mod sandbox;
 mod secret_sources;
 mod warnings;
 
@@ -191,6 +192,7 @@ async fn examine(target: &Target, args: DoctorArgs) -> Vec<Check> {
     checks.extend(certificate(&config));
     checks.extend(secret_sources::check(running.as_ref(), &config).await);
     checks.extend(warnings::check(running.as_ref()).await);
+    checks.extend(sandbox::check(running.as_ref(), &config).await);
     checks.push(open_files());
     checks.extend(TOOLS.iter().map(|(tool, purpose)| command(tool, purpose)));
     checks.push(clock());

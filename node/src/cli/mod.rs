@@ -15,6 +15,7 @@ mod ask;
 mod audit;
 mod backup;
 mod call;
+mod catalog;
 pub mod client;
 mod client_config;
 mod connect;
@@ -58,7 +59,7 @@ mod virtual_server;
 use std::{path::PathBuf, process::ExitCode};
 
 use clap::{Args, CommandFactory, Parser, Subcommand, error::ErrorKind};
-use troupe_actors::{builtin::calculator, documents::parser_process, upstream::orphans};
+use troupe_actors::{builtin::calculator, documents::parser_process, sandbox, upstream::orphans};
 
 use crate::bench::{self, BenchCommand};
 use client::Client;
@@ -135,6 +136,9 @@ enum Command {
     /// Add, list, change, test, restart and remove MCP servers.
     #[command(subcommand)]
     Server(Box<server::ServerCommand>),
+    /// Find MCP servers in catalogues, such as the official MCP registry; install and upgrade them.
+    #[command(subcommand, alias = "catalogue")]
+    Catalog(Box<catalog::CatalogCommand>),
     /// Manage virtual servers. A virtual server offers selected tools, resources and prompts of several servers.
     #[command(subcommand)]
     Virtual(virtual_server::VirtualCommand),
@@ -279,6 +283,7 @@ pub fn run() -> ExitCode {
         Some(Command::Doctor(args)) => in_runtime(doctor::run(&cli.target, args, output)),
         Some(Command::Model(command)) => in_runtime(model::run(&cli.target, command, output)),
         Some(Command::ReadDocument { kind }) => {
+            sandbox::restrict_to_streams();
             let is_known = parser_process::serve_process(&kind);
             return if is_known {
                 ExitCode::SUCCESS
@@ -286,7 +291,10 @@ pub fn run() -> ExitCode {
                 ExitCode::FAILURE
             };
         }
-        Some(Command::Calculate) => return calculator::serve_process(),
+        Some(Command::Calculate) => {
+            sandbox::restrict_to_streams();
+            return calculator::serve_process();
+        }
         Some(Command::DemoServer { name }) => in_runtime(demo::server::run(&name)),
         Some(Command::EndOrphans { run }) => {
             orphans::end_orphans_of_run(&run);
@@ -339,6 +347,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         Command::Status => status::run(&client, output).await,
         Command::Log(args) => log::run(&client, args, output).await,
         Command::Server(command) => server::run(&client, *command, output).await,
+        Command::Catalog(command) => catalog::run(&client, *command, output).await,
         Command::Virtual(command) => virtual_server::run(&client, command, output).await,
         Command::Tool(command) => tool::run(&client, command, output).await,
         Command::Ask(args) => ask::run(&client, target, args, output).await,

@@ -185,6 +185,18 @@ pub(super) fn has_terminal() -> bool {
     io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
+/// Asks a person at a terminal, and fails unless the answer is yes.
+pub(super) fn ask_yes(question: &str) -> Result<(), CliError> {
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    // An answer that cannot be read is no.
+    let _ = io::stdin().read_line(&mut answer);
+    match answer.trim().to_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => Err(CliError::Failed("nothing was changed".to_owned())),
+    }
+}
+
 /// A warning about what the removal of a node deletes, or that it was not confirmed.
 fn removal_warning(member: &Member, is_confirmed: bool) -> Option<String> {
     let name = &member.name;

@@ -1,6 +1,7 @@
 //! `troupe server …`; `import`, `log`, `login` and `set` have files of their own, and so have the options of `grpc`.
 //!
-//! `start` waits for a server that is starting, `separator` corrects a forgotten `--`.
+//! `start` waits for a server that is starting, `separator` corrects a forgotten `--`, `process` has the options of the sandbox, and
+//! `words` prints servers.
 
 mod grpc;
 mod import;
@@ -8,9 +9,11 @@ mod local_files;
 pub(super) mod log;
 mod login;
 mod openapi_document;
+pub(super) mod process;
 pub mod separator;
 mod set;
-mod start;
+pub(super) mod start;
+mod words;
 
 use std::{collections::BTreeMap, fmt::Write, io::Read, process::ExitCode, time::Duration};
 
@@ -18,20 +21,18 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use troupe_protocol::{
     health::{HealthReport, HealthStatus, TestReport},
-    mcp::Era,
-    server::{
-        Accounts, NewServer, OpenApiSource, ServerDetail, ServerPage, Sharing, Transport, TransportKind,
-    },
+    server::{Accounts, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
     text::escaped,
 };
 
 use start::{WaitArgs, status_in_words, wait_for_start, wait_for_test};
+use words::{detail_in_words, list_in_words};
 
 use super::{
     client::Client,
     error::CliError,
     held_tools,
-    output::{Output, Table, ago, counted, in_one_line, or_dash, shortened},
+    output::{Output, counted, or_dash},
     unknown_names,
 };
 
@@ -145,6 +146,8 @@ pub struct AddArgs {
     /// node's].
     #[arg(long, value_name = "DIR")]
     cwd: Option<String>,
+    #[command(flatten)]
+    process: process::ProcessArgs,
     /// Label to group servers, for example by team; can be repeated.
     #[arg(long = "label", value_name = "WORD")]
     labels: Vec<String>,
@@ -217,7 +220,7 @@ fn accounts(text: &str) -> Result<Accounts, String> {
     text.parse().map_err(|_| "expected shared or personal".to_owned())
 }
 
-fn key_value(text: &str) -> Result<(String, String), String> {
+pub(super) fn key_value(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
         _ => Err("expected NAME=VALUE".to_owned()),
@@ -225,7 +228,7 @@ fn key_value(text: &str) -> Result<(String, String), String> {
 }
 
 /// `Name=value`, or `Name: value` as curl takes it.
-fn header_value(text: &str) -> Result<(String, String), String> {
+pub(super) fn header_value(text: &str) -> Result<(String, String), String> {
     match text.split_once([':', '=']) {
         Some((name, value)) if !name.is_empty() => {
             let is_curl = text[name.len()..].starts_with(':');
@@ -334,6 +337,8 @@ impl AddArgs {
             ca_certificate: local_files::certificates(self.ca_file.as_deref())?,
             accounts: self.accounts,
             token_audience: self.token_audience,
+            idle_stop_ms: self.process.idle_stop,
+            sandbox: self.process.sandbox.change(client),
             ..NewServer::default()
         })
     }
@@ -470,82 +475,6 @@ async fn list(client: &Client, args: ListArgs, output: Output) -> Result<ExitCod
     Ok(ExitCode::SUCCESS)
 }
 
-fn list_in_words(page: ServerPage) -> String {
-    let mut table = Table::new(&["name", "status", "transport", "tools", "latency", "endpoint"]);
-    let shown = page.items.len();
-    for server in page.items {
-        table.row([
-            server.name.to_string(),
-            match server.starting.and_then(|progress| progress.text) {
-                Some(progress) => format!("{} ({progress})", status_name(server.status)),
-                None => status_name(server.status).to_owned(),
-            },
-            or_dash(server.transport),
-            or_dash(server.tools_count),
-            server
-                .latency_ms
-                .map_or_else(|| "-".to_owned(), |ms| format!("{ms:.0} ms")),
-            shortened(&server.endpoint.unwrap_or_else(|| "-".to_owned()), 60),
-        ]);
-    }
-    let text = table.or("no servers; add one with `troupe server add NAME -- COMMAND`");
-    let more = page.total as usize - shown.min(page.total as usize);
-    if more == 0 {
-        text
-    } else {
-        format!("{text}… and {more} more; to list them, set a higher --limit")
-    }
-}
-
-fn detail_in_words(detail: ServerDetail) -> String {
-    let server = &detail.summary;
-    let mut text = format!("{}: {}\n", server.name, status_name(server.status));
-    let mut line = |label: &str, value: String| {
-        if value != "-" && !value.is_empty() {
-            let _ = writeln!(text, "  {label:<13} {}", escaped(&value));
-        }
-    };
-    line("title", server.title.clone());
-    line("description", in_one_line(&server.description));
-    line("transport", or_dash(server.transport.as_ref()));
-    line("endpoint", or_dash(server.endpoint.as_ref()));
-    if let Some(Transport::Stdio { cwd, .. }) = &detail.operation.transport {
-        line("folder", or_dash(cwd.as_ref()));
-    }
-    line("manifest", format!("{} {}", detail.manifest.name, server.version));
-    line(
-        "MCP versions",
-        or_dash(server.era.map(|era| match era {
-            Era::Legacy => "up to 2025-11-25 (legacy)",
-            Era::Modern => "from 2026-07-28 (modern)",
-        })),
-    );
-    line("capabilities", server.capabilities.join(", "));
-    line("tools", or_dash(server.tools_count));
-    line(
-        "latency",
-        server
-            .latency_ms
-            .map_or_else(|| "-".to_owned(), |ms| format!("{ms:.1} ms")),
-    );
-    line(
-        "uptime 24 h",
-        server
-            .uptime_24h
-            .map_or_else(|| "-".to_owned(), |part| format!("{:.1} %", part * 100.0)),
-    );
-    line("last active", or_dash(server.last_active.map(ago)));
-    let progress = server
-        .starting
-        .as_ref()
-        .and_then(|progress| progress.text.as_ref());
-    line("progress", or_dash(progress));
-    line("last error", or_dash(server.last_error.as_ref()));
-    line("labels", server.labels.join(", "));
-    line("owner", server.owner.clone());
-    text
-}
-
 /// The text of a file, or of standard input (`-`).
 pub(super) fn read_input(file: &std::path::Path) -> Result<String, CliError> {
     let failed = |reason: String| CliError::Failed(format!("cannot read {}: {reason}", file.display()));
@@ -561,7 +490,7 @@ pub(super) fn read_input(file: &std::path::Path) -> Result<String, CliError> {
 }
 
 /// UTF-8 text, or UTF-16 text with a byte order mark, as Windows PowerShell writes it.
-fn decoded(bytes: &[u8]) -> Option<String> {
+pub(super) fn decoded(bytes: &[u8]) -> Option<String> {
     let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
     (!has_errors).then(|| text.into_owned())
 }

@@ -122,6 +122,15 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
             warning.text
         );
     }
+    if status.servers_without_sandbox > 0 {
+        let servers = counted(status.servers_without_sandbox.into(), "server");
+        let advice = "can read the node's secrets; restrict each with `troupe server set NAME --sandbox`";
+        let _ = writeln!(
+            text,
+            "{:<8} {servers} without a sandbox {advice}",
+            Severity::Info.to_string()
+        );
+    }
     if let Some(missing) = missing_models(&models.map(|(_, model)| model)) {
         let _ = writeln!(text, "{:<8} {missing}", Severity::Info.to_string());
     }

@@ -10,6 +10,7 @@ use troupe_actors::{
     audit::{self, AuditSettings},
     backup::{self, Backups},
     call_records::{self, HashKey},
+    catalog::{CatalogParts, Catalogs},
     cluster::{ClusterHandle, ServiceError, identity::ClusterKey, link::HttpStream},
     conversation::{ConversationServices, ConversationsHandle},
     documents::Carrier,
@@ -126,10 +127,6 @@ pub async fn build(
         vault.clone(),
         access.policy().clone(),
     )?;
-    let secret_sources_child = (!secret_sources.is_empty()).then(|| {
-        let in_use = secrets_in_use(registry.clone(), guards.clone());
-        secret_sources::child(system, top.child("secret_sources"), secret_sources, in_use)
-    });
     refresh_views(
         &cluster,
         Views {
@@ -152,6 +149,17 @@ pub async fn build(
         }),
         cluster.clone(),
     );
+    let catalogs = Catalogs::new(CatalogParts {
+        store: store.clone(),
+        cluster: cluster.clone(),
+        vault: vault.clone(),
+        registry: registry.clone(),
+        upstreams: upstreams.clone(),
+    });
+    let secret_sources_child = (!secret_sources.is_empty()).then(|| {
+        let in_use = secrets_in_use(registry.clone(), guards.clone(), Arc::clone(&catalogs));
+        secret_sources::child(system, top.child("secret_sources"), secret_sources, in_use)
+    });
     upstreams.gate().follow(access.policy().clone());
     if let Some(exchange) = settings::token_exchange(&config)? {
         upstreams.exchange_tokens(exchange);
@@ -364,6 +372,7 @@ pub async fn build(
         vault,
         registry,
         virtual_servers,
+        catalogs,
         upstreams,
         sessions,
         gateway,
@@ -389,6 +398,9 @@ pub async fn build(
     state
         .documents
         .set_carrier(Arc::new(PeerCarrier(state.downgrade())));
+    state
+        .catalogs
+        .set_carrier(Arc::new(PeerCarrier(state.downgrade())));
     let carrier = PeerCarrier(state.downgrade());
     state.guards.fetch_with(Arc::new(move |node, file, deadline| {
         carrier.fetch(node, file, deadline)
@@ -413,6 +425,7 @@ pub async fn build(
         language_model_child,
         documents_child,
         conversations_child,
+        state.catalogs.child(system, top.child("catalogs")),
         backups_child,
         outcomes_child,
         sessions_child,
@@ -434,13 +447,13 @@ pub async fn build(
     Ok((state, children))
 }
 
-/// The secrets to which servers and guards refer.
-fn secrets_in_use(registry: RegistryHandle, guards: GuardsHandle) -> SecretsInUse {
+/// The secrets to which servers, guards and catalogues refer.
+fn secrets_in_use(registry: RegistryHandle, guards: GuardsHandle, catalogs: Arc<Catalogs>) -> SecretsInUse {
     Arc::new(move || {
         let of_servers = registry.view().servers_by_secret().into_keys();
         let guards = guards.list().into_iter();
         let of_guards = guards.filter_map(|guard| guard.definition.webhook?.secret);
-        of_servers.chain(of_guards).collect()
+        of_servers.chain(of_guards).chain(catalogs.secrets()).collect()
     })
 }
 

@@ -13,8 +13,11 @@ use troupe_actors::{
     health::HealthSettings,
     policy::PolicyHandle,
     runtime::Intensity,
+    sandbox::{Launcher, OWN_PROGRAM},
     session::SessionLimits,
-    upstream::{Installations, ProcessLimits, TokenExchange, UpstreamSettings, orphans::OrphanGuard},
+    upstream::{
+        Installations, ProcessLimits, ServerFiles, TokenExchange, UpstreamSettings, orphans::OrphanGuard,
+    },
     vault::{ClusterKey, KeySource},
 };
 
@@ -154,6 +157,10 @@ pub fn upstreams(config: &Config, data: &Path) -> UpstreamSettings {
         },
         orphan_guard: orphan_guard(data),
         installations: Arc::new(Installations::new(data)),
+        server_files: Some(Arc::new(ServerFiles::new(
+            data,
+            Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy),
+        ))),
     }
 }
 

@@ -10,7 +10,7 @@ use troupe_actors::{
     registry::{self, RegistryEvent, RegistryHandle},
     runtime::Deadline,
     upstream::{
-        ConnectOptions, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange,
+        ConnectOptions, KeptFiles, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange,
         ServerSource,
     },
     vault::VaultHandle,
@@ -69,9 +69,19 @@ impl ServerSource for RegisteredServers {
     fn connect_options(&self, name: &ServerName) -> ConnectOptions {
         let view = self.0.load();
         let entry = view.entry(name.as_str());
-        entry
-            .map(|entry| ConnectOptions::of(&entry.operation))
-            .unwrap_or_default()
+        entry.map_or_else(ConnectOptions::default, |entry| ConnectOptions {
+            kept_files: KeptFiles::All {
+                registered_at: entry.created_at,
+            },
+            ..ConnectOptions::of(&entry.operation)
+        })
+    }
+
+    fn has_one_process(&self, name: &ServerName) -> bool {
+        self.0
+            .load()
+            .entry(name.as_str())
+            .is_some_and(|entry| entry.operation.has_one_process())
     }
 
     fn start_timeout(&self, name: &ServerName) -> Option<Duration> {

@@ -51,7 +51,8 @@ fn split(arg: &str) -> (&str, Option<(&str, &str)>) {
     named.map_or((arg, None), |(name, value)| (name, Some(value)))
 }
 
-pub(super) fn names_credential(name: &str) -> bool {
+/// Whether the name of an option or variable suggests that its value is a secret.
+pub fn names_credential(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     CREDENTIAL_WORDS.iter().any(|word| name.contains(word))
 }

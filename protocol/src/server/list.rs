@@ -12,6 +12,7 @@ use super::manifest::ServerJson;
 use super::name::ServerName;
 use super::official::OfficialMeta;
 use super::operation::Operation;
+use super::sandbox::Restriction;
 use crate::health::{HealthHistory, HealthReport, HealthStatus};
 use crate::id::{InvalidId, travels_as_string};
 use crate::mcp::Era;
@@ -65,6 +66,10 @@ pub struct ServerSummary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub starting: Option<StartProgress>,
+    /// Whether the server's process is stopped until the next call; absent while it runs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub idle: bool,
     /// Labels that group servers.
     pub labels: Vec<String>,
     /// User who registered the server.
@@ -83,6 +88,10 @@ pub struct ServerDetail {
     pub manifest: Arc<ServerJson>,
     /// Settings of the server. Headers and variables contain references to secrets, never their values.
     pub operation: Operation,
+    /// Restrictions of the sandbox on the node that runs the server; absent before its first start in a sandbox.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<Restriction>>")]
+    pub restrictions: Vec<Restriction>,
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// All published versions, newest first.

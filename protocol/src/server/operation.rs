@@ -9,8 +9,10 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
+use super::catalog::Origin;
 use super::grpc::GrpcDescriptors;
 use super::hidden_args;
+use super::sandbox::Sandbox;
 use crate::access::{SecretName, SecretTemplate};
 use crate::time::Timestamp;
 
@@ -64,17 +66,30 @@ pub struct Operation {
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
+    /// Permissions of a process in its sandbox; absent without a sandbox.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sandbox: Option<Sandbox>,
+    /// Time without calls after which a process stops, in milliseconds. Default: the process keeps running.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(type = "number")]
+    pub idle_stop_ms: Option<u64>,
+    /// Entry of a catalogue from which the server was installed. Only administrators see it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Box<Origin>>,
     /// Time of the last request to restart the server. Every node then replaces its connections to the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restarted_at: Option<Timestamp>,
 }
 
 impl Operation {
+    /// Whether the server is a process of a node.
+    pub fn is_process(&self) -> bool {
+        matches!(self.transport, Some(Transport::Stdio { .. }))
+    }
+
     /// Whether clients use the same process, whatever their capabilities are.
     pub fn has_one_process(&self) -> bool {
-        matches!(self.transport, Some(Transport::Stdio { .. }))
-            && !self.process_per_capabilities
-            && self.sharing != Sharing::PerSession
+        self.is_process() && !self.process_per_capabilities && self.sharing != Sharing::PerSession
     }
 
     /// The call timeout in this entry, if any: that of the tool, or that of the server.

@@ -12,6 +12,7 @@ use super::grpc::GrpcSource;
 use super::manifest::{ServerJson, TransportKind};
 use super::name::ServerName;
 use super::operation::{Accounts, Sharing};
+use super::sandbox::SandboxChange;
 use crate::access::{SecretName, SecretTemplate};
 
 /// The value of a header or variable as entered by a user: a literal, which is stored encrypted, or a template that
@@ -141,6 +142,13 @@ pub struct NewServer {
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
+    /// Sandbox for a command, with its permissions. Default: no sandbox.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sandbox: Option<SandboxChange>,
+    /// Time without calls after which a command stops, in milliseconds. Default: the process keeps running.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(type = "number")]
+    pub idle_stop_ms: Option<u64>,
 }
 
 /// An OpenAPI document (Swagger 2.0, OpenAPI 3.0 to 3.2), with the URL and credentials of the service that it describes.
@@ -277,6 +285,13 @@ pub struct ServerPatch {
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own; empty for none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_certificate: Option<String>,
+    /// Changes of the sandbox of a command.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sandbox: Option<SandboxChange>,
+    /// Time without calls after which a command stops, in milliseconds; 0 keeps the process running.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(type = "number")]
+    pub idle_stop_ms: Option<u64>,
 }
 
 /// Format of an import.

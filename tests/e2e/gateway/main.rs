@@ -4,6 +4,7 @@ mod access_rules;
 mod accounts;
 mod approvals;
 mod bad_input;
+mod catalog;
 mod clients;
 mod conformance;
 mod connect;

@@ -50,6 +50,11 @@ export function startText({ step, since }: StartProgress, now: number): string {
   return `${START_STEPS[step]}, ${elapsedS} s`;
 }
 
+/** The status to show: an online server whose process is stopped until the next call is idle. */
+export function statusOf({ status, idle }: ServerSummary): string {
+  return status === "online" && idle ? "idle" : status;
+}
+
 /** The MCP revisions of a server's era. */
 export function protocolOf(era: Era | null): string {
   return era === null ? "–" : { legacy: "2025-11-25 or older", modern: "2026-07-28" }[era];

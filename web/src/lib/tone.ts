@@ -22,6 +22,8 @@ const BY_STATUS: Record<string, Tone> = {
   suspended: "warn",
   draining: "warn",
   expired: "warn",
+  deprecated: "warn",
+  deleted: "bad",
   overloaded: "warn",
   warning: "warn",
   timeout: "warn",

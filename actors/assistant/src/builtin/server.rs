@@ -109,6 +109,7 @@ impl Builtin {
             },
             capabilities: json!({ "tools": {} }),
             instructions: Some(DESCRIPTION.to_owned()),
+            process: Default::default(),
         };
         Self {
             services,

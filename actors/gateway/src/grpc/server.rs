@@ -68,6 +68,7 @@ impl GrpcServer {
             },
             capabilities: json!({ "tools": {} }),
             instructions: methods.about.clone(),
+            process: Default::default(),
         };
         Ok(Self {
             info: Arc::new(info),

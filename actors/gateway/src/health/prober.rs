@@ -237,7 +237,14 @@ impl Prober {
         };
         let status = self.judge.see(sight);
         let failures = self.judge.failures_in_a_row();
-        let latency_ms = answer.latency.as_secs_f64() * 1_000.0;
+        // The node itself answers for a process that is stopped.
+        let is_idle = answer.info.process.is_idle;
+        let last_ms = self
+            .ground
+            .board
+            .report(&self.name)
+            .and_then(|report| report.latency_ms.filter(|_| is_idle));
+        let latency_ms = last_ms.unwrap_or(answer.latency.as_secs_f64() * 1_000.0);
         let now = self.ground.board.now();
         let probe = answer.rejection.is_none().then_some(latency_ms);
         self.ground.board.update(&self.name, Some(probe), |report| {
@@ -256,6 +263,7 @@ impl Prober {
                 report.tool_names = for_search(&names, &report.tool_names);
             }
             match answer.rejection {
+                None if is_idle => {}
                 None => report.last_active = Some(now),
                 Some(rejection) => {
                     report.last_error = Some(rejection.reason);

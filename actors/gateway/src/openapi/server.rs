@@ -139,6 +139,7 @@ impl OpenApiServer {
             },
             capabilities: json!({ "tools": {} }),
             instructions: document.description().map(str::to_owned),
+            process: Default::default(),
         };
         Ok(Self {
             name: access.server.clone().unwrap_or_else(|| "NAME".to_owned()),

@@ -88,6 +88,9 @@ pub enum RegistryError {
         /// What is wrong and what would be right.
         detail: String,
     },
+    /// An entry of a catalogue lacks something.
+    #[error("{0}")]
+    NotInstallable(String),
     /// A parameter of a list is wrong.
     #[error("`{parameter}` {detail}")]
     Query {
@@ -163,6 +166,7 @@ impl Coded for RegistryError {
             Self::Disabled { .. } => Code::ServerDisabled,
             Self::NoTransport { .. } => Code::NoTransport,
             Self::Import { .. } => Code::InvalidImport,
+            Self::NotInstallable(_) => Code::NotInstallable,
             Self::Vault { code, .. }
             | Self::SecretReference { code, .. }
             | Self::Store { code, .. }

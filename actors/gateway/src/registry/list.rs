@@ -9,7 +9,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use troupe_protocol::health::{HealthHistory, HealthReport, HealthStatus};
 use troupe_protocol::server::list::{LIST_SERVERS_DEFAULT, LIST_SERVERS_MAX, SEARCH_CHARS_MAX, SortKey};
 use troupe_protocol::server::{
-    Audience, Operation, ServerDetail, ServerEntry, ServerName, ServerPage, ServerQuery, ServerSort,
+    Audience, Operation, Sandbox, ServerDetail, ServerEntry, ServerName, ServerPage, ServerQuery, ServerSort,
     ServerSummary, StatusCounts, Transport,
 };
 use troupe_protocol::upstream::StartProgress;
@@ -107,19 +107,19 @@ impl RegistryView {
             ..HealthReport::default()
         });
         let transport = entry.operation.transport.as_ref();
-        let operation = Operation {
+        let mut operation = Operation {
             transport: transport.map(|transport| audience.transport(transport)),
-            ca_certificate: entry
-                .operation
-                .ca_certificate
-                .clone()
-                .filter(|_| audience == Audience::Administrators),
             ..entry.operation.clone()
         };
+        if audience != Audience::Administrators {
+            (operation.ca_certificate, operation.origin) = (None, None);
+            operation.sandbox = operation.sandbox.map(|_| Sandbox::default());
+        }
         Some(ServerDetail {
             summary: self.summary(name, health, audience)?,
             manifest: audience.manifest(&entry.manifest),
             operation,
+            restrictions: Vec::new(),
             official: entry.official.clone(),
             versions: self.version_names(name)?,
             revision: entry.revision,
@@ -227,6 +227,7 @@ fn summary(listed: &Listed, report: Option<&HealthReport>, audience: Audience) -
             .filter(|report| report.failures_in_a_row > 0)
             .and_then(|report| last_error(report, transport, audience)),
         starting: report.and_then(start_progress),
+        idle: false,
         labels: entry.operation.labels.clone(),
         owner: entry.operation.owner.clone(),
     }

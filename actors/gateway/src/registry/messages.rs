@@ -14,6 +14,7 @@ use troupe_protocol::server::{
 
 use super::error::RegistryError;
 use super::import::ImportContext;
+use super::install::Installation;
 use super::view::RegistryView;
 use troupe_runtime::store::Store;
 use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
@@ -55,6 +56,10 @@ pub enum RegistryMessage {
         name: ServerName,
         patch: Box<ServerPatch>,
         /// Where the entry goes.
+        reply: Answer<Arc<ServerEntry>>,
+    },
+    Install {
+        installation: Box<Installation>,
         reply: Answer<Arc<ServerEntry>>,
     },
     /// Request a restart of a server.
@@ -183,6 +188,19 @@ impl RegistryHandle {
         let (new, owner) = (Box::new(new), by.name.clone());
         self.change(
             |reply| RegistryMessage::Register { new, owner, reply },
+            CHANGE_WITHIN,
+        )
+        .await
+    }
+
+    /// Saves a server from a catalogue, or another version of it.
+    ///
+    /// # Errors
+    /// When the name is taken, the server has changed since the installation was planned, or the change cannot be stored.
+    pub async fn install(&self, installation: Installation) -> Result<Arc<ServerEntry>, RegistryError> {
+        let installation = Box::new(installation);
+        self.change(
+            |reply| RegistryMessage::Install { installation, reply },
             CHANGE_WITHIN,
         )
         .await

@@ -20,7 +20,7 @@ const OWN_VARIABLE: &str = "own-variable";
 pub(crate) struct MissingValue {
     /// The part of the secret's name after the server's: `env` or `input`.
     kind: &'static str,
-    name: String,
+    pub name: String,
     /// The value in words, such as `header Authorization`.
     pub label: String,
     /// The purpose or the form of the value.
@@ -31,7 +31,7 @@ impl MissingValue {
     pub fn new(kind: &'static str, name: &str, label: impl Into<String>, hint: Option<String>) -> Self {
         Self {
             kind,
-            name: secret_key(name.trim_start_matches('-')),
+            name: input_name(name),
             label: label.into(),
             hint: hint.filter(|hint| !hint.trim().is_empty()),
         }
@@ -67,6 +67,11 @@ impl MissingValue {
     }
 }
 
+/// The name of an option or variable as the name of a value.
+pub(crate) fn input_name(name: &str) -> String {
+    secret_key(name.trim_start_matches('-'))
+}
+
 /// The reference to a variable that the same entry sets.
 pub(crate) fn own_variable(name: &str) -> String {
     format!("{PENDING}{OWN_VARIABLE}/{}}}", secret_key(name))
@@ -97,14 +102,23 @@ pub(crate) fn named<'a>(
 
 /// Writes the names of these secrets into the transport.
 pub(crate) fn name_values(transport: &mut DraftTransport, names: &[(&MissingValue, SecretName)]) {
+    let templates = names
+        .iter()
+        .map(|(missing, name)| (*missing, format!("${{secret:{name}}}")));
+    fill_values(transport, &templates.collect::<Vec<_>>());
+}
+
+/// Writes these templates into the transport.
+pub(crate) fn fill_values(transport: &mut DraftTransport, templates: &[(&MissingValue, String)]) {
     let named = |text: &str| {
-        names.iter().fold(text.to_owned(), |text, (missing, name)| {
-            text.replace(&missing.reference(), &format!("${{secret:{name}}}"))
-        })
+        let fill = |text: String, (missing, template): &(&MissingValue, String)| {
+            text.replace(&missing.reference(), template)
+        };
+        templates.iter().fold(text.to_owned(), fill)
     };
     let name_text = |text: &mut String| {
         if text.contains(PENDING) {
-            *text = named(text);
+            *text = inline(named(text));
         }
     };
     let name_drafts = |values: &mut DraftValues| {

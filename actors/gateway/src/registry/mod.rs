@@ -10,7 +10,8 @@
 //! - `state`: its decisions, pure; `record`: what is stored; `kept`: the replicated records; `version`: which version is
 //!   the latest
 //! - `draft`, `check`, `derive`, `seal`: from what a user gives to an operation that holds no secret
-//! - `missing`: values that an entry needs and does not contain
+//! - `missing`: values that an entry needs and does not contain; `process`: sandbox and idle stop
+//! - [`install`]: an entry of a catalogue as a server
 //! - `view`, `list`, `search`, `official`: what can be read, as functions
 //! - [`virtual_servers`]: parts of several servers offered as one: kept by an actor of their own
 //! - `import`: other forms of registries and desktop clients' files
@@ -22,11 +23,13 @@ mod derive;
 mod draft;
 mod error;
 pub mod import;
+pub mod install;
 mod list;
 mod messages;
 mod missing;
 mod official;
 pub mod paths;
+mod process;
 mod record;
 mod seal;
 mod search;
@@ -43,10 +46,12 @@ pub use error::RegistryError;
 pub use import::ImportContext;
 pub use list::Health;
 pub use messages::{RegistryEvent, RegistryHandle, RegistryMessage};
+pub use process::changed as changed_sandbox;
 pub use seal::login_secret;
 pub use secrets::SecretSealer;
 pub use shell::{RegistryActor, child};
 pub use storage::TREES;
+pub use version::compare_versions;
 pub use view::RegistryView;
 pub use virtual_servers::{VirtualServer, VirtualServerError, VirtualServersHandle};
 

@@ -103,6 +103,12 @@ impl ServerRecord {
         version::latest(&self.versions).and_then(|index| self.versions.get(index))
     }
 
+    pub fn version(&self, version: &str) -> Option<&PublishedVersion> {
+        self.versions
+            .iter()
+            .find(|published| published.manifest.version == version)
+    }
+
     /// Marks the latest version as such, and what changed by that.
     pub fn mark_latest(&mut self, now: Timestamp) {
         let latest = version::latest(&self.versions);
@@ -132,7 +138,12 @@ impl ServerRecord {
 
     /// The entry that others see; nothing for a record without a version, which is never stored.
     pub fn entry(&self) -> Option<ServerEntry> {
-        let latest = self.latest()?;
+        let installed = self
+            .operation
+            .origin
+            .as_ref()
+            .and_then(|origin| self.version(&origin.installed.version));
+        let latest = installed.or_else(|| self.latest())?;
         Some(ServerEntry {
             name: self.name.clone(),
             manifest: Arc::clone(&latest.manifest),

@@ -6,7 +6,9 @@
 use std::collections::BTreeMap;
 
 use troupe_protocol::access::{SecretName, SecretTemplate};
-use troupe_protocol::server::{ClearText, GrpcDescriptors, OpenApiDocument, ServerName, Transport};
+use troupe_protocol::server::{
+    ClearText, GrpcDescriptors, OpenApiDocument, Operation, ServerName, Transport,
+};
 
 use super::draft::{DraftTransport, DraftValue, DraftValues};
 use super::error::RegistryError;
@@ -159,11 +161,24 @@ pub(crate) fn check_references(
     outside.try_for_each(|name| sealer.check_reference(&name))
 }
 
-/// The server's own secrets among those that a transport refers to.
-pub(crate) fn own_secrets(server: &ServerName, transport: Option<&Transport>) -> Vec<SecretName> {
+/// The server's own secrets among those that it refers to, or needs to undo an upgrade.
+pub(crate) fn own_secrets(server: &ServerName, operation: &Operation) -> Vec<SecretName> {
+    let versions = operation
+        .origin
+        .iter()
+        .flat_map(|origin| origin.previous.iter().chain([&origin.installed]));
+    let values = versions.flat_map(|version| version.values.values());
+    let of_inputs = values
+        .filter_map(|value| SecretTemplate::new(value.as_str()).ok())
+        .flat_map(|value| value.secrets());
     let prefix = format!("server/{server}/");
     let mut names: Vec<SecretName> = Vec::new();
-    for name in transport.into_iter().flat_map(Transport::secrets) {
+    for name in operation
+        .transport
+        .iter()
+        .flat_map(Transport::secrets)
+        .chain(of_inputs)
+    {
         if name.as_str().starts_with(&prefix) && !names.contains(&name) {
             names.push(name);
         }
@@ -208,7 +223,13 @@ mod tests {
         assert_eq!(sealing.secrets.len(), 1);
         assert_eq!(sealing.secrets[0].1.expose(), "Bearer planted");
         assert!(!format!("{sealing:?}").contains("planted"));
-        let own = own_secrets(&name, Some(&sealing.transport));
+        let own = own_secrets(
+            &name,
+            &Operation {
+                transport: Some(sealing.transport.clone()),
+                ..Operation::default()
+            },
+        );
         assert_eq!(
             own.iter().map(SecretName::as_str).collect::<Vec<_>>(),
             ["server/github/header/Authorization"]

@@ -18,9 +18,11 @@ use troupe_protocol::time::Timestamp;
 use super::draft::{self, Draft, DraftTransport};
 use super::error::RegistryError;
 use super::import::{self, ImportContext};
+use super::install::Installation;
 use super::messages::{
     MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage,
 };
+use super::process;
 use super::record::ServerRecord;
 use super::seal;
 use super::secrets::SecretSealer;
@@ -91,6 +93,7 @@ impl Actor for RegistryActor {
     async fn handle(&mut self, message: RegistryMessage, _: &Context<Self>) -> Result<(), ActorError> {
         match message {
             RegistryMessage::Register { new, owner, reply } => reply.send(self.register(*new, owner).await),
+            RegistryMessage::Install { installation, reply } => reply.send(self.install(&installation).await),
             RegistryMessage::Update { name, patch, reply } => reply.send(self.update(&name, *patch).await),
             RegistryMessage::Restart { name, reply } => reply.send(self.restart(&name).await),
             RegistryMessage::Publish {
@@ -155,11 +158,12 @@ impl RegistryActor {
     async fn register(&mut self, new: NewServer, owner: String) -> Result<Arc<ServerEntry>, RegistryError> {
         let document = draft::description_in(new.openapi.as_ref(), new.grpc.as_ref());
         let is_of_document = document.is_some();
+        let (sandbox, idle_stop_ms) = (new.sandbox.clone(), new.idle_stop_ms);
         let draft = Draft::from_new(new)?;
         let name = draft.name.clone();
         let (transport, secrets) = split(&name, draft.transport, None)?;
         seal::check_references(transport.as_ref(), &*self.sealer)?;
-        let operation = Operation {
+        let mut operation = Operation {
             enabled: draft.enabled,
             transport,
             labels: draft.labels,
@@ -173,8 +177,9 @@ impl RegistryActor {
             calls_max: draft.calls_max,
             process_per_capabilities: draft.process_per_capabilities,
             ca_certificate: draft.ca_certificate,
-            restarted_at: None,
+            ..Operation::default()
         };
+        process::change(&mut operation, sandbox.as_ref(), idle_stop_ms)?;
         let registration = Registration {
             name: name.clone(),
             manifest: draft.manifest,
@@ -225,6 +230,17 @@ impl RegistryActor {
         }
         changed?;
         self.entry(name)
+    }
+
+    async fn install(&mut self, installation: &Installation) -> Result<Arc<ServerEntry>, RegistryError> {
+        seal::check_references(installation.operation.transport.as_ref(), &*self.sealer)?;
+        self.change(None, |state| {
+            let change = state.install(installation, now())?;
+            let secrets = installation.secrets.clone();
+            Ok(Decision { change, secrets })
+        })
+        .await?;
+        self.entry(&installation.name)
     }
 
     async fn restart(&mut self, name: &ServerName) -> Result<Arc<ServerEntry>, RegistryError> {

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
+use troupe_protocol::error::Code;
 use troupe_protocol::server::validate::breaks_line;
 use troupe_protocol::server::{Operation, ServerJson, ServerName, ServerPatch, Transport};
 use troupe_protocol::time::Timestamp;
@@ -18,6 +19,8 @@ use super::check::{
 };
 use super::draft::LOCAL_NAMESPACE;
 use super::error::RegistryError;
+use super::install::Installation;
+use super::process;
 use super::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord};
 use super::seal;
 use super::version;
@@ -244,6 +247,7 @@ impl RegistryState {
         if patch.ca_certificate.is_some() {
             operation.ca_certificate = checked_ca_certificate(patch.ca_certificate.as_deref())?;
         }
+        process::change(operation, patch.sandbox.as_ref(), patch.idle_stop_ms)?;
         if ConnectOptions::of(operation) != options {
             request_restart(operation, now);
         }
@@ -258,13 +262,56 @@ impl RegistryState {
                 name: name.to_string(),
             });
         }
-        record.own_secrets = seal::own_secrets(name, record.operation.transport.as_ref());
-        let is_dropped = |secret: &&SecretName| !record.own_secrets.contains(secret);
-        let dropped_secrets = before.own_secrets.iter().filter(is_dropped).cloned().collect();
-        Ok(Change {
-            dropped_secrets: self.unshared(name, dropped_secrets),
+        Ok(self.updated_with_secrets(record, now))
+    }
+
+    /// Drops the secrets that a changed server no longer needs.
+    fn updated_with_secrets(&self, mut record: ServerRecord, now: Timestamp) -> Change {
+        let mut dropped = std::mem::replace(
+            &mut record.own_secrets,
+            seal::own_secrets(&record.name, &record.operation),
+        );
+        dropped.retain(|secret| !record.own_secrets.contains(secret));
+        Change {
+            dropped_secrets: self.unshared(&record.name, dropped),
             ..updated(record, now)
-        })
+        }
+    }
+
+    /// Registers a server from a catalogue, or changes its version.
+    pub fn install(&self, installation: &Installation, now: Timestamp) -> Result<Change, RegistryError> {
+        let (name, mut operation) = (installation.name.clone(), installation.operation.clone());
+        let mut manifest = installation.manifest.clone();
+        let Some(revision) = installation.replaces_revision else {
+            // An entry can be installed several times.
+            if self.by_manifest.contains_key(&manifest.name) {
+                manifest.name = format!("catalog/{name}");
+            }
+            return self.register(
+                Registration {
+                    name,
+                    manifest,
+                    operation,
+                },
+                now,
+            );
+        };
+        let mut record = ServerRecord::clone(self.get(&name)?);
+        if record.revision != revision {
+            let detail = format!("server {name} was changed during the upgrade; retry");
+            return Err(RegistryError::Store {
+                code: Code::WriteConflict,
+                detail,
+            });
+        }
+        record.manifest_name().clone_into(&mut manifest.name);
+        record
+            .versions
+            .retain(|known| known.manifest.version != manifest.version);
+        push_version(&mut record, manifest, now);
+        request_restart(&mut operation, now);
+        record.operation = operation;
+        Ok(self.updated_with_secrets(record, now))
     }
 
     /// Requests a restart of an enabled server.
@@ -358,7 +405,7 @@ impl RegistryState {
 }
 
 fn new_record(new: Registration, now: Timestamp) -> ServerRecord {
-    let own_secrets = seal::own_secrets(&new.name, new.operation.transport.as_ref());
+    let own_secrets = seal::own_secrets(&new.name, &new.operation);
     let mut record = ServerRecord {
         name: new.name,
         operation: new.operation,

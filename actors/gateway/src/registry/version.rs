@@ -13,11 +13,14 @@ use super::record::PublishedVersion;
 /// The order of two versions; the latest is the greatest.
 pub(super) fn compare(a: &PublishedVersion, b: &PublishedVersion) -> Ordering {
     let by_time = || a.official.published_at.cmp(&b.official.published_at);
-    match (semantic(&a.manifest.version), semantic(&b.manifest.version)) {
-        (Some(a), Some(b)) => a.cmp_precedence(&b).then_with(by_time),
-        (Some(_), None) => Ordering::Greater,
-        (None, Some(_)) => Ordering::Less,
-        (None, None) => by_time(),
+    compare_versions(&a.manifest.version, &b.manifest.version).then_with(by_time)
+}
+
+/// The order of two versions, as far as their texts tell.
+pub fn compare_versions(a: &str, b: &str) -> Ordering {
+    match (semantic(a), semantic(b)) {
+        (Some(a), Some(b)) => a.cmp_precedence(&b),
+        (a, b) => a.is_some().cmp(&b.is_some()),
     }
 }
 

@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use troupe_protocol::access::SecretName;
-use troupe_protocol::server::{ServerEntry, ServerName, Transport, manifest::META_ADVERTISED_TOOLS};
+use troupe_protocol::server::{
+    ServerEntry, ServerJson, ServerName, Transport, manifest::META_ADVERTISED_TOOLS,
+};
 
 use super::record::{PublishedVersion, ServerRecord};
 use super::seal::login_secret;
@@ -117,6 +119,13 @@ impl RegistryView {
             }
         }
         by_secret
+    }
+
+    /// One version of a server's manifest.
+    pub fn manifest(&self, name: &ServerName, version: &str) -> Option<Arc<ServerJson>> {
+        Some(Arc::clone(
+            &self.servers.get(name)?.record.version(version)?.manifest,
+        ))
     }
 
     /// The versions of a server, newest first; nothing when it is not registered.

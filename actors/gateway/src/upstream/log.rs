@@ -214,6 +214,18 @@ impl LogRing {
         self.push(LogSource::Troupe, None, text);
     }
 
+    /// Adds a line from Troupe about a running process.
+    pub(super) fn warn(&self, text: &str) {
+        self.push(LogSource::Troupe, Some("warning".to_owned()), text);
+    }
+
+    /// The last such line since the last start.
+    pub(super) fn last_warning(&self) -> Option<String> {
+        let lines = self.lines.lock();
+        let last = lines.iter().rfind(|line| line.source == LogSource::Troupe)?;
+        last.level.is_some().then(|| last.text.clone())
+    }
+
     /// All lines, oldest first.
     pub fn lines(&self) -> Vec<LogLine> {
         self.lines.lock().iter().cloned().collect()
@@ -248,7 +260,7 @@ impl LogRing {
         let since_start = lines
             .iter()
             .rev()
-            .take_while(|line| line.source != LogSource::Troupe);
+            .take_while(|line| line.source != LogSource::Troupe || line.level.is_some());
         let mut words: Vec<&str> = since_start
             .filter(|line| line.source == LogSource::Stderr && !line.text.trim().is_empty())
             .take(SEARCHED_LINES_MAX)

@@ -25,6 +25,7 @@ use crate::upstream::lifecycle::connect::ConnectFailure;
 use crate::upstream::to_client::questions::QuestionsTo;
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::connection_context::Notice;
+use crate::upstream::transport::dormant::Recording;
 
 /// Options of a request.
 #[derive(Debug, Clone)]
@@ -155,6 +156,10 @@ pub(super) enum UpstreamMessage {
     SecretsChanged,
     /// Fingerprint of the current secrets; `None` if one is missing.
     SecretsRead { fingerprint: Option<u64> },
+    /// The process of the connection with this ID may be idle.
+    IdleCheck(u64),
+    /// The lists of this idle process, if they could be read.
+    Recorded(u64, Option<Box<Recording>>),
     /// The circuit breaker has opened or closed.
     Turned(CircuitTransition),
     /// Replies when all earlier messages have been handled.

@@ -41,7 +41,8 @@ pub use lifecycle::{orphans, programs};
 pub use log::{LOG_LINE_BYTES_MAX, LOG_LINES_MAX};
 pub use messages::{CallOptions, UpstreamEvent};
 pub use sources::{
-    ConnectOptions, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
+    ConnectOptions, KeptFiles, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange,
+    ServerSource,
 };
 #[cfg(test)]
 pub(crate) use to_client::questions::tests::question as question_for_test;
@@ -55,6 +56,7 @@ pub(crate) use transport::http::{caller_name, trust};
 pub use transport::local_call::LocalCall;
 pub use transport::stdio::installations::Installations;
 pub use transport::stdio::process::ProcessLimits;
+pub use transport::stdio::server_files::ServerFiles;
 
 #[cfg(test)]
 pub(crate) mod tests;

@@ -10,7 +10,9 @@ use futures::stream::BoxStream;
 use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::error::Code;
-use troupe_protocol::server::{Accounts, GrpcDescriptors, Operation, ServerName, Sharing, Transport};
+use troupe_protocol::server::{
+    Accounts, GrpcDescriptors, Operation, Sandbox, ServerName, Sharing, Transport,
+};
 use troupe_protocol::time::Timestamp;
 
 use crate::grpc;
@@ -42,6 +44,22 @@ pub struct ConnectOptions {
     pub has_one_process: bool,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
+    pub sandbox: Option<Sandbox>,
+    pub kept_files: KeptFiles,
+    /// Time without calls after which a process stops.
+    pub idle_stop: Option<Duration>,
+}
+
+/// The files of a sandbox that outlive its process.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum KeptFiles {
+    #[default]
+    Nothing,
+    Packages,
+    /// With the home folders, which a later server of the same name does not get.
+    All {
+        registered_at: Timestamp,
+    },
 }
 
 impl ConnectOptions {
@@ -49,6 +67,9 @@ impl ConnectOptions {
         Self {
             has_one_process: operation.has_one_process(),
             ca_certificate: operation.ca_certificate.clone(),
+            sandbox: operation.sandbox.clone(),
+            kept_files: KeptFiles::Nothing,
+            idle_stop: operation.idle_stop_ms.map(Duration::from_millis),
         }
     }
 }
@@ -114,6 +135,11 @@ pub trait ServerSource: Send + Sync + 'static {
 
     fn connect_options(&self, _name: &ServerName) -> ConnectOptions {
         ConnectOptions::default()
+    }
+
+    /// A part of the options, for each call.
+    fn has_one_process(&self, name: &ServerName) -> bool {
+        self.connect_options(name).has_one_process
     }
 
     /// The start timeout in the entry of this server.

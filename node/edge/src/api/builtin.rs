@@ -72,6 +72,7 @@ async fn summary(state: &EdgeState) -> Option<ServerSummary> {
         last_active: None,
         last_error: None,
         starting: None,
+        idle: false,
         labels: Vec::new(),
         owner: "node".to_owned(),
         name,
@@ -106,6 +107,7 @@ pub async fn detail(state: &EdgeState) -> Option<ServerDetail> {
             owner: summary.owner.clone(),
             ..Operation::default()
         },
+        restrictions: Vec::new(),
         official,
         versions: vec![summary.version.clone()],
         revision: 1,

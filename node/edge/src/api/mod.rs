@@ -11,6 +11,7 @@ mod approvals;
 pub mod backup;
 mod builtin;
 mod call_records;
+pub mod catalogs;
 pub mod cluster;
 mod console;
 mod conversations;
@@ -52,6 +53,7 @@ fn documented() -> OpenApiRouter<EdgeState> {
         .merge(session::routes())
         .merge(accounts::routes())
         .merge(servers::routes())
+        .merge(catalogs::routes())
         .merge(logins::routes())
         .merge(server_accounts::routes())
         .merge(offers::routes())

@@ -12,7 +12,7 @@ use axum::{
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use serde::Deserialize;
 use troupe_actors::{
-    registry::{ImportContext, RegistryError, transport_to_test},
+    registry::{ImportContext, RegistryError, changed_sandbox, transport_to_test},
     runtime::Deadline,
     upstream::{ConnectOptions, is_secret_at_server},
 };
@@ -20,10 +20,10 @@ use troupe_protocol::{
     access::Role,
     cluster::ClusterFormat,
     error::Code,
-    health::{HealthHistory, HealthReport, TestReport},
+    health::{HealthHistory, HealthReport, HealthStatus, TestReport},
     server::{
         Audience, ImportReport, ImportSource, NewServer, ServerDetail, ServerName, ServerPage, ServerPatch,
-        ServerQuery, Sharing,
+        ServerQuery, ServerSummary, Sharing,
     },
 };
 use utoipa::{IntoParams, ToSchema};
@@ -65,10 +65,23 @@ async fn list_servers(
     };
     let health = state.health.view();
     let mut page = view.list_shown(&query, &health, audience, is_shown, shows_all_tools)?;
+    mark_idle(&state, &mut page.items);
     builtin::add_to(&mut page, &query, &state).await;
     tools::count_permitted(&state, &caller, &mut page.items);
     server_accounts::count_tools(&state, &caller, &mut page.items).await;
     Ok(Json(page))
+}
+
+fn mark_idle(state: &EdgeState, servers: &mut [ServerSummary]) {
+    for server in servers
+        .iter_mut()
+        .filter(|server| server.status == HealthStatus::Online)
+    {
+        server.idle = state
+            .upstreams
+            .info(&server.name)
+            .is_some_and(|info| info.process.is_idle);
+    }
 }
 
 /// Registers a server. The vault encrypts the values of headers and environment variables.
@@ -82,19 +95,27 @@ async fn register_server(
     headers: HeaderMap,
     DocumentJson(mut new): DocumentJson<NewServer>,
 ) -> ApiResult<Response> {
+    if new.sandbox.is_some() || new.idle_stop_ms.is_some() {
+        state.catalogs.check_format()?;
+    }
     prepare(&state, &mut new).await?;
     let subject = new.name.clone().unwrap_or_default();
     let audited = state.auditing(&caller, "server.register", &subject);
     let registered = state.registry.register(new, &caller.principal).await;
     audited.ended(&registered);
     let name = registered?.name.clone();
-    // The accounts and accepted tools of a former server of this name, if its removal was interrupted.
-    state.guards.forget_server(&name).await?;
-    server_accounts::remove(&state, |secret| is_secret_at_server(secret, &name)).await?;
+    forget_former(&state, &name).await?;
     let location = format!("{}/api/v1/servers/{name}", state.address.path_for(&headers));
     let location = HeaderValue::from_str(&location).unwrap_or(HeaderValue::from_static("/"));
     let detail = detail_of(&state, &name, &caller).await?;
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
+}
+
+/// Removes the accounts and accepted tools of a former server of this name, if its removal was interrupted.
+pub(super) async fn forget_former(state: &EdgeState, name: &ServerName) -> ApiResult<()> {
+    state.guards.forget_server(name).await?;
+    server_accounts::remove(state, |secret| is_secret_at_server(secret, name)).await?;
+    Ok(())
 }
 
 /// Imports servers from the configuration file of an MCP client, or from entries of an MCP registry. The report names the
@@ -195,6 +216,9 @@ async fn change_server(
     DocumentJson(mut patch): DocumentJson<ServerPatch>,
 ) -> ApiResult<Json<ServerDetail>> {
     let name = named(&name)?;
+    if patch.sandbox.is_some() || patch.idle_stop_ms.is_some() {
+        state.catalogs.check_format()?;
+    }
     prepare_change(&state, &name, &mut patch).await?;
     let action = match patch.enabled {
         Some(true) => "server.enable",
@@ -266,7 +290,11 @@ pub async fn shown(state: &EdgeState, caller: &Caller, name: &str) -> ApiResult<
     Err(RegistryError::NotFound { name }.into())
 }
 
-async fn detail_of(state: &EdgeState, name: &ServerName, caller: &Caller) -> ApiResult<ServerDetail> {
+pub(super) async fn detail_of(
+    state: &EdgeState,
+    name: &ServerName,
+    caller: &Caller,
+) -> ApiResult<ServerDetail> {
     let mut detail = if name.is_builtin() {
         builtin::detail(state).await
     } else {
@@ -275,7 +303,15 @@ async fn detail_of(state: &EdgeState, name: &ServerName, caller: &Caller) -> Api
         view.detail(name.as_str(), &health, state.health.history(name), audience)
     };
     if let Some(detail) = &mut detail {
+        let entry = state.registry.view().get(name.as_str());
+        let sandbox = entry.as_ref().and_then(|entry| entry.operation.sandbox.as_ref());
+        if let Some((sandbox, support)) =
+            sandbox.zip(state.upstreams.info(name).and_then(|info| info.process.sandbox))
+        {
+            detail.restrictions = support.restrictions(!sandbox.allow_hosts.is_empty());
+        }
         let summary = std::slice::from_mut(&mut detail.summary);
+        mark_idle(state, summary);
         tools::count_permitted(state, caller, summary);
         server_accounts::count_tools(state, caller, summary).await;
     }
@@ -306,6 +342,13 @@ async fn test_server(
             && new.process_per_capabilities != Some(true)
             && new.sharing != Some(Sharing::PerSession),
         ca_certificate: new.ca_certificate.clone().filter(|pem| !pem.is_empty()),
+        sandbox: new
+            .sandbox
+            .as_ref()
+            .map(|change| changed_sandbox(Default::default(), change))
+            .transpose()?
+            .flatten(),
+        ..ConnectOptions::default()
     };
     let transport = transport_to_test(new)?;
     let audited = state.auditing(&caller, "server.test", &subject);

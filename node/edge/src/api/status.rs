@@ -15,7 +15,7 @@ use troupe_protocol::{
     error::Code,
     observe::{ActorReport, ActorStatus},
     record::UnreadableRecord,
-    server::ServerName,
+    server::{Operation, ServerName},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -118,6 +118,8 @@ pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
     warnings.extend(link_warnings(state, cluster).chain(warnings_of(cluster)));
     warnings.extend(of_offline_servers(&registry.offline(&health)));
     warnings.extend(held_tools_warning(&state.guards.held()));
+    warnings.extend(state.catalogs.warnings());
+    let is_exposed = |operation: &Operation| operation.is_process() && operation.sandbox.is_none();
     let mut unreadable = state.store.unreadable_records().unwrap_or_default();
     let unreadable_total = u32::try_from(unreadable.len()).unwrap_or(u32::MAX);
     unreadable.truncate(UNREADABLE_SHOWN_MAX);
@@ -137,6 +139,10 @@ pub fn status_within(state: &EdgeState, cluster: &ClusterStatus) -> NodeStatus {
         planner: index.planner,
         index: index.progress,
         servers,
+        servers_without_sandbox: registry
+            .enabled()
+            .filter(|entry| is_exposed(&entry.operation))
+            .count() as u32,
         actors: count(&reports),
         calls_in_flight: state.upstreams.calls_in_flight() as u64,
         dead_letters: state.system.dead_letters().total(),

@@ -41,7 +41,10 @@ async fn give_blob(
     }
     let missing = || ApiError::new(Code::NotFound, format!("this node does not have the file {id}"));
     let blob: BlobId = id.parse().map_err(|_| missing())?;
-    state.documents.blob(&blob).await?.ok_or_else(missing)
+    match state.documents.blob(&blob).await? {
+        None => state.catalogs.file(&blob).await.ok_or_else(missing),
+        Some(content) => Ok(content),
+    }
 }
 
 /// Fetches blobs from other nodes.

@@ -1,7 +1,5 @@
 //! What a change of access rules does, in words; the question before a server opens to every user.
 
-use std::io::{self, Write};
-
 use serde_json::json;
 use troupe_actors::policy::{Policy, PolicyRecords};
 use troupe_protocol::{
@@ -10,7 +8,12 @@ use troupe_protocol::{
     text::escaped,
 };
 
-use crate::cli::{client::Client, error::CliError, node::has_terminal, output::Output};
+use crate::cli::{
+    client::Client,
+    error::CliError,
+    node::{ask_yes, has_terminal},
+    output::Output,
+};
 
 /// Maximum number of names in one line. `--dry-run --json` prints all.
 const NAMES_SHOWN_MAX: usize = 20;
@@ -63,14 +66,7 @@ impl Preview {
         let Some(impact) = opening.filter(|_| !is_confirmed && has_terminal()) else {
             return Ok(());
         };
-        let _ = write!(io::stderr(), "{}\n{question} [y/N] ", in_words(impact));
-        let mut answer = String::new();
-        // An answer that cannot be read is no.
-        let _ = io::stdin().read_line(&mut answer);
-        match answer.trim().to_lowercase().as_str() {
-            "y" | "yes" => Ok(()),
-            _ => Err(CliError::Failed("nothing was changed".to_owned())),
-        }
+        ask_yes(&format!("{}\n{question}", in_words(impact)))
     }
 
     /// Prints who gains and who loses: as the answer of a dry run, else as a note.

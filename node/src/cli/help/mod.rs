@@ -22,7 +22,9 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Node", &["up", "stop", "status", "log", "doctor", "service"]),
     (
         "MCP server",
-        &["server", "virtual", "tool", "call", "account", "secret"],
+        &[
+            "server", "catalog", "virtual", "tool", "call", "account", "secret",
+        ],
     ),
     ("MCP client", &["client", "connect"]),
     ("Assistant", &["ask", "document", "screen", "llm", "model"]),

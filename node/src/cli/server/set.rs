@@ -8,7 +8,9 @@ use troupe_protocol::server::{Accounts, ClearText, OpenApiSource, ServerPatch, S
 use super::{
     accounts,
     grpc::GrpcArgs,
-    header_value, key_value, local_files, openapi_document, sharing,
+    header_value, key_value, local_files, openapi_document,
+    process::ProcessArgs,
+    sharing,
     start::{WaitArgs, show_server},
     tool_timeout,
 };
@@ -71,6 +73,11 @@ pub struct SetArgs {
     /// Working directory of COMMAND; '' selects the node's working directory.
     #[arg(long, value_name = "DIR")]
     cwd: Option<String>,
+    #[command(flatten)]
+    process: ProcessArgs,
+    /// Remove a permission of the sandbox: a path or a host; can be repeated.
+    #[arg(long, value_name = "PATH|HOST")]
+    disallow: Vec<String>,
     /// Label to group servers, for example by team; can be repeated. The given labels replace the server's current
     /// labels; '' removes all labels.
     #[arg(long = "label", value_name = "WORD")]
@@ -188,8 +195,17 @@ pub async fn run(client: &Client, mut args: SetArgs, output: Output) -> Result<E
         }
     }
     local_files::resolve(client, &mut args.command, &mut args.env, &mut args.cwd, output);
+    let mut sandbox = args.process.sandbox.change(client);
+    if !args.disallow.is_empty() {
+        sandbox
+            .get_or_insert_default()
+            .disallow
+            .clone_from(&args.disallow);
+    }
     let patch = ServerPatch {
         grpc,
+        sandbox,
+        idle_stop_ms: args.process.idle_stop,
         ca_certificate: local_files::certificates(args.ca_file.as_deref())?,
         ..args.into_patch(document)
     };

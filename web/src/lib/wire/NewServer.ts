@@ -3,6 +3,7 @@ import type { Accounts } from "./Accounts";
 import type { ClearText } from "./ClearText";
 import type { GrpcSource } from "./GrpcSource";
 import type { OpenApiSource } from "./OpenApiSource";
+import type { SandboxChange } from "./SandboxChange";
 import type { ServerJson } from "./ServerJson";
 import type { Sharing } from "./Sharing";
 import type { TransportKind } from "./TransportKind";
@@ -110,4 +111,12 @@ process_per_capabilities?: boolean,
 /**
  * Certificates in PEM format that are trusted for this server: of its authority, or its own.
  */
-ca_certificate?: string, };
+ca_certificate?: string, 
+/**
+ * Sandbox for a command, with its permissions. Default: no sandbox.
+ */
+sandbox?: SandboxChange, 
+/**
+ * Time without calls after which a command stops, in milliseconds. Default: the process keeps running.
+ */
+idle_stop_ms?: number, };

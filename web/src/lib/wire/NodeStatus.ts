@@ -66,6 +66,10 @@ index: IndexProgress,
  */
 servers: StatusCounts, 
 /**
+ * Number of enabled servers that are processes without a sandbox.
+ */
+servers_without_sandbox: number, 
+/**
  * Number of actors by status.
  */
 actors: ActorCounts, 

@@ -5,6 +5,7 @@ import type { HealthReport } from "./HealthReport";
 import type { HealthStatus } from "./HealthStatus";
 import type { OfficialMeta } from "./OfficialMeta";
 import type { Operation } from "./Operation";
+import type { Restriction } from "./Restriction";
 import type { ServerJson } from "./ServerJson";
 import type { StartProgress } from "./StartProgress";
 
@@ -20,6 +21,10 @@ manifest: ServerJson,
  * Settings of the server. Headers and variables contain references to secrets, never their values.
  */
 operation: Operation, 
+/**
+ * Restrictions of the sandbox on the node that runs the server; absent before its first start in a sandbox.
+ */
+restrictions?: Array<Restriction>, 
 /**
  * Registry metadata of the latest version.
  */
@@ -114,6 +119,10 @@ last_error: string | null,
  * Progress of the server's start; absent after the start.
  */
 starting?: StartProgress, 
+/**
+ * Whether the server's process is stopped until the next call; absent while it runs.
+ */
+idle?: boolean, 
 /**
  * Labels that group servers.
  */

@@ -74,6 +74,10 @@ last_error: string | null,
  */
 starting?: StartProgress, 
 /**
+ * Whether the server's process is stopped until the next call; absent while it runs.
+ */
+idle?: boolean, 
+/**
  * Labels that group servers.
  */
 labels: Array<string>, 

@@ -3,6 +3,7 @@
   import CircleCheck from "@lucide/svelte/icons/circle-check";
   import TriangleAlert from "@lucide/svelte/icons/triangle-alert";
   import { path, post, put, withQuery } from "$lib/api";
+  import { CATALOG_PAGE } from "$lib/catalog";
   import { actorHref, serverHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { session } from "$lib/session.svelte";
@@ -34,6 +35,12 @@
         return { Log: `${serverHref(subject)}/log`, Restart: restart };
       case "suspended":
         return { Actor: actorHref(subject, node), Resume: change(() => post(withQuery(path`/actors/${subject}/resume`, { node }))) };
+      case "entry_deprecated":
+      case "entry_deleted":
+        return { Server: serverHref(subject), Catalogue: isAdmin && CATALOG_PAGE };
+      case "catalog_stale":
+      case "install_requests":
+        return { Catalogue: isAdmin && CATALOG_PAGE };
       case "tools_held":
         return { "Review changes": isAdmin && "#/access/guards" };
     }

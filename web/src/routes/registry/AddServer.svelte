@@ -8,6 +8,7 @@
   import { SERVER_NAME, SERVER_NAME_RULE } from "$lib/import/name";
   import { type Pair, recordOf } from "$lib/import/pairs";
   import { registry } from "$lib/registry";
+  import { processChange, processFormOf } from "$lib/sandbox";
   import { toasts } from "$lib/toasts.svelte";
   import type { Accounts, ImportReport, NewServer, TestReport } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
@@ -16,6 +17,7 @@
   import GrpcFields from "./GrpcFields.svelte";
   import ImportResult from "./ImportResult.svelte";
   import PairFields from "./PairFields.svelte";
+  import ProcessFields from "./ProcessFields.svelte";
   import TestResult from "./TestResult.svelte";
 
   let { onclose, onadded }: { onclose: () => void; onadded: () => void } = $props();
@@ -42,6 +44,7 @@
   let baseUrl = $state("");
   let credentials = $state<Pair[]>([]);
   let grpc = $state(newGrpcForm());
+  let process = $state(processFormOf());
   let accounts = $state<Accounts>("shared");
 
   /** Increases with each change of the form: the test of older values shows no result. */
@@ -82,7 +85,7 @@
     }
     if (way === "grpc") return { name, grpc: sourceOf(grpc), headers: recordOf(headers) };
     const [program = "", ...args] = splitCommand(command);
-    return { name, command: program, args, env: recordOf(env) };
+    return { name, command: program, args, env: recordOf(env), ...processChange(process, processFormOf()) };
   }
 
   async function test() {
@@ -212,6 +215,7 @@
         <PairFields legend="gRPC metadata" what="metadata" example="authorization" bind:pairs={headers} />
       {:else}
         <PairFields legend="Environment variables" what="variable" example="API_TOKEN" bind:pairs={env} />
+        <ProcessFields bind:form={process} />
       {/if}
       <AccountChoice {way} {isPersonal} bind:accounts />
     {:else}

@@ -5,6 +5,7 @@
   import { isComplete, newGrpcForm, sourceOf } from "$lib/import/grpc";
   import { changeOf, type Pair, pairsOf } from "$lib/import/pairs";
   import { registry, SHARING } from "$lib/registry";
+  import { processChange, processFormOf } from "$lib/sandbox";
   import { toasts } from "$lib/toasts.svelte";
   import { changeOfToolTimes, type ToolTime, toolTimesOf } from "$lib/tool-times";
   import type { Accounts, ServerDetail, ServerPatch, Sharing } from "$lib/types";
@@ -14,6 +15,7 @@
   import AccountChoice from "./AccountChoice.svelte";
   import GrpcFields from "./GrpcFields.svelte";
   import PairFields from "./PairFields.svelte";
+  import ProcessFields from "./ProcessFields.svelte";
   import ToolTimes from "./ToolTimes.svelte";
 
   let { name, onclose, onsaved }: { name: string; onclose: () => void; onsaved: () => void } = $props();
@@ -37,6 +39,7 @@
   let pairs = $state<Pair[]>([]);
   let credentials = $state<Pair[]>([]);
   let grpc = $state(newGrpcForm());
+  let process = $state(processFormOf());
   let toolTimes = $state<ToolTime[]>([]);
   let tools = $state.raw<string[]>([]);
 
@@ -47,6 +50,7 @@
     const security = transport?.type === "openapi" ? valuesAfter(credentials, transport.security) : [];
     return refersToAccount([url, ...valuesAfter(pairs, transport?.headers), ...security]);
   });
+  const savedProcess = ({ operation }: ServerDetail) => processFormOf(operation.sandbox, operation.idle_stop_ms);
   const quote = (word: string) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `"${word.replace(/(["\\])/g, "\\$1")}"`);
 
   registry
@@ -68,6 +72,7 @@
         command = [saved.command, ...saved.args].map(quote).join(" ");
         cwd = saved.cwd ?? "";
         pairs = pairsOf(saved.env);
+        process = savedProcess(detail);
       } else if (saved) {
         url = saved.type === "openapi" ? saved.base_url : saved.url;
         pairs = pairsOf(saved.headers);
@@ -98,7 +103,7 @@
     };
     if (transport?.type === "stdio") {
       const [program = "", ...args] = splitCommand(command);
-      Object.assign(change, { command: program, args, cwd: cwd.trim(), env: changeOf(pairs) });
+      Object.assign(change, { command: program, args, cwd: cwd.trim(), env: changeOf(pairs) }, processChange(process, savedProcess(server)));
     } else if (transport?.type === "openapi") {
       Object.assign(change, { openapi: { base_url: url.trim(), security: changeOf(credentials) }, headers: changeOf(pairs) });
     } else if (transport?.type === "grpc") {
@@ -136,6 +141,7 @@
           <input id="{id}-cwd" class="field font-mono text-xs" autocomplete="off" spellcheck="false" placeholder="default: working directory of the node" bind:value={cwd} />
         </div>
         <PairFields legend="Environment variables" what="variable" example="API_TOKEN" bind:pairs />
+        <ProcessFields bind:form={process} />
       {:else if transport?.type === "grpc"}
         <GrpcFields bind:form={grpc} hasDescriptors={transport.descriptors !== undefined} />
         <PairFields legend="gRPC metadata" what="metadata" example="authorization" bind:pairs />

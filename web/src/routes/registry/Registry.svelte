@@ -1,6 +1,7 @@
 <script lang="ts">
   import { session } from "$lib/session.svelte";
   import Tabs from "../../components/Tabs.svelte";
+  import CatalogPage from "../catalog/CatalogPage.svelte";
   import NotFound from "../NotFound.svelte";
   import SecretList from "./SecretList.svelte";
   import ServerList from "./ServerList.svelte";
@@ -11,6 +12,7 @@
 
   const PAGES = {
     servers: { text: "Servers", href: "/registry", page: ServerList, role: "user", exact: true },
+    catalog: { text: "Catalogue", href: "/registry/catalog", page: CatalogPage, role: "user", exact: false },
     virtual: { text: "Virtual servers", href: "/registry/virtual", page: VirtualList, role: "user", exact: true },
     tools: { text: "Find tools", href: "/registry/tools", page: ToolFinder, role: "user", exact: false },
     secrets: { text: "Secrets", href: "/registry/secrets", page: SecretList, role: "admin", exact: false },

@@ -10,7 +10,7 @@
   import { cluster } from "$lib/console/cluster.svelte";
   import { ago, count, duration, percent, plural } from "$lib/format";
   import { live } from "$lib/live.svelte";
-  import { isBuiltIn, protocolOf, registry, startText } from "$lib/registry";
+  import { isBuiltIn, protocolOf, registry, startText, statusOf } from "$lib/registry";
   import { polled } from "$lib/polled.svelte";
   import { param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
@@ -136,7 +136,7 @@
       {#if asked || filter}
         Try other search terms, or <button type="button" class="link" onclick={() => setParams({ search: "", status: "" })}>show all</button>.
       {:else}
-        Add an MCP server by its URL or by the command that starts it, or import the configuration of an MCP client.
+        Install an MCP server from the <a class="link" href="#/registry/catalog">catalogue</a>, add one by its URL or command, or import the configuration of an MCP client.
       {/if}
     </Empty>
   {:else}
@@ -159,7 +159,7 @@
         <tbody>
           {#each page.data.items as server (server.name)}
             <tr>
-              <td><StatusBadge status={cluster.isFailing(server.name) ? "failing" : server.status} detail={server.last_error} /></td>
+              <td><StatusBadge status={cluster.isFailing(server.name) ? "failing" : statusOf(server)} detail={server.last_error} /></td>
               <td class="w-full max-w-0 min-w-40 lg:w-[40%]">
                 <a href={address(server.name)} use:link class="hover:text-accent block truncate font-medium">{server.title || server.name}</a>
                 <span class="text-muted block truncate text-xs" title={server.description}>

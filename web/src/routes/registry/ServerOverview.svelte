@@ -11,6 +11,7 @@
   import type { HealthHistory, ServerDetail, VirtualSummary } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
   import ServerCalls from "../console/calls/ServerCalls.svelte";
+  import SandboxPanel from "./SandboxPanel.svelte";
   import UptimeBar from "./UptimeBar.svelte";
 
   let { server }: { server: ServerDetail } = $props();
@@ -30,6 +31,7 @@
   const facts = $derived(
     [
       ["Name", server.name],
+      ["Catalogue entry", server.operation.origin && `${server.operation.origin.entry} ${server.operation.origin.installed.version}`],
       ["Implementation", server.health.implementation],
       ["Protocol", server.health.protocol_version ?? protocolOf(server.era)],
       ["Capabilities", server.capabilities.join(", ")],
@@ -39,6 +41,7 @@
       ["Call timeout", server.operation.call_timeout_ms === undefined ? "default" : duration(server.operation.call_timeout_ms)],
       ["Start timeout", server.operation.start_timeout_ms === undefined ? null : duration(server.operation.start_timeout_ms)],
       [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing && SHARING[server.operation.sharing]],
+      ["Stops when idle for", server.operation.idle_stop_ms && duration(server.operation.idle_stop_ms)],
       ["Maximum concurrent calls", server.operation.calls_max === undefined ? null : count(server.operation.calls_max)],
       ["Timeouts per tool", Object.entries(server.operation.tool_timeouts_ms ?? {}).map(([tool, ms]) => `${tool} ${duration(ms)}`).join(", ")],
       ["Added", moment(server.created_at)],
@@ -106,6 +109,7 @@
         {/if}
       </div>
     </section>
+    {#if transport?.type === "stdio" && session.may("admin")}<SandboxPanel {server} />{/if}
   </div>
   <div>
     <section class="panel">

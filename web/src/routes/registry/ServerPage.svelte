@@ -5,7 +5,7 @@
   import { now } from "$lib/clock.svelte";
   import { cluster } from "$lib/console/cluster.svelte";
   import { live } from "$lib/live.svelte";
-  import { isBuiltIn, registry, startText } from "$lib/registry";
+  import { isBuiltIn, registry, startText, statusOf } from "$lib/registry";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -15,7 +15,9 @@
   import Problem from "../../components/Problem.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import Tabs from "../../components/Tabs.svelte";
+  import UpgradeDialog from "../catalog/UpgradeDialog.svelte";
   import EditServer from "./EditServer.svelte";
+  import Refusals from "./Refusals.svelte";
   import RemoveServer from "./RemoveServer.svelte";
   import RestartServer from "./RestartServer.svelte";
   import ServerLog from "./ServerLog.svelte";
@@ -31,6 +33,7 @@
   let editing = $state(false);
   let removing = $state(false);
   let restarting = $state(false);
+  let undoing = $state(false);
   let probing = $state(false);
 
   const base = $derived(`/registry/servers/${encodeURIComponent(name)}`);
@@ -56,8 +59,9 @@
       "servers",
       (event) => {
         if (event.topic !== "server" || event.server.name !== name) return;
-        // An event without `starting` means that the start has ended.
-        server.update((known) => known && { ...known, starting: undefined, ...event.server });
+        // An event omits `starting` and `idle` when they have ended.
+        server.update((known) => known && { ...known, starting: undefined, idle: undefined, ...event.server });
+        if (event.server.status === "online" && server.data?.operation.sandbox && !server.data.restrictions) read();
       },
       read,
     ),
@@ -105,7 +109,7 @@
     <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
       <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
       {#if server.data}
-        <StatusBadge status={cluster.isFailing(name) ? "failing" : server.data.status} detail={server.data.last_error} />
+        <StatusBadge status={cluster.isFailing(name) ? "failing" : statusOf(server.data)} detail={server.data.last_error} />
         {#if server.data.starting}<span class="text-muted text-xs tabular-nums">{startText(server.data.starting, now())}</span>{/if}
       {/if}
       {#if server.data && mayProbe && !isBuiltIn(server.data)}
@@ -118,6 +122,7 @@
           {#if mayEdit}
             <a class="btn btn-small h-8" href={callsAddress({ server: name })} use:link>Call records</a>
             <button type="button" class="btn btn-small h-8" onclick={() => setEnabled(!server.data?.enabled)}>{server.data.enabled ? "Disable" : "Enable"}</button>
+            {#if server.data.operation.origin?.previous}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
             <button type="button" class="btn btn-small h-8" onclick={() => (editing = true)}>Edit</button>
             <button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>
           {/if}
@@ -130,6 +135,7 @@
   <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
     <div class="mx-auto max-w-[96rem] p-3 md:p-6">
       {#if mayEdit}<ToolChangeNote server={name} />{/if}
+      {#if mayEdit && server.data?.operation.sandbox}<Refusals {name} sandbox={server.data.operation.sandbox} onchanged={read} />{/if}
       {#if server.error && !server.data}
         <Problem error={server.error} what="The server could not be loaded" again={read} />
       {:else if !server.data}
@@ -151,5 +157,6 @@
 </div>
 
 {#if editing}<EditServer {name} onclose={() => (editing = false)} onsaved={read} />{/if}
+{#if undoing}<UpgradeDialog {name} undo onclose={() => (undoing = false)} ondone={read} />{/if}
 {#if restarting}<RestartServer {name} onclose={() => (restarting = false)} />{/if}
 {#if removing}<RemoveServer {name} onclose={() => (removing = false)} onremoved={() => push("/registry")} />{/if}

@@ -15,7 +15,7 @@
     const total = async (path: string) => (await get<Page<unknown>>(path, { limit: 1 })).total;
     const [servers, chats, users, keys, cluster] = await Promise.all([total("/servers"), total("/conversations"), total("/users"), get<Page<KeyInfo>>("/keys"), get<ClusterStatus>("/cluster")]);
     return [
-      { text: "Add a server", href: "#/registry", isDone: servers > 1 }, // one is built in
+      { text: "Add a server", href: "#/registry/catalog", isDone: servers > 1 }, // one is built in
       { text: "Ask a question below", isDone: chats > 0 },
       { text: "Connect a client", href: "#/connect", isDone: keys.items.some(({ role, last_used_at }) => role === "user" && last_used_at) },
       { text: "Invite a user", href: "#/access", isDone: users > 0 },

@@ -132,6 +132,7 @@ impl Reach for WorldReach {
                             },
                             capabilities: json!({"tools": {}, "prompts": null}),
                             instructions: None,
+                            process: Default::default(),
                         }),
                         tool_names: Some(vec!["Get_Time".into()]),
                         transport: None,

@@ -466,7 +466,7 @@ fn repository(image: &str) -> &str {
 
 /// The program that arguments are for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Receiver {
+pub(in crate::registry) enum Receiver {
     /// The runner, such as `docker`: entries repeat its command line, with options that have no value of their own.
     Runner,
     /// The package: an option without a value is one that the user may set.
@@ -502,7 +502,7 @@ fn arguments(inputs: &mut Inputs, arguments: &[Argument], receiver: Receiver) ->
 }
 
 /// Whether an option is set and has no value.
-fn is_bare_flag(argument: &Argument, receiver: Receiver) -> bool {
+pub(in crate::registry) fn is_bare_flag(argument: &Argument, receiver: Receiver) -> bool {
     let Input {
         value,
         default,

@@ -11,7 +11,7 @@ use super::super::error::RegistryError;
 use super::{Item, Read, advertise};
 
 #[derive(Debug, Deserialize)]
-struct Row {
+pub(super) struct Row {
     server: String,
     #[serde(default)]
     name: String,
@@ -58,7 +58,7 @@ pub(super) fn read(content: &str) -> Result<Read, RegistryError> {
     Ok(read)
 }
 
-fn item(index: usize, row: Row) -> Item {
+pub(super) fn item(index: usize, row: Row) -> Item {
     let mut notes = Vec::new();
     let repository = repository(&row.repository);
     if repository.is_none() && !row.repository.is_empty() {

@@ -5,6 +5,7 @@
 //! - `client`: configuration files of MCP clients
 //! - `server_json`: entries of the official MCP registry; `seed`: their form of May 2025
 //! - `catalog`: JSON lines of a catalogue, with the tools that each server says it has
+//! - `listing`: any of these entries as a version in a catalogue
 //! - `plan`: compares the entries with the registered servers; `reimport`: with servers of an earlier import
 //!
 //! A server is enabled at once only if the user imported it on purpose (a client's file, a single manifest) and no value is
@@ -13,6 +14,7 @@
 mod catalog;
 mod client;
 mod format;
+mod listing;
 mod plan;
 mod reimport;
 mod seed;
@@ -33,7 +35,9 @@ use super::draft::DraftTransport;
 use super::error::RegistryError;
 use super::missing::MissingValue;
 use format::Recognised;
+pub use listing::{ListedVersion, entries_in};
 pub(crate) use plan::plan;
+pub(super) use server_json::name_hints;
 
 /// The most entries of one import.
 const ENTRIES_MAX: usize = 10_000;

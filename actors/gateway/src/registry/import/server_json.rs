@@ -13,7 +13,7 @@ use super::{Item, Read, seed};
 /// Members that only inform people.
 const INFORMATIVE: [&str; 6] = ["$schema", "title", "websiteUrl", "repository", "icons", "_meta"];
 /// Where the registry keeps what it says of an entry itself, since September 2025 and before.
-const REGISTRY_META: [&str; 2] = [
+pub(super) const REGISTRY_META: [&str; 2] = [
     "io.modelcontextprotocol.registry/official",
     "x-io.modelcontextprotocol.registry",
 ];
@@ -34,14 +34,7 @@ pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
     };
     let mut read = Read::default();
     for (index, entry) in entries.into_iter().enumerate() {
-        let status = status_of(&entry);
-        // A page of the registry's API wraps each manifest.
-        let manifest = match entry {
-            Value::Object(mut wrapper) if wrapper.get("server").is_some_and(Value::is_object) => {
-                wrapper.remove("server").unwrap_or_default()
-            }
-            manifest => manifest,
-        };
+        let (status, manifest) = (status_of(&entry), unwrapped(entry));
         let name = manifest["name"].as_str().unwrap_or_default().to_owned();
         let item = match status.as_deref() {
             Some("deleted") => Err("the registry has deleted this entry".to_owned()),
@@ -54,8 +47,17 @@ pub(super) fn read(content: Value) -> Result<Read, RegistryError> {
     Ok(read)
 }
 
+/// A page of the registry's API wraps each manifest.
+pub(super) fn unwrapped(mut entry: Value) -> Value {
+    let manifest = entry
+        .get_mut("server")
+        .filter(|server| server.is_object())
+        .map(Value::take);
+    manifest.unwrap_or(entry)
+}
+
 /// What the registry says of an entry: `active`, `deprecated` or `deleted`.
-fn status_of(entry: &Value) -> Option<String> {
+pub(super) fn status_of(entry: &Value) -> Option<String> {
     let manifest = entry.get("server").filter(|server| server.is_object());
     let places = [Some(entry), manifest].into_iter().flatten();
     let statuses = places.flat_map(|place| {
@@ -86,7 +88,7 @@ fn with_status(mut item: Item, status: Option<&str>) -> Item {
     item
 }
 
-fn item(index: usize, manifest: Value, is_single: bool) -> Result<Item, String> {
+pub(super) fn item(index: usize, manifest: Value, is_single: bool) -> Result<Item, String> {
     let mut manifest = in_current_form(manifest);
     let unnamed = without_unnamed(&mut manifest);
     let (manifest, mut notes) = lenient(manifest)?;
@@ -296,7 +298,7 @@ pub(super) fn from_manifest(index: usize, manifest: ServerJson, enabled: bool) -
 }
 
 /// For `io.github.user/weather`: `weather`, `user-weather`, `io.github.user-weather`.
-pub(super) fn name_hints(manifest_name: &str) -> Vec<String> {
+pub(in crate::registry) fn name_hints(manifest_name: &str) -> Vec<String> {
     let (namespace, short) = manifest_name.rsplit_once('/').unwrap_or(("", manifest_name));
     let owner = namespace.rsplit('.').next().unwrap_or_default();
     vec![

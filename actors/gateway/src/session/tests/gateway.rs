@@ -102,6 +102,7 @@ impl BuiltinServer for Echo {
             },
             capabilities: json!({ "tools": {} }),
             instructions: None,
+            process: Default::default(),
         })
     }
 

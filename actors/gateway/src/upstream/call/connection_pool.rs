@@ -80,6 +80,17 @@ pub(in crate::upstream) struct UpstreamConnectionPool {
 }
 
 impl UpstreamConnectionPool {
+    pub fn remove_unregistered_files(&self, name: &ServerName) {
+        if let Some(files) = self
+            .settings
+            .server_files
+            .as_ref()
+            .filter(|_| self.servers.find(name).is_none())
+        {
+            files.remove(name);
+        }
+    }
+
     pub fn pooled_server(&self, name: &ServerName) -> Option<Arc<PooledServer>> {
         self.shared.load().get(name).cloned()
     }

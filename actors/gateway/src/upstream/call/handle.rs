@@ -6,11 +6,10 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use tokio::sync::broadcast;
-use tokio::time::Instant;
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::{ActorPath, NodeId};
-use troupe_protocol::mcp::{Era, ListKind, Profile, ToolDescriptor};
-use troupe_protocol::server::{Audience, ServerName, Transport};
+use troupe_protocol::mcp::{Era, ListKind, Profile};
+use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
 
 use crate::policy::{CallGate, CallSource};
@@ -22,14 +21,12 @@ use super::connection_key::{ConnectionKey, Identity, OnBehalfOf};
 use super::connection_pool::UpstreamConnectionPool;
 use crate::upstream::credentials::account::{AccountBearers, Exchanges, RejectedAccounts};
 use crate::upstream::credentials::oauth::{Bearers, Logins};
-use crate::upstream::error::{Failure, UpstreamError};
-use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies, connect};
+use crate::upstream::error::UpstreamError;
 use crate::upstream::lifecycle::starter::Starter;
-use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
-use crate::upstream::log::{LogRing, ServerLogs};
-use crate::upstream::messages::{UpstreamEvent, connect_error};
+use crate::upstream::log::ServerLogs;
+use crate::upstream::messages::UpstreamEvent;
 use crate::upstream::placed::{self, FinishingServers, PlacedServer, RemoteStatuses, UpstreamsHost};
-use crate::upstream::sources::{self, ConnectOptions, SecretSource, ServerSource};
+use crate::upstream::sources::{SecretSource, ServerSource};
 use crate::upstream::to_client::watch::{Watch, WatchError};
 use crate::upstream::transport::builtin::{Builtin, BuiltinServer};
 use crate::upstream::transport::endpoint::UpstreamSettings;
@@ -39,9 +36,11 @@ mod guarded;
 mod logins;
 mod screened;
 mod server;
+mod trials;
 
 pub(in crate::upstream) use server::Target;
 pub use server::{OwnProblem, UpstreamHandle};
+pub use trials::Trial;
 
 /// Capacity of the event channel: events buffered for a slow subscriber.
 const EVENTS_MAX: usize = 1_024;
@@ -82,19 +81,6 @@ impl std::fmt::Debug for UpstreamsHandle {
             self.connection_pool.shared.load().len()
         )
     }
-}
-
-/// Result of a connection test.
-#[derive(Debug)]
-pub struct Trial {
-    /// The server's information and tools, or why the connection failed.
-    pub outcome: Result<(UpstreamInfo, Arc<Vec<ToolDescriptor>>), UpstreamError>,
-    /// Whether the server rejected the credentials.
-    pub is_unauthorized: bool,
-    /// Time until the handshake was complete.
-    pub connected_within: Duration,
-    /// The server's log during the test.
-    pub log: Vec<LogLine>,
 }
 
 impl UpstreamsHandle {
@@ -327,8 +313,7 @@ impl UpstreamsHandle {
         let profile = match era {
             Era::Legacy if identity.is_one_client() => on_behalf_of.profile.of_one_client(),
             Era::Legacy
-                if !on_behalf_of.profile.is_none()
-                    && self.connection_pool.servers.connect_options(name).has_one_process =>
+                if !on_behalf_of.profile.is_none() && self.connection_pool.servers.has_one_process(name) =>
             {
                 Profile::NONE
             }
@@ -357,86 +342,6 @@ impl UpstreamsHandle {
         let name = upstream.name();
         crate::upstream::to_client::watch::watch(&self.connection_pool, name, connection_key, uri, deadline)
             .await
-    }
-
-    /// Tests the connection to a server that is about to be registered: connects, lists the tools and disconnects.
-    /// Without a start timeout, the node's default applies.
-    pub async fn try_out(
-        &self,
-        name: &ServerName,
-        transport: &Transport,
-        options: ConnectOptions,
-        start_timeout: Option<Duration>,
-    ) -> Trial {
-        let (secrets, bearers) = (&*self.connection_pool.secrets, &*self.connection_pool.bearers);
-        self.try_out_with((secrets, bearers), name, transport, options, start_timeout)
-            .await
-    }
-
-    /// As [`Self::try_out`], with these secrets and tokens.
-    pub(in crate::upstream) async fn try_out_with(
-        &self,
-        (secrets, bearers): (&dyn SecretSource, &Bearers),
-        name: &ServerName,
-        transport: &Transport,
-        options: ConnectOptions,
-        start_timeout: Option<Duration>,
-    ) -> Trial {
-        let default = Duration::from_millis(self.connection_pool.settings.start_timeout_ms);
-        let start_timeout = start_timeout.map_or(StartTimeout::Default(default), StartTimeout::Own);
-        let began = Instant::now();
-        let log = Arc::new(LogRing::default());
-        let mut connected_within = Duration::ZERO;
-        let mut is_unauthorized = false;
-        let trying = async {
-            let deadline = Deadline::within(start_timeout.duration());
-            let resolved = sources::resolve(name, transport, secrets, bearers, deadline).await;
-            let endpoint = resolved.map_err(|failure| UpstreamError::Secret {
-                server: name.clone(),
-                reason: failure.reason,
-                code: failure.code,
-            })?;
-            let dependencies = ConnectionDependencies {
-                calls: Arc::new(CallTable::new(
-                    name.clone(),
-                    self.connection_pool.settings.calls_in_flight_max,
-                )),
-                log: Arc::clone(&log),
-                on_notice: Arc::new(|_| {}),
-                settings: Arc::clone(&self.connection_pool.settings),
-                profile: Profile::NONE,
-                options,
-                startup: Arc::new(Startup::new(
-                    transport,
-                    start_timeout,
-                    Arc::default(),
-                    Arc::new(|_| {}),
-                )),
-            };
-            let connected = connect(&endpoint, &dependencies, None).await;
-            connected_within = began.elapsed();
-            is_unauthorized = connected.as_ref().is_err_and(ConnectFailure::is_unauthorized);
-            let connection = Arc::new(connected.map_err(|failure| connect_error(name, failure))?);
-            let deadline = Deadline::within(start_timeout.duration());
-            let tools = crate::upstream::lifecycle::trial::tools(&connection, &dependencies, deadline).await;
-            connection.close().await;
-            // Some servers require credentials only after the handshake.
-            is_unauthorized = tools.as_ref().is_err_and(Failure::is_unauthorized);
-            let tools = tools.map_err(|failure| failure.into_error(name, ListKind::Tools.method()))?;
-            Ok((UpstreamInfo::clone(&connection.info), Arc::new(tools)))
-        };
-        let outcome = trying.await;
-        let connected_within = if connected_within.is_zero() {
-            began.elapsed()
-        } else {
-            connected_within
-        };
-        Trial {
-            outcome,
-            is_unauthorized,
-            connected_within,
-            log: log.lines(),
-        }
     }
 
     /// The node that runs a server; `None` for a server to which every node has its own connection.

@@ -42,6 +42,7 @@ use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 use crate::upstream::transport::stdio::single_process::SingleProcess;
 
+mod idle_stop;
 mod log_level;
 mod requests;
 mod users;
@@ -128,6 +129,8 @@ pub(in crate::upstream) struct PooledServer {
     retries: RetryBudget,
     made: Instant,
     last_used_ms: AtomicU64,
+    /// As `last_used_ms`, without health checks and lists; 0 for never.
+    last_called_ms: AtomicU64,
     users: Users,
     /// The log level that a client has set, with the session and connection that it applies to.
     log_level: Mutex<Option<((u64, u64), LogLevel)>>,
@@ -194,6 +197,7 @@ impl PooledServer {
             retries: RetryBudget::default(),
             made: Instant::now(),
             last_used_ms: AtomicU64::new(0),
+            last_called_ms: AtomicU64::new(0),
             users: Users::default(),
             log_level: Mutex::default(),
             log_level_change: tokio::sync::Mutex::default(),
@@ -405,14 +409,18 @@ impl PooledServer {
             .store(millis(self.made.elapsed()), Ordering::Relaxed);
     }
 
-    /// Time since the last call over this connection.
-    pub fn idle_for(&self) -> Duration {
+    fn is_busy(&self) -> bool {
         let is_watched = self
             .subscriptions
             .get()
             .is_some_and(|subscriptions| subscriptions.is_wanted());
         let is_starting = matches!(&*self.state.borrow(), ConnectionState::Connecting);
-        if self.calls.len() > 0 || is_watched || is_starting {
+        self.calls.len() > 0 || is_watched || is_starting
+    }
+
+    /// Time since the last call over this connection.
+    pub fn idle_for(&self) -> Duration {
+        if self.is_busy() {
             return Duration::ZERO;
         }
         let last_used = Duration::from_millis(self.last_used_ms.load(Ordering::Relaxed));

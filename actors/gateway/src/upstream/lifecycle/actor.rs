@@ -28,10 +28,12 @@ use crate::upstream::messages::{UpstreamEvent, UpstreamMessage, connect_error};
 use crate::upstream::placed::UpstreamNews;
 use crate::upstream::sources::{self, SecretFailure, SecretSource};
 use crate::upstream::transport::connection::Connection;
-use crate::upstream::transport::connection_context::Notice;
+use crate::upstream::transport::connection_context::{Notice, OnNotice};
+use crate::upstream::transport::dormant::Recording;
 
 /// Time to wait for the shared connection to announce a changed list.
 const OTHERS_TELL_WITHIN: Duration = Duration::from_millis(100);
+const RECORD_AGAIN_AFTER: Duration = Duration::from_secs(300);
 
 /// The actor of one connection: connects, reconnects after a loss, and disconnects when it stops.
 pub(in crate::upstream) struct UpstreamActor {
@@ -108,7 +110,7 @@ impl UpstreamActor {
     ) -> impl Future<Output = UpstreamMessage> + Send + use<> {
         let (pooled_server, secrets) = (Arc::clone(&self.pooled_server), Arc::clone(&self.secrets));
         let bearers = Arc::clone(&self.bearers);
-        let mailbox = ctx.mailbox().clone();
+        let on_notice = on_notice(ctx);
         async move {
             if !pooled_server.may_run() {
                 let outcome = Err(UpstreamError::Stopped(pooled_server.name.clone()));
@@ -120,12 +122,10 @@ impl UpstreamActor {
             let dependencies = ConnectionDependencies {
                 calls: Arc::clone(&pooled_server.calls),
                 log: Arc::clone(&pooled_server.log),
-                on_notice: Arc::new(move |notice| {
-                    // A refusal is on record as a dead letter.
-                    let _ = mailbox.tell(UpstreamMessage::Noticed(notice));
-                }),
+                on_notice,
                 settings: Arc::clone(&pooled_server.settings),
                 profile: pooled_server.connection_key.profile,
+                identity: pooled_server.connection_key.identity.clone(),
                 options: pooled_server.options.lock().clone(),
                 startup: Arc::new(startup),
             };
@@ -148,6 +148,12 @@ impl UpstreamActor {
                 }
             };
             *pooled_server.secrets_in_use.lock() = Some(endpoint.fingerprint());
+            if attempt == 1
+                && let Some(recording) = pooled_server.recorded().await
+            {
+                let outcome = Ok(Box::new(pooled_server.dormant(recording, dependencies.on_notice)));
+                return UpstreamMessage::Connected { attempt, outcome };
+            }
             let hint = *pooled_server.era.lock();
             let mut connected = connect(&endpoint, &dependencies, hint).await;
             let lacks_account =
@@ -213,10 +219,13 @@ impl UpstreamActor {
         }
         let info = Arc::clone(&connection.info);
         *self.pooled_server.era.lock() = Some(info.era);
-        self.pooled_server.log.note(&format!(
-            "connected: {} {}, {} era, protocol version {}",
-            info.server_info.name, info.server_info.version, info.era, info.protocol_version
-        ));
+        self.pooled_server.log.note(&match connection.is_dormant() {
+            true => "idle: the process starts at the next call".to_owned(),
+            false => format!(
+                "connected: {} {}, {} era, protocol version {}",
+                info.server_info.name, info.server_info.version, info.era, info.protocol_version
+            ),
+        });
         tracing::info!(server = %self.pooled_server.name, era = %info.era, "connected");
         self.pooled_server.lists.forget_all();
         self.pooled_server.info.store(Some(Arc::clone(&info)));
@@ -229,7 +238,7 @@ impl UpstreamActor {
             connection.connection_context.connection,
             connection.connection_context.reason(),
         );
-        self.watch_for_hangs(&connection, ctx);
+        self.watch_process(&connection, ctx);
         self.pooled_server.publish(ConnectionState::Ready(connection));
         self.pooled_server.subscriptions_lost();
         self.emit(UpstreamEvent::Up {
@@ -248,9 +257,57 @@ impl UpstreamActor {
         }
     }
 
-    fn watch_for_hangs(&mut self, connection: &Arc<Connection>, ctx: &Context<Self>) {
+    /// The current connection, if it has this ID.
+    fn current(&self, id: u64) -> Option<Arc<Connection>> {
+        match self.pooled_server.state() {
+            ConnectionState::Ready(current) if current.connection_context.connection == id => Some(current),
+            _ => None,
+        }
+    }
+
+    /// Stops the process if it is idle: reads its lists first, and then checks again.
+    fn stop_if_idle(&mut self, id: u64, recording: Option<Recording>, ctx: &Context<Self>) {
+        let pooled_server = Arc::clone(&self.pooled_server);
+        let current = self
+            .current(id)
+            .filter(|current| !current.connection_context.is_gone());
+        let Some((connection, wait)) = current.zip(pooled_server.idle_stop_in()) else {
+            return;
+        };
+        if !wait.is_zero() {
+            ctx.send_after(wait, UpstreamMessage::IdleCheck(id));
+        } else if let Some(recording) = recording {
+            let dormant = Arc::new(pooled_server.dormant(recording, on_notice(ctx)));
+            pooled_server
+                .log
+                .note("idle: the process stops until the next call");
+            pooled_server.info.store(Some(Arc::clone(&dormant.info)));
+            self.watch_process(&dormant, ctx);
+            pooled_server.publish(ConnectionState::Ready(dormant));
+            ctx.spawn("stop the idle process", async move {
+                pooled_server.retire(&connection).await
+            });
+        } else {
+            ctx.spawn_to_self("read the lists of the idle process", async move {
+                UpstreamMessage::Recorded(id, pooled_server.record(&connection).await.map(Box::new))
+            });
+        }
+    }
+
+    /// Notices when the process hangs or is idle.
+    fn watch_process(&mut self, connection: &Arc<Connection>, ctx: &Context<Self>) {
         if let Some(former) = self.hang_watch.take() {
             former.abort();
+        }
+        if let Some(wait) = self
+            .pooled_server
+            .first_idle_check()
+            .filter(|_| connection.is_process())
+        {
+            ctx.send_after(
+                wait,
+                UpstreamMessage::IdleCheck(connection.connection_context.connection),
+            );
         }
         if connection.is_process()
             && let Some(silence_ms) = self.pooled_server.settings.hang_timeout_ms
@@ -311,12 +368,12 @@ impl UpstreamActor {
                 ctx.send_after(HELD_FOR, UpstreamMessage::HeldQuestionsDue);
             }
             Notice::Gone { connection, reason } => {
-                let is_ours = match self.pooled_server.state() {
-                    ConnectionState::Ready(current) => current.connection_context.connection == connection,
-                    _ => false,
-                };
-                if !is_ours {
+                let Some(current) = self.current(connection) else {
                     return;
+                };
+                if current.is_dormant() {
+                    let todo = self.lifecycle.reconfigured();
+                    return self.carry_out(todo, ctx);
                 }
                 let reason = self.pooled_server.masked_text(reason);
                 let server = self.pooled_server.name.clone();
@@ -382,6 +439,14 @@ impl UpstreamActor {
     }
 }
 
+fn on_notice(ctx: &Context<UpstreamActor>) -> OnNotice {
+    let mailbox = ctx.mailbox().clone();
+    Arc::new(move |notice| {
+        // A refusal is on record as a dead letter.
+        let _ = mailbox.tell(UpstreamMessage::Noticed(notice));
+    })
+}
+
 impl Actor for UpstreamActor {
     type Message = UpstreamMessage;
     const KIND: &'static str = "upstream";
@@ -391,7 +456,7 @@ impl Actor for UpstreamActor {
             // The connection outlives a crash of this actor, because the pooled server owns it.
             ConnectionState::Ready(connection) => {
                 self.lifecycle.adopt(Instant::now());
-                self.watch_for_hangs(&connection, ctx);
+                self.watch_process(&connection, ctx);
                 if connection.connection_context.is_gone() {
                     let (connection, reason) = (
                         connection.connection_context.connection,
@@ -441,6 +506,11 @@ impl Actor for UpstreamActor {
             UpstreamMessage::RetryDue(attempt) => {
                 let todo = self.lifecycle.retry_due(attempt);
                 self.carry_out(todo, ctx);
+            }
+            UpstreamMessage::IdleCheck(id) => self.stop_if_idle(id, None, ctx),
+            UpstreamMessage::Recorded(id, Some(recording)) => self.stop_if_idle(id, Some(*recording), ctx),
+            UpstreamMessage::Recorded(id, None) => {
+                drop(ctx.send_after(RECORD_AGAIN_AFTER, UpstreamMessage::IdleCheck(id)))
             }
             UpstreamMessage::Settled(reply) => reply.send(()),
             UpstreamMessage::Turned(turn) => self.circuit_changed(turn),

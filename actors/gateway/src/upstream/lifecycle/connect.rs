@@ -11,6 +11,7 @@ use super::startup::Startup;
 use crate::grpc::{self, GrpcServer};
 use crate::openapi::{Access, Document, OpenApiServer};
 use crate::upstream::call::calls::CallTable;
+use crate::upstream::call::connection_key::Identity;
 use crate::upstream::error::Failure;
 use crate::upstream::log::LogRing;
 use crate::upstream::sources::ConnectOptions;
@@ -69,9 +70,7 @@ impl From<SpawnError> for ConnectFailure {
     fn from(error: SpawnError) -> Self {
         match error {
             SpawnError::NotFound { command, path } => Self::CommandNotFound { command, path },
-            refused @ (SpawnError::Refused { .. } | SpawnError::Bundle(_)) => {
-                Self::Other(Failure::NotSent(refused.to_string()))
-            }
+            refused => Self::Other(Failure::NotSent(refused.to_string())),
         }
     }
 }
@@ -85,6 +84,7 @@ pub(in crate::upstream) struct ConnectionDependencies {
     pub settings: Arc<UpstreamSettings>,
     /// The capabilities of the clients that use the connection.
     pub profile: Profile,
+    pub identity: Identity,
     pub options: ConnectOptions,
     pub startup: Arc<Startup>,
 }
@@ -213,22 +213,20 @@ async fn try_connect(
     let fatal = |failure: ConnectFailure| Attempt { era: None, failure };
     match endpoint {
         Endpoint::Stdio { .. } => {
-            let link = StdioLink::start(
-                endpoint,
-                &dependencies.settings,
-                &connection_context,
-                &dependencies.startup,
-            )
-            .await
-            .map_err(|error| fatal(error.into()))?;
+            let link = StdioLink::start(endpoint, dependencies, &connection_context)
+                .await
+                .map_err(|error| fatal(error.into()))?;
             let greeted = greet_stdio(&link, dependencies, hint, refusal).await;
             match greeted {
-                Ok((dialect, info)) => Ok(Connection::new(
-                    Link::Stdio(link),
-                    dialect,
-                    info,
-                    connection_context,
-                )),
+                Ok((dialect, mut info)) => {
+                    info.process.sandbox = link.sandbox;
+                    Ok(Connection::new(
+                        Link::Stdio(link),
+                        dialect,
+                        info,
+                        connection_context,
+                    ))
+                }
                 Err((era, failure)) => {
                     link.close().await;
                     Err(Attempt {

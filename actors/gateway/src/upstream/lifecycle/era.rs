@@ -134,6 +134,7 @@ pub(in crate::upstream) fn judge_initialize(reply: &RawReply) -> Result<(Dialect
         server_info: info_of(result.server_info),
         capabilities: result.capabilities,
         instructions: result.instructions.as_str().map(str::to_owned),
+        process: Default::default(),
     };
     Ok((Dialect { version }, info))
 }
@@ -166,6 +167,7 @@ impl DiscoverResult {
             server_info: info_of(server_info),
             capabilities: self.capabilities,
             instructions: self.instructions.as_str().map(str::to_owned),
+            process: Default::default(),
         }
     }
 }

@@ -264,7 +264,7 @@ impl Starter {
             }
         }
         if ended.is_empty() {
-            return;
+            return self.connection_pool.remove_unregistered_files(name);
         }
         self.connection_pool.remove(&ended);
         // At the same time, because the handover waits for all of them to end.
@@ -274,6 +274,7 @@ impl Starter {
                 .map(|pooled_server| stop(&self.connection_pool, pooled_server)),
         )
         .await;
+        self.connection_pool.remove_unregistered_files(name);
         if ended.len() == connections.len() {
             self.connection_pool.announced_list_changes.forget(name);
             let server = name.clone();
@@ -289,7 +290,7 @@ impl Starter {
         let name = &pooled_server.name;
         let transport = self.registered(name)?;
         let is_surplus = !pooled_server.connection_key.profile.is_none()
-            && self.connection_pool.servers.connect_options(name).has_one_process;
+            && self.connection_pool.servers.has_one_process(name);
         if is_surplus || pooled_server.is_personal != self.connection_pool.is_personal(name) {
             // The next call creates the connections that the entry now requires.
             return Err(UpstreamError::Stopped(name.clone()));

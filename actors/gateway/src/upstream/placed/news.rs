@@ -314,6 +314,7 @@ mod tests {
             server_info: troupe_protocol::upstream::ServerInfo::default(),
             capabilities: serde_json::json!({}),
             instructions: None,
+            process: Default::default(),
         }))
     }
 

@@ -257,6 +257,7 @@ impl BuiltinServer for Clock {
             server_info: ServerInfo::default(),
             capabilities: json!({"tools": {}}),
             instructions: None,
+            process: Default::default(),
         })
     }
 

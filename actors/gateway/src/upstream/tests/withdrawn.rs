@@ -29,6 +29,7 @@ impl BuiltinServer for Endless {
             server_info: ServerInfo::default(),
             capabilities: json!({"tools": {}}),
             instructions: None,
+            process: Default::default(),
         })
     }
 

@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::timeout;
-use troupe_protocol::mcp::{ClientCapabilities, Profile, method};
+use troupe_protocol::mcp::{Profile, method};
 
-use crate::upstream::call::calls::{CallTable, NewCall};
-use crate::upstream::transport::connection::{Call, Connection};
+use crate::upstream::call::calls::CallTable;
+use crate::upstream::transport::connection::Connection;
 use troupe_runtime::Deadline;
 
 /// Timeout for the server and the client. After that, calls continue without the roots.
@@ -89,7 +89,10 @@ impl Roots {
                 // If this fails, the call returns the error.
                 let _ = connection.notify(method::NOTIFICATION_ROOTS_CHANGED, None).await;
             }
-            ping(connection, calls).await;
+            // Even an error shows that the server has handled all earlier messages.
+            let _ = connection
+                .own_request(calls, method::PING, None, Deadline::within(ROOTS_TIMEOUT))
+                .await;
             // This struct owns the sender, so it exists.
             let _ = self.asked.subscribe().wait_for(|asked| *asked == 0).await;
             if self.has_asked.swap(false, Ordering::AcqRel) {
@@ -110,25 +113,4 @@ impl Drop for RootsRequest {
     fn drop(&mut self) {
         self.0.asked.send_modify(|asked| *asked -= 1);
     }
-}
-
-async fn ping(connection: &Connection, calls: &Arc<CallTable>) {
-    let Ok(open) = calls.begin(NewCall::own(method::PING)) else {
-        return;
-    };
-    let ping = Call {
-        id: open.id,
-        method: method::PING,
-        name: None,
-        params: None,
-        client: &ClientCapabilities::default(),
-        wants_progress: false,
-        mirrors: None,
-        timeout: None,
-        deadline: Deadline::within(ROOTS_TIMEOUT),
-        trace: None,
-        caller: None,
-    };
-    // Even an error shows that the server has handled all earlier messages.
-    let _ = connection.call(&ping).await;
 }

@@ -366,9 +366,18 @@ async fn make(
         return Ok(Outcome::NOTHING);
     };
     pooled_server.keep_subscriptions(subscriptions);
-    let connection = match (pooled_server.connection(), connect) {
+    let connection = match (
+        pooled_server
+            .connection()
+            .filter(|connection| !connection.is_dormant()),
+        connect,
+    ) {
         (Some(connection), _) => connection,
-        (None, Connect::IfNeedBe) => pooled_server.ready(deadline).await?,
+        (None, Connect::IfNeedBe) => {
+            pooled_server
+                .ready_for(method::RESOURCES_SUBSCRIBE, deadline)
+                .await?
+        }
         (None, Connect::Never) => return Ok(Outcome::NOTHING),
     };
     made.begin_at(Where::Connection(

@@ -15,11 +15,12 @@ use troupe_protocol::upstream::UpstreamInfo;
 
 use super::builtin::{self, BuiltinServer};
 use super::connection_context::ConnectionContext;
+use super::dormant::Recording;
 use super::frame::{self, Dialect};
 use super::http::{self, HttpLink, Mirror, SseLink};
 use super::local_call::LocalCall;
 use super::stdio::StdioLink;
-use crate::upstream::call::calls;
+use crate::upstream::call::calls::{self, CallTable, NewCall};
 use crate::upstream::error::Failure;
 use crate::upstream::to_client::watch;
 use troupe_runtime::Deadline;
@@ -34,6 +35,8 @@ pub(in crate::upstream) enum Link {
     Sse(SseLink),
     /// The node implements the server itself.
     Local(Arc<dyn BuiltinServer>),
+    /// The process is stopped until the next call.
+    Dormant(Box<Recording>),
 }
 
 /// An established connection. Closing or dropping it ends its process or streams.
@@ -141,6 +144,7 @@ impl Connection {
             Link::Stdio(link) => link.call(call.id, line).await,
             Link::Sse(link) => Box::pin(link.call(call.id, call.caller, line)).await,
             Link::Local(_) => Err(Failure::NotSent("the server has no connection".to_owned())),
+            Link::Dormant(recording) => recording.reply(call.method, call.params),
             Link::Http(link) => {
                 let mirrored = call
                     .mirrors
@@ -166,6 +170,36 @@ impl Connection {
             }
         };
         answered.map_err(|failure| failure.cleaned(&self.connection_context.log))
+    }
+
+    /// Makes a request of Troupe itself, past the retries and the circuit breaker.
+    pub async fn own_request(
+        &self,
+        calls: &Arc<CallTable>,
+        method: &str,
+        params: Option<&RawValue>,
+        deadline: Deadline,
+    ) -> Result<RawReply, Failure> {
+        let open = calls.begin(NewCall::own(method))?;
+        let call = Call {
+            id: open.id,
+            method,
+            name: None,
+            params,
+            client: &ClientCapabilities::default(),
+            wants_progress: false,
+            mirrors: None,
+            timeout: None,
+            deadline,
+            trace: None,
+            caller: None,
+        };
+        let reply = tokio::time::timeout_at(deadline.instant(), self.call(&call)).await;
+        reply.unwrap_or_else(|_| {
+            Err(Failure::Lost(format!(
+                "the server did not answer {method} in time"
+            )))
+        })
     }
 
     /// Handles a call that Troupe implements itself. If the service behind the server is disconnected, the connection
@@ -199,6 +233,11 @@ impl Connection {
     /// Whether the server is a child process of this node.
     pub fn is_process(&self) -> bool {
         matches!(self.link, Link::Stdio(_))
+    }
+
+    /// Whether the process is stopped until the next call.
+    pub fn is_dormant(&self) -> bool {
+        matches!(self.link, Link::Dormant(_))
     }
 
     /// Whether the server is reached over HTTP with server-sent events, the transport of 2024-11-05.
@@ -250,7 +289,7 @@ impl Connection {
             Link::Http(link) => link.cancelled(id, reason),
             Link::Sse(link) => link.send_in_background(self.dialect.cancelled(id, reason)),
             // The work ended with the caller's future.
-            Link::Local(_) => {}
+            Link::Local(_) | Link::Dormant(_) => {}
         }
     }
 
@@ -287,7 +326,7 @@ impl Connection {
                 Former::Stream(link.listen_to_resources(outgoing))
             }
             // Servers over SSE are legacy and have no such request; local servers have no resources.
-            Link::Sse(_) | Link::Local(_) => return Some(BTreeSet::new()),
+            Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => return Some(BTreeSet::new()),
         };
         let within = deadline.remaining().min(ACKNOWLEDGED_WITHIN);
         let agreed = if is_asked {
@@ -312,7 +351,7 @@ impl Connection {
             Link::Stdio(link) => link.send(line, None),
             Link::Http(link) => link.send(method, line).await,
             Link::Sse(link) => link.send(line).await,
-            Link::Local(_) => Ok(()),
+            Link::Local(_) | Link::Dormant(_) => Ok(()),
         };
         sent.map_err(|failure| failure.cleaned(&self.connection_context.log))
     }
@@ -324,7 +363,7 @@ impl Connection {
             Link::Stdio(link) => link.close().await,
             Link::Http(link) => link.close().await,
             Link::Sse(link) => link.close().await,
-            Link::Local(_) => self.connection_context.lost("the connection was closed"),
+            Link::Local(_) | Link::Dormant(_) => self.connection_context.lost("the connection was closed"),
         }
     }
 
@@ -332,7 +371,7 @@ impl Connection {
     pub fn suspend(&self, is_suspended: bool) -> bool {
         match &self.link {
             Link::Stdio(link) => !self.connection_context.is_gone() && link.suspend(is_suspended),
-            Link::Http(_) | Link::Sse(_) | Link::Local(_) => false,
+            Link::Http(_) | Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => false,
         }
     }
 
@@ -343,7 +382,7 @@ impl Connection {
             Link::Stdio(link) => link.kill().await,
             Link::Http(link) => link.close().await,
             Link::Sse(link) => link.close().await,
-            Link::Local(_) => self.connection_context.lost("the connection was closed"),
+            Link::Local(_) | Link::Dormant(_) => self.connection_context.lost("the connection was closed"),
         }
     }
 
@@ -351,7 +390,7 @@ impl Connection {
     fn listen(&self) {
         match (&self.link, self.dialect.era()) {
             // These transports need no separate stream.
-            (Link::Stdio(_), Era::Legacy) | (Link::Sse(_) | Link::Local(_), _) => {}
+            (Link::Stdio(_), Era::Legacy) | (Link::Sse(_) | Link::Local(_) | Link::Dormant(_), _) => {}
             (Link::Http(link), Era::Legacy) => link.listen(None),
             (link, Era::Modern) => {
                 let id = calls::next_call_id();
@@ -362,7 +401,7 @@ impl Connection {
                     Link::Stdio(link) => {
                         let _ = link.send(line, None);
                     }
-                    Link::Sse(_) | Link::Local(_) => {}
+                    Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => {}
                     Link::Http(link) => {
                         link.listen(Some(http::Outgoing::plain(
                             id,

@@ -293,6 +293,15 @@ impl ConnectionContext {
         }
     }
 
+    /// Ends a dormant connection, so that its actor starts the process.
+    pub fn wake(&self) {
+        let (connection, reason) = (self.connection, "the process is starting".to_owned());
+        if self.reason.set(reason.clone()).is_ok() {
+            self.gone.cancel();
+            self.notice(Notice::Gone { connection, reason });
+        }
+    }
+
     /// Marks the connection as being closed intentionally, so that its end is not reported.
     pub fn closing(&self) {
         self.is_closing.store(true, Ordering::Release);

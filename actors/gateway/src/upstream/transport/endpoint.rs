@@ -11,6 +11,7 @@ use troupe_protocol::server::Transport;
 
 use super::stdio::installations::Installations;
 use super::stdio::process::ProcessLimits;
+use super::stdio::server_files::ServerFiles;
 use crate::grpc;
 use crate::openapi::Access;
 use crate::upstream::credentials::oauth::Bearer;
@@ -170,6 +171,8 @@ pub struct UpstreamSettings {
     pub orphan_guard: Option<Arc<OrphanGuard>>,
     /// The installations of packages on this node.
     pub installations: Arc<Installations>,
+    /// Without them, no server starts in a sandbox.
+    pub server_files: Option<Arc<ServerFiles>>,
 }
 
 impl UpstreamSettings {
@@ -205,6 +208,7 @@ impl Default for UpstreamSettings {
             process_limits: ProcessLimits::default(),
             orphan_guard: None,
             installations: Arc::default(),
+            server_files: None,
         }
     }
 }

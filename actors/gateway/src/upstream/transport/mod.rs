@@ -5,11 +5,13 @@
 //! - `frame` encodes requests, `incoming` interprets messages, `answer_id` finds the call of an unreadable response
 //! - `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
 //! - `builtin`: servers that are part of the node; `local_call`: limits and progress of their calls
+//! - `dormant`: stands in for an idle process
 
 pub(super) mod answer_id;
 pub(super) mod builtin;
 pub(super) mod connection;
 pub(super) mod connection_context;
+pub(super) mod dormant;
 pub(super) mod endpoint;
 pub(super) mod flood;
 pub(super) mod forbidden;

@@ -18,12 +18,15 @@ use tokio_util::codec::FramedRead;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::jsonrpc::{self, Message, ParseError, RawReply, edit};
+use troupe_protocol::server::SandboxSupport;
 use troupe_protocol::upstream::LogSource;
 
 use super::connection_context::ConnectionContext;
-use super::endpoint::{Endpoint, UpstreamSettings};
+use super::endpoint::Endpoint;
 use super::incoming::messages_of_batch;
+use crate::policy::is_tool_error;
 use crate::upstream::error::Failure;
+use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use crate::upstream::lifecycle::startup::Startup;
 use crate::upstream::lifecycle::web_server::says_it_listens;
 use crate::upstream::to_client::questions::AnswerTo;
@@ -33,10 +36,13 @@ pub(in crate::upstream) mod environment;
 pub(in crate::upstream) mod installations;
 mod lines;
 pub(in crate::upstream) mod process;
+mod sandboxed;
+pub(in crate::upstream) mod server_files;
 pub(in crate::upstream) mod single_process;
 
 use lines::{Line, Lines};
 use process::{GroupSignal, Pipes, ProcessTree, SpawnError, input_read};
+use sandboxed::{CommandLine, Confinement};
 use single_process::{ProcessPermit, RunningProcess};
 
 /// Capacity of the queue of lines for one server.
@@ -49,6 +55,9 @@ const WRITE_BATCH_LINES_MAX: usize = 64;
 const LAST_WORDS_WAIT: Duration = Duration::from_millis(100);
 /// How long to wait for the exit status of a process that has closed its output.
 const EXIT_STATUS_WAIT: Duration = Duration::from_millis(500);
+
+/// Maximum size of an error in which the paths that a sandbox refuses are looked for, in bytes.
+const ERROR_BYTES_MAX: usize = 4_096;
 
 /// A queued line, and the call whose request it is.
 struct Outgoing {
@@ -66,6 +75,7 @@ pub(in crate::upstream) struct StdioLink {
     pump: parking_lot::Mutex<Option<AbortOnDropHandle<()>>>,
     process: Option<u32>,
     permit: ProcessPermit,
+    pub sandbox: Option<SandboxSupport>,
 }
 
 impl StdioLink {
@@ -76,9 +86,8 @@ impl StdioLink {
     )]
     pub async fn start(
         endpoint: &Endpoint,
-        settings: &UpstreamSettings,
+        dependencies: &ConnectionDependencies,
         connection_context: &Arc<ConnectionContext>,
-        startup: &Arc<Startup>,
     ) -> Result<Self, SpawnError> {
         let Endpoint::Stdio {
             command,
@@ -90,20 +99,39 @@ impl StdioLink {
         else {
             return Err(SpawnError::refused("", "the server has no command".to_owned()));
         };
+        let ConnectionDependencies {
+            settings, startup, ..
+        } = dependencies;
         let permit = startup.single_process.permit().await;
         startup.begin(command, args, &settings.installations).await;
         let server = connection_context.calls.server();
         let bundled = bundle::program(server, command, args, env, &settings.installations).await;
         let bundled = bundled.map_err(SpawnError::Bundle)?;
-        let (command, args, cwd, env) = match &bundled {
-            Some(bundled) => {
-                let cwd = cwd.as_deref().unwrap_or(&bundled.folder);
-                (&bundled.command, &bundled.args, Some(cwd), &bundled.env)
-            }
-            None => (command, args, cwd.as_deref(), env),
+        let (command, args, env) = match &bundled {
+            Some(bundled) => (&bundled.command, &bundled.args, &bundled.env),
+            None => (command, args, env),
         };
+        let bundle = bundled.as_ref().map(|bundled| bundled.folder.as_str());
+        let cwd = cwd.as_deref().or(bundle);
         connection_context.log.note(&format!("starting {command}"));
-        let (mut tree, pipes) = process::spawn(command, args, cwd, env)?;
+        let (mut tree, pipes, confinement) = match &dependencies.options.sandbox {
+            Some(allowed) => {
+                let line = CommandLine {
+                    command,
+                    args,
+                    cwd,
+                    env,
+                    bundle,
+                };
+                let (tree, pipes, confinement) =
+                    Box::pin(sandboxed::spawn(&line, allowed, dependencies)).await?;
+                (tree, pipes, Some(confinement))
+            }
+            None => process::spawn(command, args, cwd, env).map(|(tree, pipes)| (tree, pipes, None))?,
+        };
+        let sandbox = confinement
+            .as_ref()
+            .map(|confinement| confinement.running.support());
         if let Some(guard) = &settings.orphan_guard {
             tree.guard(guard, command);
         }
@@ -127,6 +155,7 @@ impl StdioLink {
             stop_timeout: Duration::from_millis(settings.stop_timeout_ms),
             startup: Arc::clone(startup),
             permit: permit.clone(),
+            confinement,
             _running: running,
         };
         let pump = AbortOnDropHandle::new(tokio::spawn(pump.run(tree, pipes, lines)));
@@ -139,6 +168,7 @@ impl StdioLink {
             pump: parking_lot::Mutex::new(Some(pump)),
             process,
             permit,
+            sandbox,
         })
     }
 
@@ -260,6 +290,7 @@ struct Pump {
     stop_timeout: Duration,
     startup: Arc<Startup>,
     permit: ProcessPermit,
+    confinement: Option<Confinement>,
     /// Dropped last, after the process has ended.
     _running: RunningProcess,
 }
@@ -313,6 +344,14 @@ impl Pump {
                 reason = format!("{reason}; set the environment variable with --env {variable}=VALUE");
             }
         }
+        if let Some(refusal) = self
+            .connection_context
+            .log
+            .last_warning()
+            .filter(|_| !self.stop.is_cancelled())
+        {
+            reason = format!("{reason}; {refusal}");
+        }
         self.connection_context.lost(&reason);
         if self.startup.is_installing() {
             tree.interrupt().await;
@@ -352,7 +391,21 @@ impl Pump {
         }
     }
 
+    /// Logs the paths in an error of the server that its sandbox does not allow.
+    fn read_error(&self, text: &str) {
+        if let Some(confinement) = self
+            .confinement
+            .as_ref()
+            .filter(|_| text.len() <= ERROR_BYTES_MAX)
+        {
+            confinement.running.read_error(text);
+        }
+    }
+
     fn received_message(&self, message: &Message<'_>) {
+        if let Some(error) = message.error {
+            self.read_error(error.get());
+        }
         let answer = self
             .connection_context
             .received(message, None, || self.answer_to());
@@ -376,6 +429,9 @@ impl Pump {
         match Message::parse_within(&line, self.message_bytes_max) {
             Ok(message) => match message.id_u64().zip(message.result) {
                 Some((id, result)) => {
+                    if self.confinement.is_some() && line.len() <= ERROR_BYTES_MAX && is_tool_error(result) {
+                        self.read_error(result.get());
+                    }
                     let span = edit::span_in(&line, result);
                     self.received_result(id, line.into(), span);
                 }
@@ -466,6 +522,7 @@ impl Pump {
                     self.connection_context
                         .log
                         .push(LogSource::Stderr, None, text.trim_end());
+                    self.read_error(&text);
                 }
             }
         }

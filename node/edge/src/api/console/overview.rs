@@ -126,7 +126,10 @@ fn of_cluster(state: &EdgeState, mut cluster: ClusterStatus) -> Vec<Attention> {
     }
     let warnings = status::link_warnings(state, &cluster).chain(warnings_of(&cluster));
     let warnings = warnings.chain(status::held_tools_warning(&state.guards.held()));
-    warnings.map(Attention::from).collect()
+    warnings
+        .chain(state.catalogs.warnings())
+        .map(Attention::from)
+        .collect()
 }
 
 fn add_servers(state: &EdgeState, overview: &mut Overview) {

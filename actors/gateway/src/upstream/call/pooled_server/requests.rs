@@ -12,6 +12,7 @@ use std::collections::HashMap;
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -30,6 +31,7 @@ use crate::upstream::call::retry::{self, RETRIES_MAX};
 use crate::upstream::error::{Failure, UpstreamError};
 use crate::upstream::messages::{CallOptions, UpstreamMessage};
 use crate::upstream::transport::connection::{Call, Connection};
+use crate::upstream::transport::dormant::is_recorded;
 use crate::upstream::transport::frame;
 use crate::upstream::transport::http::{self, Mirror, ParamHeaders};
 use troupe_runtime::trace::export::AttributeValue;
@@ -117,6 +119,10 @@ impl PooledServer {
         )
         .await;
         self.touch();
+        if !is_recorded(method) {
+            let now_ms = self.last_used_ms.load(Ordering::Relaxed);
+            self.last_called_ms.store(now_ms.max(1), Ordering::Relaxed);
+        }
         if CALLS.contains(&method) {
             self.mailbox
                 .count_call(reply.as_ref().map_or(true, is_server_error));
@@ -230,9 +236,10 @@ impl PooledServer {
         self.system.traces().annotate("jsonrpc.request.id", id_as_text);
         let mut has_read_tools_again = false;
         loop {
-            let connection = match self.connection() {
+            let can_answer = |connection: &Arc<Connection>| !connection.is_dormant() || is_recorded(method);
+            let connection = match self.connection().filter(can_answer) {
                 Some(connection) => connection,
-                None => match Box::pin(self.ready(outgoing.deadline)).await {
+                None => match Box::pin(self.ready_for(method, outgoing.deadline)).await {
                     Ok(connection) => {
                         // The timeout does not include the start of the server.
                         self.calls.restart_timeout(id);

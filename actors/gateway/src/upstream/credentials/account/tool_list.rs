@@ -188,6 +188,7 @@ fn info_of(name: &ServerName) -> UpstreamInfo {
         },
         capabilities: json!({ "tools": { "listChanged": true } }),
         instructions: None,
+        process: Default::default(),
     }
 }
 

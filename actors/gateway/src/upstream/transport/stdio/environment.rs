@@ -4,7 +4,9 @@
 //! a company's proxy they need its registries to install a server. Credentials that a registry needs are set for a
 //! server (`--env`).
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::path::PathBuf;
 
 use secrecy::SecretString;
 use url::Url;
@@ -124,6 +126,21 @@ pub(super) fn inherited(
             || (NETWORK.contains(&name.as_str()) && (is_package_tool || is_open()))
             || (is_package_tool && configures_package_tool(&name))
     })
+}
+
+/// The variables that a process in a sandbox inherits. It has folders of its own, and the node connects it to hosts.
+pub(super) fn for_sandbox(is_package_tool: bool) -> BTreeMap<String, String> {
+    let texts = inherited(is_package_tool, std::env::vars_os())
+        .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    texts
+        .filter(|(name, _)| !name.starts_with("XDG_") && !name.to_ascii_uppercase().ends_with("_PROXY"))
+        .collect()
+}
+
+/// The files and folders with trusted certificates that the node's variables name.
+pub(super) fn certificate_files() -> Vec<PathBuf> {
+    let values = NETWORK.iter().filter_map(std::env::var_os).map(PathBuf::from);
+    values.filter(|value| value.is_absolute()).collect()
 }
 
 /// Passwords in URLs that a server may inherit: they must not appear in its log.

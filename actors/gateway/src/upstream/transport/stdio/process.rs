@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use process_wrap::tokio::{ChildWrapper, CommandWrap};
 use secrecy::{ExposeSecret, SecretString};
-use tokio::process::{ChildStderr, ChildStdin, ChildStdout};
+use tokio::process::{ChildStderr, ChildStdin, ChildStdout, Command};
 
 use super::environment::inherited;
 use crate::upstream::error::on_path;
@@ -35,6 +35,10 @@ pub(crate) enum SpawnError {
     /// The server's MCP bundle cannot be used.
     #[error("{0}")]
     Bundle(String),
+    #[error("the server cannot start in its sandbox: {0}")]
+    Sandbox(String),
+    #[error("the packages cannot be installed ({0})")]
+    Packages(String),
 }
 
 impl SpawnError {
@@ -84,24 +88,34 @@ pub(crate) fn spawn(
         )));
     }
     let program = find(command, cwd, env)?;
-    let mut wrapped = CommandWrap::with_new(program, |process| {
-        process.args(args).env_clear();
+    let spawned = spawn_bare(&program, |process| {
         process.envs(inherited(installs_packages(command, args), std::env::vars_os()));
         process.envs(env.iter().map(|(name, value)| (name, value.expose_secret())));
-        process
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped());
         if let Some(cwd) = cwd {
             process.current_dir(cwd);
         }
+        process.args(args)
+    });
+    spawned.map_err(refused)
+}
+
+/// Starts a program with pipes, and without any variable but those that `configure` sets.
+pub(super) fn spawn_bare(
+    program: &Path,
+    configure: impl FnOnce(&mut Command) -> &mut Command,
+) -> Result<(ProcessTree, Pipes), String> {
+    let mut wrapped = CommandWrap::with_new(program, |process| {
+        configure(process.env_clear())
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped());
     });
     wrapped.wrap(process_wrap::tokio::KillOnDrop);
     #[cfg(unix)]
     wrapped.wrap(process_wrap::tokio::ProcessGroup::leader());
     #[cfg(windows)]
     wrapped.wrap(process_wrap::tokio::JobObject);
-    let child = wrapped.spawn().map_err(|error| refused(error.to_string()))?;
+    let child = wrapped.spawn().map_err(|error| error.to_string())?;
     let mut tree = ProcessTree {
         child,
         is_gone: false,
@@ -113,9 +127,7 @@ pub(crate) fn spawn(
         tree.child.stderr().take(),
     );
     let (Some(stdin), Some(stdout), Some(stderr)) = pipes else {
-        return Err(refused(
-            "the standard streams of the process cannot be opened".to_owned(),
-        ));
+        return Err("the standard streams of the process cannot be opened".to_owned());
     };
     Ok((
         tree,
@@ -127,7 +139,7 @@ pub(crate) fn spawn(
     ))
 }
 
-fn find(
+pub(super) fn find(
     command: &str,
     cwd: Option<&str>,
     env: &BTreeMap<String, SecretString>,
@@ -242,6 +254,16 @@ impl ProcessTree {
     /// The id of the process itself.
     pub fn id(&self) -> Option<u32> {
         self.child.id()
+    }
+
+    /// Waits until the process ends, and kills those that it has left. Returns its exit status, unless that is success.
+    pub async fn failure(&mut self) -> Option<String> {
+        let status = self.child.inner_mut().wait().await;
+        self.kill_all();
+        match status {
+            Ok(status) => (!status.success()).then(|| describe(status)),
+            Err(error) => Some(error.to_string()),
+        }
     }
 
     /// Waits until the process ends; returns its exit status.

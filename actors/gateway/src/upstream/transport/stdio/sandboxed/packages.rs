@@ -1,0 +1,397 @@
+//! Installs the packages of `npx` and `uvx`, in a sandbox of its own: with the network, but without the server's permissions and
+//! secrets. The server can only read the result.
+//!
+//! Each installation has a folder and a lock file, which names the program once the folder is complete. An installation holds the lock
+//! alone; running processes share it.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use futures::StreamExt;
+use secrecy::ExposeSecret;
+use serde::Deserialize;
+use sha2::{Digest, Sha256};
+use tokio::io::AsyncRead;
+use tokio_util::codec::{FramedRead, LinesCodec};
+use troupe_protocol::server::Sandbox;
+use troupe_protocol::upstream::LogSource;
+use troupe_sandbox::Request;
+use url::Url;
+
+use super::runner::{Runner, Tool};
+use super::{CommandLine, start};
+use crate::upstream::log::{LOG_LINE_BYTES_MAX, LogRing};
+use crate::upstream::transport::stdio::environment::{certificate_files, for_sandbox};
+use crate::upstream::transport::stdio::process::{SpawnError, find};
+use crate::upstream::transport::stdio::server_files::{ServerFiles, remove_folder};
+
+/// The installed version, the one before it, and one on trial.
+const INSTALLATIONS_KEPT: usize = 3;
+const LOCK_AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// Packages download from anywhere. The registries are named, because a company's DNS may lead them to a mirror.
+const HOSTS: [&str; 4] = ["*", "registry.npmjs.org", "pypi.org", "files.pythonhosted.org"];
+/// Beginnings of the names of a server's variables that its installation gets.
+const TOOL_VARIABLES: [&str; 2] = ["NPM_", "UV_"];
+
+pub(super) struct Installed {
+    folder: PathBuf,
+    program: PathBuf,
+    interpreters: Vec<PathBuf>,
+    _lock: File,
+}
+
+impl Installed {
+    pub fn run_with(&self, request: &mut Request) {
+        request.program = self.folder.join(&self.program);
+        request.programs.clone_from(&self.interpreters);
+        request.provided.push(self.folder.clone());
+        let path = request.env.entry("PATH".to_owned()).or_default();
+        *path = format!(
+            "{}:{path}",
+            request.program.parent().unwrap_or(&self.folder).display()
+        );
+    }
+}
+
+pub(super) async fn install(
+    runner: &Runner,
+    line: &CommandLine<'_>,
+    packages: &Path,
+    files: &ServerFiles,
+    log: &Arc<LogRing>,
+) -> Result<Installed, SpawnError> {
+    let (name, interpreters): (_, &[&str]) = match runner.tool {
+        Tool::Npm => ("npm", &["node"]),
+        Tool::Uv => ("uv", &["python3", "python"]),
+    };
+    let tool = find(
+        &Path::new(line.command).with_file_name(name).to_string_lossy(),
+        line.cwd,
+        line.env,
+    )?;
+    let interpreters: Vec<_> = interpreters
+        .iter()
+        .filter_map(|name| find(name, None, line.env).ok())
+        .collect();
+    let digest = Sha256::digest(format!(
+        "{:?}",
+        (&tool, &runner.options, &runner.packages, &runner.program)
+    ));
+    let folder = packages.join(hex::encode(&digest[..8]));
+    let installation = Installation {
+        runner,
+        line,
+        files,
+        log,
+        tool,
+        interpreters,
+        folder,
+    };
+    let locked = installation.locked().await;
+    let (lock, program) = locked.map_err(|error| SpawnError::Packages(error.to_string()))?;
+    Ok(Installed {
+        folder: installation.folder,
+        program,
+        interpreters: installation.interpreters,
+        _lock: lock,
+    })
+}
+
+struct Installation<'a> {
+    runner: &'a Runner,
+    line: &'a CommandLine<'a>,
+    files: &'a ServerFiles,
+    log: &'a Arc<LogRing>,
+    tool: PathBuf,
+    interpreters: Vec<PathBuf>,
+    folder: PathBuf,
+}
+
+impl Installation<'_> {
+    /// The shared lock and the program. Installs first if necessary.
+    async fn locked(&self) -> io::Result<(File, PathBuf)> {
+        let (path, packages) = (
+            self.folder.with_extension("lock"),
+            self.folder.parent().unwrap_or(&self.folder),
+        );
+        fs::create_dir_all(packages)?;
+        let mut lock = File::options().create(true).append(true).open(&path)?;
+        let program = || {
+            fs::read_to_string(&path)
+                .ok()
+                .filter(|program| !program.is_empty() && self.folder.is_dir())
+        };
+        loop {
+            if program().is_some() && lock.try_lock_shared().is_ok() {
+                if let Some(program) = program() {
+                    lock.set_modified(SystemTime::now())?;
+                    return Ok((lock, program.into()));
+                }
+                lock.unlock()?;
+            } else if lock.try_lock().is_err() {
+                tokio::time::sleep(LOCK_AGAIN_AFTER).await;
+            } else {
+                if program().is_none() {
+                    lock.set_len(0)?;
+                    let (folder, packages) = (self.folder.clone(), packages.to_owned());
+                    tokio::task::spawn_blocking(move || make_room(&folder, &packages)).await??;
+                    self.log
+                        .note(&format!("installing {}", self.runner.packages.join(" ")));
+                    let program = match self.runner.tool {
+                        Tool::Npm => self.with_npm().await?,
+                        Tool::Uv => self.with_uv().await?,
+                    };
+                    lock.write_all(program.as_os_str().as_encoded_bytes())?;
+                }
+                lock.unlock()?;
+            }
+        }
+    }
+
+    /// The scripts of packages run in a second step, without the credentials of registries.
+    async fn with_npm(&self) -> io::Result<PathBuf> {
+        fs::write(self.folder.join("package.json"), "{}")?;
+        let options = "--prefix=. --global=false --save --package-lock --cache=~/.npm --userconfig=~/.npmrc --no-audit --no-fund \
+                       --no-update-notifier";
+        let words = |command: &str| {
+            format!("{command} {options}")
+                .split(' ')
+                .map(str::to_owned)
+                .collect::<Vec<_>>()
+        };
+        let own = ["--ignore-scripts".to_owned(), "--".to_owned()];
+        let args = [
+            &words("install")[..],
+            &self.runner.options,
+            &own,
+            &self.runner.packages,
+        ]
+        .concat();
+        self.run(args, self.variables(), Some((".npmrc", npm_registries())))
+            .await?;
+        let lock: NpmLock = serde_json::from_slice(&fs::read(self.folder.join("package-lock.json"))?)?;
+        if lock.packages.values().any(|package| package.has_install_script) {
+            self.run(words("rebuild"), for_sandbox(false), None).await?;
+        }
+        let program = self.runner.program.as_deref().or_else(|| lock.default_program());
+        let unknown = || {
+            io::Error::other(
+                "the package has no program, or several; name one: npx --package PACKAGE PROGRAM",
+            )
+        };
+        Ok(Path::new("node_modules/.bin").join(program.ok_or_else(unknown)?))
+    }
+
+    async fn with_uv(&self) -> io::Result<PathBuf> {
+        let mut env = self.variables();
+        env.retain(|name, _| !matches!(name.as_str(), "UV_CONFIG_FILE" | "UV_CACHE_DIR" | "UV_LINK_MODE"));
+        for (name, folder) in [
+            ("UV_TOOL_DIR", "tools"),
+            ("UV_TOOL_BIN_DIR", "bin"),
+            ("UV_PYTHON_INSTALL_DIR", "python"),
+        ] {
+            env.insert(name.to_owned(), self.folder.join(folder).display().to_string());
+        }
+        // The server cannot write compiled files later.
+        let words = ["tool", "install", "--link-mode=copy", "--compile-bytecode"].map(str::to_owned);
+        let args = [&words[..], &self.runner.options, &self.runner.packages].concat();
+        self.run(args, env, Some((".config/uv/uv.toml", uv_settings())))
+            .await?;
+        let named = self.runner.program.iter().chain(&self.runner.packages).next();
+        let name = named
+            .and_then(|named| named.split(['@', '=', '<', '>', '~', '[']).next())
+            .unwrap_or_default();
+        let entries = |folder| {
+            fs::read_dir(self.folder.join(folder))
+                .into_iter()
+                .flatten()
+                .flatten()
+                .map(|entry| entry.path())
+        };
+        let named = entries("tools")
+            .map(|tool| tool.join("bin").join(name))
+            .find(|program| program.is_file());
+        let only = <[PathBuf; 1]>::try_from(entries("bin").collect::<Vec<_>>())
+            .ok()
+            .map(|[program]| program);
+        let program = named
+            .or(only)
+            .and_then(|program| Some(program.strip_prefix(&self.folder).ok()?.to_owned()));
+        program.ok_or_else(|| {
+            io::Error::other(format!(
+                "the package has no program {name}; name one: uvx --from PACKAGE PROGRAM"
+            ))
+        })
+    }
+
+    fn variables(&self) -> BTreeMap<String, String> {
+        let is_for_tool = |name: &str| {
+            TOOL_VARIABLES
+                .iter()
+                .any(|start| name.to_ascii_uppercase().starts_with(start))
+        };
+        let own = self.line.env.iter().filter(|(name, _)| is_for_tool(name));
+        let own = own.map(|(name, value)| (name.clone(), value.expose_secret().to_owned()));
+        for_sandbox(true).into_iter().chain(own).collect()
+    }
+
+    /// Runs the tool to its end. `settings` is a file for its home folder.
+    async fn run(
+        &self,
+        args: Vec<String>,
+        mut env: BTreeMap<String, String>,
+        settings: Option<(&str, String)>,
+    ) -> io::Result<()> {
+        let private = self.files.temporary()?;
+        let (file, text) = settings.unwrap_or((".npmrc", String::new()));
+        let file = private.0.join("home").join(file);
+        fs::create_dir_all(file.parent().unwrap_or(&file))?;
+        fs::write(file, &text)?;
+        env.extend(
+            self.line
+                .env
+                .get("PATH")
+                .map(|path| ("PATH".to_owned(), path.expose_secret().to_owned())),
+        );
+        let registries = args
+            .iter()
+            .chain(env.values())
+            .chain([&text])
+            .flat_map(|text| hosts_in(text));
+        let allowed = Sandbox {
+            allow_hosts: HOSTS.map(str::to_owned).into_iter().chain(registries).collect(),
+            ..Sandbox::default()
+        };
+        let request = Request {
+            program: self.tool.clone(),
+            args,
+            cwd: Some(self.folder.clone()),
+            env,
+            private: private.0.clone(),
+            programs: [&self.tool]
+                .into_iter()
+                .chain(&self.interpreters)
+                .cloned()
+                .collect(),
+            provided: certificate_files(),
+            installs_in: Some(self.folder.clone()),
+            allowed,
+        };
+        let (mut tree, pipes, _running) = start(self.files, request, self.log)
+            .await
+            .map_err(io::Error::other)?;
+        drop(pipes.stdin);
+        let output = async { tokio::join!(self.keep_lines(pipes.stdout), self.keep_lines(pipes.stderr)) };
+        match tokio::join!(tree.failure(), output) {
+            (None, _) => Ok(()),
+            (Some(status), _) => Err(io::Error::other(format!(
+                "{status}; last output: {}",
+                self.log.last_words()
+            ))),
+        }
+    }
+
+    async fn keep_lines(&self, output: impl AsyncRead + Unpin) {
+        let mut lines = FramedRead::new(output, LinesCodec::new_with_max_length(LOG_LINE_BYTES_MAX));
+        while let Some(Ok(line)) = lines.next().await {
+            self.log.push(LogSource::Stderr, None, &line);
+        }
+        // The tool must not wait for a reader.
+        let _ = tokio::io::copy(&mut lines.into_inner(), &mut tokio::io::sink()).await;
+    }
+}
+
+/// Empties the folder of a new installation, and removes the oldest ones that no process uses.
+fn make_room(folder: &Path, packages: &Path) -> io::Result<()> {
+    let files = fs::read_dir(packages)?.flatten().map(|entry| entry.path());
+    let mut locks: Vec<PathBuf> = files.filter(|file| file.extension().is_some()).collect();
+    locks.sort_by_cached_key(|lock| lock.metadata().and_then(|lock| lock.modified()).ok());
+    for lock in locks.iter().rev().skip(INSTALLATIONS_KEPT) {
+        if let Some(_locked) = File::open(lock).ok().filter(|file| file.try_lock().is_ok()) {
+            fs::remove_file(lock)?;
+            remove_folder(&lock.with_extension(""));
+        }
+    }
+    remove_folder(folder);
+    fs::create_dir(folder)
+}
+
+/// The hosts of the URLs in a text, with their ports.
+fn hosts_in(text: &str) -> impl Iterator<Item = String> {
+    let urls = text
+        .split([' ', '\n', '\r', '"', '\'', '=', ','])
+        .filter_map(|word| Url::parse(word).ok());
+    let urls = urls.filter(|url| matches!(url.scheme(), "http" | "https"));
+    urls.filter_map(|url| Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?)))
+}
+
+/// The lines about registries and their credentials in the npm settings of the node's user.
+fn npm_registries() -> String {
+    let named = ["NPM_CONFIG_USERCONFIG", "npm_config_userconfig"]
+        .into_iter()
+        .find_map(std::env::var_os);
+    let file = named
+        .map(PathBuf::from)
+        .or_else(|| Some(std::env::home_dir()?.join(".npmrc")));
+    let text = file
+        .and_then(|file| fs::read_to_string(file).ok())
+        .unwrap_or_default();
+    let is_about_registry = |line: &&str| {
+        let key = line.split('=').next().unwrap_or_default().trim();
+        key.starts_with("//") || key.ends_with("registry") || key == "strict-ssl"
+    };
+    text.lines()
+        .filter(is_about_registry)
+        .collect::<Vec<_>>()
+        .join("\n")
+}
+
+fn uv_settings() -> String {
+    let folder = std::env::var_os("XDG_CONFIG_HOME").map(PathBuf::from);
+    let own = folder
+        .or_else(|| Some(std::env::home_dir()?.join(".config")))
+        .map(|folder| folder.join("uv/uv.toml"));
+    let files = [
+        std::env::var_os("UV_CONFIG_FILE").map(PathBuf::from),
+        own,
+        Some("/etc/uv/uv.toml".into()),
+    ];
+    files
+        .into_iter()
+        .flatten()
+        .find_map(|file| fs::read_to_string(file).ok())
+        .unwrap_or_default()
+}
+
+/// `package-lock.json`.
+#[derive(Deserialize)]
+struct NpmLock {
+    packages: BTreeMap<String, NpmPackage>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct NpmPackage {
+    dependencies: BTreeMap<String, String>,
+    bin: BTreeMap<String, String>,
+    has_install_script: bool,
+}
+
+impl NpmLock {
+    /// As npx chooses: the only program, or the one with the name of the package.
+    fn default_program(&self) -> Option<&str> {
+        let (name, _) = self.packages.get("")?.dependencies.first_key_value()?;
+        let programs = &self.packages.get(&format!("node_modules/{name}"))?.bin;
+        let (first, file) = programs.first_key_value()?;
+        let named = programs
+            .get_key_value(name.rsplit('/').next()?)
+            .map(|(program, _)| program);
+        named
+            .or(programs.values().all(|other| other == file).then_some(first))
+            .map(String::as_str)
+    }
+}

@@ -1,0 +1,194 @@
+//! The hosts to which a program may connect. Pure.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::str::FromStr;
+
+use url::Host;
+
+/// The ports of a rule without a port.
+const WEB_PORTS: [u16; 2] = [80, 443];
+const FORMS: &str = "HOST, HOST:PORT, *.DOMAIN or *, such as api.example.com or db.example.com:5432";
+
+/// One allowed host, or several.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HostRule {
+    pattern: Pattern,
+    port: Option<u16>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Pattern {
+    Public,
+    /// With its leading dot.
+    Domain(String),
+    Name(String),
+    Address(IpAddr),
+}
+
+impl FromStr for HostRule {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let invalid = || format!("has {text:?}; use {FORMS}");
+        let (host, port) = match text.rsplit_once(':').filter(|_| !text.ends_with(']')) {
+            Some((host, port)) => (
+                host,
+                Some(port.parse().ok().filter(|port| *port > 0).ok_or_else(invalid)?),
+            ),
+            None => (text, None),
+        };
+        let (in_domain, name) = host.strip_prefix("*.").map_or((false, host), |name| (true, name));
+        let pattern = match Host::parse(name.trim_end_matches('.')).map_err(|_| invalid())? {
+            _ if host == "*" => Pattern::Public,
+            Host::Domain(name) if !is_name(&name) => return Err(invalid()),
+            Host::Domain(name) if in_domain => Pattern::Domain(format!(".{name}")),
+            Host::Domain(name) => Pattern::Name(name),
+            _ if in_domain => return Err(invalid()),
+            Host::Ipv4(address) => Pattern::Address(address.into()),
+            Host::Ipv6(address) => Pattern::Address(address.into()),
+        };
+        Ok(Self { pattern, port })
+    }
+}
+
+/// Whether a text has only the characters of host names.
+pub(crate) fn is_name(text: &str) -> bool {
+    let fits = |byte: u8| byte.is_ascii_alphanumeric() || b"-._".contains(&byte);
+    (1..=253).contains(&text.len()) && text.bytes().all(fits)
+}
+
+#[cfg_attr(not(target_os = "linux"), expect(dead_code))]
+impl HostRule {
+    pub(crate) fn ports(&self) -> &[u16] {
+        self.port.as_ref().map_or(&WEB_PORTS, std::slice::from_ref)
+    }
+
+    /// The address of a host that programs reach without a DNS query.
+    pub(crate) fn address(&self) -> Option<IpAddr> {
+        match &self.pattern {
+            Pattern::Address(address) => Some(*address),
+            Pattern::Name(name) => address_of(name),
+            Pattern::Public | Pattern::Domain(_) => None,
+        }
+    }
+
+    /// The host to connect to, if the rule allows this one. `host` is a name in lower case, or an address.
+    pub(crate) fn target<'a>(&'a self, host: &'a str, port: u16) -> Option<&'a str> {
+        let is_same_address = self.address().is_some() && self.address() == address_of(host);
+        let target = match &self.pattern {
+            Pattern::Public => host,
+            Pattern::Domain(domain) if host.ends_with(domain) => host,
+            Pattern::Name(name) if name == host || is_same_address => name,
+            Pattern::Address(_) if is_same_address => host,
+            _ => return None,
+        };
+        self.ports().contains(&port).then_some(target)
+    }
+
+    /// Whether a target may have this address. A pattern covers names that strangers control, and these can point anywhere.
+    pub(crate) fn accepts(&self, address: IpAddr) -> bool {
+        match self.pattern {
+            Pattern::Public => is_public(address),
+            Pattern::Domain(_) => !is_local(address),
+            Pattern::Name(_) | Pattern::Address(_) => true,
+        }
+    }
+}
+
+fn address_of(host: &str) -> Option<IpAddr> {
+    match host {
+        "localhost" => Some(Ipv4Addr::LOCALHOST.into()),
+        _ => host.parse().ok(),
+    }
+}
+
+/// Whether an address is of this machine or its link, which has the metadata services of clouds.
+fn is_local(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        IpAddr::V4(address) => address.is_link_local() || matches!(address.octets()[0], 0 | 127),
+        IpAddr::V6(address) => {
+            address.is_loopback() || address.is_unspecified() || address.is_unicast_link_local()
+        }
+    }
+}
+
+fn is_public(address: IpAddr) -> bool {
+    match address.to_canonical() {
+        IpAddr::V4(v4) => {
+            // Carrier-grade NAT (RFC 6598), benchmarks (RFC 2544), multicast and reserved addresses.
+            let is_special = matches!(
+                v4.octets(),
+                [100, 64..128, ..] | [198, 18..20, ..] | [224..=255, ..]
+            );
+            !(is_local(address) || v4.is_private() || is_special)
+        }
+        IpAddr::V6(v6) => v6.segments()[0] >> 13 == 1, // 2000::/3
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rule(text: &str) -> HostRule {
+        text.parse().unwrap()
+    }
+
+    #[test]
+    fn a_rule_allows_its_host_and_ports_only() {
+        for (text, host, port, is_allowed) in [
+            ("API.Example.com.", "api.example.com", 443, true),
+            ("api.example.com", "api.example.com", 22, false),
+            ("api.example.com", "xapi.example.com", 443, false),
+            ("db.example.com:5432", "db.example.com", 443, false),
+            ("*.example.com", "a.b.example.com", 80, true),
+            ("*.example.com", "badexample.com", 80, false),
+            ("bücher.example", "xn--bcher-kva.example", 443, true),
+            ("localhost:8000", "127.0.0.1", 8000, true),
+            ("127.0.0.1:8000", "127.0.0.2", 8000, false),
+            ("[::1]:8000", "::1", 8000, true),
+            ("*:22", "example.com", 22, true),
+        ] {
+            assert_eq!(
+                rule(text).target(host, port).is_some(),
+                is_allowed,
+                "{text}: {host}:{port}"
+            );
+        }
+    }
+
+    #[test]
+    fn patterns_do_not_lead_to_this_machine_or_its_network() {
+        let accepts = |text, address: &str| rule(text).accepts(address.parse().unwrap());
+        for address in ["127.0.0.1", "0.0.0.0", "169.254.0.9", "::1", "::ffff:127.0.0.1"] {
+            assert!(
+                !accepts("*", address) && !accepts("*.example.com", address),
+                "{address}"
+            );
+            assert!(accepts("example.com", address));
+        }
+        for address in ["10.1.2.3", "192.168.0.1", "100.100.1.1", "fd00::1"] {
+            assert!(
+                !accepts("*", address) && accepts("*.example.com", address),
+                "{address}"
+            );
+        }
+        assert!(accepts("*", "93.184.216.34") && accepts("*", "2606:2800::1"));
+    }
+
+    #[test]
+    fn other_texts_are_refused_with_the_forms() {
+        for text in [
+            "",
+            "https://example.com",
+            "example.com/a",
+            "a b",
+            "a:0",
+            "a:70000",
+            "a*.com",
+            "*.1.2.3.4",
+        ] {
+            assert!(text.parse::<HostRule>().unwrap_err().contains(FORMS), "{text}");
+        }
+    }
+}

@@ -1,0 +1,94 @@
+//! Runs a program with access to system files, its own package, a private home folder, and what was allowed.
+//!
+//! The node starts itself with the hidden command [`COMMAND`] and an empty environment, and sends it a plan. That process restricts
+//! itself and then becomes the program. Landlock and seccomp always apply. Where the system allows namespaces, other files are
+//! invisible as well, and the program has a network of its own.
+//!
+//! # Layout
+//! - `hosts`: the list of allowed hosts; pure
+//! - `linux/launcher`: the node's side of a start; `linux/paths`: the files that a program gets
+//! - `linux/enter`: the restrictions, in the new process
+//! - `linux/network`: the node connects the program to allowed hosts
+
+mod hosts;
+#[cfg(target_os = "linux")]
+mod linux;
+#[cfg(not(target_os = "linux"))]
+mod unsupported;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+pub use hosts::HostRule;
+#[cfg(target_os = "linux")]
+pub use linux::{Launch, Launcher, Running, restrict_to_streams, serve};
+#[cfg(not(target_os = "linux"))]
+pub use unsupported::{Launch, Launcher, Running, restrict_to_streams, serve};
+
+/// The hidden command that restricts itself and executes a program. Its argument is the name of the node's socket.
+pub const COMMAND: &str = "run-sandboxed";
+
+/// The running program, even if an upgrade has replaced its file.
+pub const OWN_PROGRAM: &str = "/proc/self/exe";
+
+/// A program to run in a sandbox. Not `Debug`, because its environment has secrets.
+#[derive(Clone, Default)]
+pub struct Request {
+    /// The absolute path of the program.
+    pub program: PathBuf,
+    pub args: Vec<String>,
+    /// Default: the private home folder.
+    pub cwd: Option<PathBuf>,
+    pub env: BTreeMap<String, String>,
+    /// The folder for the private home folder and temporary files.
+    pub private: PathBuf,
+    /// Programs and scripts that are readable with their installations and interpreters. No file of a stranger belongs here, because
+    /// its first line or its link could name any other program.
+    pub programs: Vec<PathBuf>,
+    /// Paths that the node provides for reading, such as an installed package. They may lie in the data folder.
+    pub provided: Vec<PathBuf>,
+    /// For a package tool: the folder in which it installs. The tool needs the network wherever it runs, so an HTTP proxy is
+    /// accepted for it.
+    pub installs_in: Option<PathBuf>,
+    pub allowed: troupe_protocol::server::Sandbox,
+}
+
+/// Something that a program has tried to use, and that is not allowed.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub enum Refusal {
+    Read(PathBuf),
+    Write(PathBuf),
+    /// With its port.
+    Host(String),
+}
+
+/// Receives each refusal once.
+pub type OnRefusal = Arc<dyn Fn(Refusal) + Send + Sync>;
+
+impl Refusal {
+    /// The path or host.
+    pub fn subject(&self) -> String {
+        match self {
+            Self::Read(path) | Self::Write(path) => path.display().to_string(),
+            Self::Host(host) => host.clone(),
+        }
+    }
+}
+
+/// The web UI finds the permission at the end of this text.
+impl fmt::Display for Refusal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (what, option) = match self {
+            Self::Read(_) => ("reading", "read"),
+            Self::Write(_) => ("writing to", "write"),
+            Self::Host(_) => ("connections to", "host"),
+        };
+        let value = self.subject();
+        write!(
+            f,
+            "the sandbox does not allow {what} {value}; to allow it, set --allow-{option} {value}"
+        )
+    }
+}

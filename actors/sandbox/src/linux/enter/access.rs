@@ -1,0 +1,96 @@
+//! Landlock: files, TCP and UDP ports, signals and Unix sockets, as far as the kernel's version of it goes.
+
+use landlock::{
+    ABI, Access as _, AccessFs, AccessNet, CompatLevel, Compatible, NetPort, Ruleset, RulesetAttr,
+    RulesetCreatedAttr, RulesetError, Scope, path_beneath_rules,
+};
+use troupe_protocol::server::SandboxSupport;
+
+use crate::linux::Doing;
+use crate::linux::network::DNS_PORT;
+use crate::linux::paths::{Access, Paths};
+
+/// The versions of Landlock from which it restricts these.
+pub(super) const TRUNCATE_ABI: u8 = 3;
+pub(in crate::linux) const TCP_ABI: u8 = 4;
+pub(super) const SIGNAL_ABI: u8 = 6;
+pub(super) const UNIX_ABI: u8 = 9;
+const UDP_ABI: u8 = 10;
+
+/// What interpreters read of `/proc`. The folders of other processes have their command lines.
+const PROC: [&str; 8] = [
+    "/proc/self",
+    "/proc/cpuinfo",
+    "/proc/loadavg",
+    "/proc/meminfo",
+    "/proc/stat",
+    "/proc/uptime",
+    "/proc/version",
+    "/proc/sys/vm",
+];
+
+fn strict() -> Ruleset {
+    Ruleset::default().set_compatibility(CompatLevel::HardRequirement)
+}
+
+/// The latest of these versions that the kernel has; 0 without Landlock.
+pub(in crate::linux) fn landlock_abi() -> u8 {
+    let versions = [
+        (UDP_ABI, strict().handle_access(AccessNet::BindUdp)),
+        (UNIX_ABI, strict().handle_access(AccessFs::ResolveUnix)),
+        (SIGNAL_ABI, strict().scope(Scope::Signal)),
+        (TCP_ABI, strict().handle_access(AccessNet::BindTcp)),
+        (TRUNCATE_ABI, strict().handle_access(AccessFs::Truncate)),
+        (2, strict().handle_access(AccessFs::Refer)),
+        (1, strict().handle_access(AccessFs::Execute)),
+    ];
+    let supported = versions.into_iter().find(|(_, ruleset)| ruleset.is_ok());
+    supported.map_or(0, |(version, _)| version)
+}
+
+pub(super) fn restrict(
+    paths: &Paths,
+    support: SandboxSupport,
+    proxy_port: Option<u16>,
+) -> Result<(), String> {
+    apply(paths, support, proxy_port).doing("apply the rules of Landlock")
+}
+
+fn apply(paths: &Paths, support: SandboxSupport, proxy_port: Option<u16>) -> Result<(), RulesetError> {
+    let (version, abi) = (support.landlock_abi, ABI::from(i32::from(support.landlock_abi)));
+    let (all, read) = (AccessFs::from_all(abi), AccessFs::from_read(abi));
+    let mut ruleset = strict().handle_access(all)?;
+    if version >= SIGNAL_ABI {
+        ruleset = ruleset.scope(Scope::from_all(abi))?;
+    }
+    let mut ports = Vec::new();
+    // In a network of its own, a program reaches only itself and the node's listeners.
+    if support.has_namespaces && version >= UDP_ABI {
+        ruleset = ruleset.handle_access(AccessNet::ConnectSendUdp)?;
+        ports.push(NetPort::new(DNS_PORT, AccessNet::ConnectSendUdp));
+    } else if !support.has_namespaces && version >= TCP_ABI {
+        ruleset = ruleset.handle_access(AccessNet::from_all(abi))?;
+        ports.extend(proxy_port.map(|port| NetPort::new(port, AccessNet::ConnectTcp)));
+    }
+    let mut rules = ruleset
+        .create()?
+        .add_rules(ports.into_iter().map(Ok::<_, RulesetError>))?;
+    rules = rules.add_rules(path_beneath_rules(PROC, read))?;
+    if support.has_namespaces {
+        rules = rules.add_rules(path_beneath_rules(
+            super::mounts::RESOLVER.map(|(path, _)| path),
+            read,
+        ))?;
+    }
+    let own = all & !(AccessFs::MakeChar | AccessFs::MakeBlock);
+    for (path, access) in &paths.granted {
+        let rights = match access {
+            Access::Read => read,
+            Access::Device => read | AccessFs::WriteFile,
+            Access::Write => own & !AccessFs::ResolveUnix,
+            Access::Own => own,
+        };
+        rules = rules.add_rules(path_beneath_rules([path], rights))?;
+    }
+    rules.restrict_self().map(drop)
+}

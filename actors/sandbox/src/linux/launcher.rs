@@ -1,0 +1,310 @@
+//! The node's side of a start.
+
+use std::collections::HashSet;
+use std::io::{self, IoSliceMut};
+use std::mem::MaybeUninit;
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, recvmsg};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
+use tokio::net::{TcpListener, UnixListener, UnixStream};
+use tokio::sync::OnceCell;
+use tokio_util::task::AbortOnDropHandle;
+use troupe_protocol::server::SandboxSupport;
+
+use super::network::{self, Gate};
+use super::paths::Paths;
+use super::{Doing, Plan, RESTRICTED, SOCKETS_MAX, enter};
+use crate::{COMMAND, HostRule, OnRefusal, Request};
+
+const RESTRICTED_WITHIN: Duration = Duration::from_secs(30);
+/// Maximum number of different refusals that are reported for one process.
+const REFUSALS_MAX: usize = 256;
+/// Version 1 of Landlock refuses every move of a file to another folder.
+const LANDLOCK_ABI_MIN: u8 = 2;
+const NO_LANDLOCK: &str =
+    "the kernel lacks Landlock, which requires Linux 5.19 or later with `landlock` in the boot option `lsm`";
+
+/// Starts programs in sandboxes.
+#[derive(Debug)]
+pub struct Launcher {
+    /// Understands [`COMMAND`].
+    program: PathBuf,
+    data: PathBuf,
+    /// Whether an HTTP proxy may stand in for a network namespace.
+    accepts_proxy: bool,
+    support: OnceCell<Result<SandboxSupport, String>>,
+}
+
+/// A start that is prepared. The caller starts [`Launch::command`] with an empty environment, so that no variable of the server
+/// takes effect before the restrictions.
+pub struct Launch {
+    launcher: PathBuf,
+    socket_name: String,
+    socket: UnixListener,
+    plan: Plan,
+    gate: Gate,
+    proxy: Option<TcpListener>,
+}
+
+/// The node's part of a running sandbox. Without it, the program has no network.
+pub struct Running {
+    support: SandboxSupport,
+    paths: Paths,
+    on_refusal: OnRefusal,
+    _network: AbortOnDropHandle<()>,
+}
+
+impl Launcher {
+    /// For a node with this data folder, which no program gets.
+    pub fn new(program: PathBuf, data: &Path, accepts_proxy: bool) -> Self {
+        Self {
+            program,
+            data: data.to_owned(),
+            accepts_proxy,
+            support: OnceCell::new(),
+        }
+    }
+
+    /// Uses these means instead of the best that the system has.
+    #[must_use]
+    pub fn limited_to(self, support: SandboxSupport) -> Self {
+        let support = OnceCell::from(Ok(support));
+        Self { support, ..self }
+    }
+
+    /// The means that work on this system, found by trying them once; or why there is no sandbox.
+    pub async fn support(&self) -> Result<SandboxSupport, String> {
+        // A trial that could not be made says nothing about the system, so its error is not kept.
+        let find = async || {
+            let landlock_abi = enter::landlock_abi();
+            let mut found = Err(NO_LANDLOCK.to_owned());
+            for has_namespaces in [true, false] {
+                if landlock_abi >= LANDLOCK_ABI_MIN && found.is_err() {
+                    let support = SandboxSupport {
+                        landlock_abi,
+                        has_namespaces,
+                    };
+                    found = self.try_out(support).await?.map(|_| support);
+                }
+            }
+            Ok::<_, String>(found)
+        };
+        self.support.get_or_try_init(find).await?.clone()
+    }
+
+    async fn try_out(&self, support: SandboxSupport) -> Result<Result<Vec<OwnedFd>, String>, String> {
+        let plan = Plan {
+            program: None,
+            args: Vec::new(),
+            cwd: "/".into(),
+            env: Default::default(),
+            support,
+            paths: Paths::system(&self.data),
+            listen: Vec::new(),
+            proxy_port: None,
+        };
+        let launch = self.launch(plan, Gate::new(Vec::new(), Arc::new(drop)), None)?;
+        let (program, args) = launch.command();
+        let mut command = tokio::process::Command::new(program);
+        command.args(args).env_clear().kill_on_drop(true);
+        command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
+        let mut child = command.spawn().doing("start the sandbox")?;
+        let answer = launch.send_plan(child.id());
+        let ended = async {
+            let status = child.wait().await;
+            // Its answer may still be unread.
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            status.doing("start the sandbox")
+        };
+        tokio::select! {
+            biased;
+            outcome = answer => outcome,
+            status = ended => Err(format!("the trial of the sandbox ended without an answer ({})", status?)),
+        }
+    }
+
+    /// Fails if a restriction cannot be enforced, or a permission cannot be given.
+    pub async fn prepare(&self, request: Request, on_refusal: OnRefusal) -> Result<Launch, String> {
+        let support = self.support().await?;
+        let hosts = request.allowed.allow_hosts.iter().map(|host| host.parse());
+        let hosts: Vec<HostRule> = hosts
+            .collect::<Result<_, _>>()
+            .map_err(|fault| format!("--allow-host {fault}"))?;
+        let mut proxy = None;
+        if !support.has_namespaces && !hosts.is_empty() {
+            if request.installs_in.is_none() {
+                self.check_proxy(support)?;
+            }
+            proxy = Some(TcpListener::bind("127.0.0.1:0").await.doing("start the proxy")?);
+        }
+        let proxy_port = proxy.as_ref().map(TcpListener::local_addr).transpose();
+        let proxy_port = proxy_port.doing("start the proxy")?.map(|address| address.port());
+        let gate = Gate::new(hosts, once_each(on_refusal));
+        let (data, listen, on_refusal) = (self.data.clone(), gate.addresses(), Arc::clone(&gate.on_refusal));
+        let plan = move || {
+            let (home, temporary) = (request.private.join("home"), request.private.join("tmp"));
+            for folder in [&home, &temporary] {
+                let created = std::fs::DirBuilder::new()
+                    .recursive(true)
+                    .mode(0o700)
+                    .create(folder);
+                created.doing("create the private home folder")?;
+            }
+            let paths = Paths::of(&request, &data)?;
+            let named = request.args.iter().filter_map(|arg| arg.rsplit('=').next());
+            let named = named.map(Path::new).chain(request.cwd.as_deref());
+            named
+                .filter_map(|path| paths.unreadable(path))
+                .for_each(&*on_refusal);
+            let mut env = request.env;
+            env.insert("HOME".to_owned(), home.display().to_string());
+            env.insert("TMPDIR".to_owned(), temporary.display().to_string());
+            if let Some(port) = proxy_port {
+                env.extend(network::proxy_variables(port));
+            }
+            Ok::<_, String>(Plan {
+                program: Some(request.program),
+                args: request.args,
+                cwd: request.cwd.unwrap_or(home),
+                env,
+                support,
+                paths,
+                listen,
+                proxy_port,
+            })
+        };
+        let plan = tokio::task::spawn_blocking(plan)
+            .await
+            .doing("prepare the sandbox")??;
+        self.launch(plan, gate, proxy)
+    }
+
+    fn check_proxy(&self, support: SandboxSupport) -> Result<(), String> {
+        let remedy = if support.landlock_abi < enter::TCP_ABI {
+            "Allow them, or use Linux 6.7 or later with upstream.sandbox_proxy"
+        } else if self.accepts_proxy {
+            return Ok(());
+        } else {
+            "Allow them, or set upstream.sandbox_proxy to accept the weaker protection of an HTTP proxy"
+        };
+        Err(format!(
+            "the list of allowed hosts cannot be enforced, because this system does not allow user namespaces. {remedy}"
+        ))
+    }
+
+    fn launch(&self, plan: Plan, gate: Gate, proxy: Option<TcpListener>) -> Result<Launch, String> {
+        let socket_name = format!("troupe-sandbox-{:032x}", fastrand::u128(..));
+        Ok(Launch {
+            launcher: self.program.clone(),
+            socket: UnixListener::bind(format!("\0{socket_name}")).doing("listen for the sandbox")?,
+            socket_name,
+            plan,
+            gate,
+            proxy,
+        })
+    }
+}
+
+fn once_each(on_refusal: OnRefusal) -> OnRefusal {
+    let reported = Mutex::new(HashSet::new());
+    Arc::new(move |refusal| {
+        let mut reported = reported.lock();
+        if reported.len() < REFUSALS_MAX && reported.insert(refusal.clone()) {
+            on_refusal(refusal);
+        }
+    })
+}
+
+impl Launch {
+    /// The program to start, and its arguments.
+    pub fn command(&self) -> (&Path, [&str; 2]) {
+        (&self.launcher, [COMMAND, &self.socket_name])
+    }
+
+    /// Waits until the process with this ID is restricted and has become the program.
+    #[expect(clippy::disallowed_methods, reason = "the task ends with `Running`")]
+    pub async fn complete(self, process: Option<u32>) -> Result<Running, String> {
+        let sockets = self.send_plan(process).await??;
+        let on_refusal = Arc::clone(&self.gate.on_refusal);
+        let serving = network::serve(self.gate, sockets, self.proxy).doing("connect the sandbox")?;
+        Ok(Running {
+            support: self.plan.support,
+            paths: self.plan.paths,
+            on_refusal,
+            _network: AbortOnDropHandle::new(tokio::spawn(serving)),
+        })
+    }
+
+    /// The answer of the process: the sockets in its network, or why it is not restricted.
+    async fn send_plan(&self, process: Option<u32>) -> Result<Result<Vec<OwnedFd>, String>, String> {
+        let exchange = async {
+            // Any process can connect to an abstract socket, and the plan has secrets.
+            let mut stream = loop {
+                let (stream, _) = self.socket.accept().await?;
+                let peer = stream.peer_cred()?.pid().and_then(|id| u32::try_from(id).ok());
+                if peer.is_some() && peer == process {
+                    break stream;
+                }
+            };
+            stream.write_all(&serde_json::to_vec(&self.plan)?).await?;
+            stream.shutdown().await?;
+            let (mut answer, sockets) = stream.async_io(Interest::READABLE, || receive(&stream)).await?;
+            // The socket closes when the program is executed.
+            stream.read_to_end(&mut answer).await?;
+            io::Result::Ok(match answer.as_slice() {
+                [] => return Err(io::ErrorKind::UnexpectedEof.into()),
+                [RESTRICTED] => Ok(sockets),
+                [RESTRICTED, reason @ ..] | reason => Err(String::from_utf8_lossy(reason).into_owned()),
+            })
+        };
+        let answer = tokio::time::timeout(RESTRICTED_WITHIN, exchange).await;
+        answer.doing("start the sandbox")?.doing("start the sandbox")
+    }
+}
+
+/// The first byte, and the sockets that come with it.
+fn receive(stream: &UnixStream) -> io::Result<(Vec<u8>, Vec<OwnedFd>)> {
+    let (mut byte, mut space) = (
+        [0],
+        [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(SOCKETS_MAX))],
+    );
+    let mut control = RecvAncillaryBuffer::new(&mut space);
+    let received = recvmsg(
+        stream,
+        &mut [IoSliceMut::new(&mut byte)],
+        &mut control,
+        RecvFlags::CMSG_CLOEXEC,
+    )?;
+    let mut sockets = Vec::new();
+    for message in control.drain() {
+        if let RecvAncillaryMessage::ScmRights(passed) = message {
+            sockets.extend(passed);
+        }
+    }
+    Ok((byte[..received.bytes].to_vec(), sockets))
+}
+
+impl Running {
+    /// The means of this sandbox.
+    pub fn support(&self) -> SandboxSupport {
+        self.support
+    }
+
+    /// Reports the paths in an error message of the program that the sandbox does not allow.
+    pub fn read_error(&self, text: &str) {
+        self.paths
+            .refusals_in(text)
+            .into_iter()
+            .for_each(&*self.on_refusal);
+    }
+}

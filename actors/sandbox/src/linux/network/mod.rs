@@ -1,0 +1,220 @@
+//! The node connects a program to allowed hosts.
+//!
+//! In a network of its own, the program needs no settings: the node answers each DNS query with an address that stands for the name
+//! (`names`), and takes the connections to allowed ports. Without namespaces, the node is an HTTP proxy (`proxy`).
+
+mod names;
+mod proxy;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use futures::{FutureExt, StreamExt, stream};
+use http::Uri;
+use hyper_util::client::legacy::connect::HttpConnector;
+use hyper_util::client::legacy::connect::proxy::Tunnel;
+use hyper_util::client::proxy::matcher::Matcher;
+use parking_lot::Mutex;
+use tokio::net::{TcpListener, TcpStream, UdpSocket, lookup_host};
+use tower_service::Service;
+
+use crate::{HostRule, OnRefusal, Refusal};
+use names::Names;
+pub(super) use names::OWN_ADDRESS;
+pub(super) use proxy::variables as proxy_variables;
+
+pub(super) const DNS_PORT: u16 = 53;
+/// Maximum number of open connections at one port; further ones wait.
+const CONNECTIONS_MAX: usize = 512;
+const CONNECT_WITHIN: Duration = Duration::from_secs(30);
+/// The pause after a failure to accept, such as a lack of file descriptors.
+const ACCEPT_AGAIN_AFTER: Duration = Duration::from_millis(100);
+
+/// Decides on the connections of one program.
+pub(super) struct Gate {
+    rules: Vec<HostRule>,
+    names: Mutex<Names>,
+    pub on_refusal: OnRefusal,
+}
+
+impl Gate {
+    pub fn new(rules: Vec<HostRule>, on_refusal: OnRefusal) -> Self {
+        let names = Mutex::default();
+        Self {
+            rules,
+            names,
+            on_refusal,
+        }
+    }
+
+    /// Where the node has to listen in the program's network.
+    pub fn addresses(&self) -> Vec<SocketAddr> {
+        let any = |port| SocketAddr::from((Ipv4Addr::UNSPECIFIED, port));
+        let of_rules = self.rules.iter().flat_map(|rule| {
+            let at = |port: &u16| {
+                rule.address()
+                    .map_or(any(*port), |address| (address, *port).into())
+            };
+            rule.ports().iter().map(at)
+        });
+        let all: BTreeSet<SocketAddr> = of_rules.collect();
+        let is_covered = |address: &SocketAddr| {
+            address.is_ipv4() && *address != any(address.port()) && all.contains(&any(address.port()))
+        };
+        all.iter()
+            .copied()
+            .filter(|address| !is_covered(address))
+            .collect()
+    }
+
+    fn refuse(&self, host: &str, port: u16) -> io::Error {
+        (self.on_refusal)(Refusal::Host(authority(host, port)));
+        io::Error::new(
+            io::ErrorKind::PermissionDenied,
+            "the sandbox does not allow this host",
+        )
+    }
+
+    async fn connect(&self, host: &str, port: u16) -> io::Result<TcpStream> {
+        let rules: Vec<_> = self
+            .rules
+            .iter()
+            .filter_map(|rule| Some((rule, rule.target(host, port)?)))
+            .collect();
+        let Some((_, target)) = rules.first() else {
+            return Err(self.refuse(host, port));
+        };
+        let connecting = async {
+            // Behind a proxy, the node may be unable to resolve public names.
+            let found = lookup_host((*target, port))
+                .await
+                .map(Iterator::collect::<Vec<_>>);
+            let is_accepted = |address: &SocketAddr| rules.iter().any(|(rule, _)| rule.accepts(address.ip()));
+            let accepted = match found {
+                Ok(found) if !found.iter().any(is_accepted) => return Err(self.refuse(host, port)),
+                found => found.map(|found| found.into_iter().filter(is_accepted).collect::<Vec<_>>()),
+            };
+            let is_loopback = accepted
+                .iter()
+                .flatten()
+                .any(|address| address.ip().is_loopback());
+            match through_own_proxy(target, port, is_loopback).await? {
+                Some(tunnel) => Ok(tunnel),
+                None => TcpStream::connect(accepted?.as_slice()).await,
+            }
+        };
+        let stream = tokio::time::timeout(CONNECT_WITHIN, connecting).await??;
+        stream.set_nodelay(true)?;
+        Ok(stream)
+    }
+
+    async fn forward(&self, mut inside: TcpStream) -> io::Result<()> {
+        let wanted = inside.local_addr()?;
+        let host = self.names.lock().host_of(wanted.ip());
+        let connected = self.connect(&host, wanted.port()).await;
+        // A reset tells the program that the connection has failed.
+        let mut outside = connected
+            .inspect_err(|_| drop(socket2::SockRef::from(&inside).set_linger(Some(Duration::ZERO))))?;
+        tokio::io::copy_bidirectional(&mut inside, &mut outside)
+            .await
+            .map(drop)
+    }
+
+    async fn answer_queries(&self, socket: UdpSocket) {
+        let mut query = [0; 1_024];
+        while let Ok((length, from)) = socket.recv_from(&mut query).await {
+            let answer = self.names.lock().answer(&query[..length]);
+            if let Some(answer) = answer {
+                // The program may have ended.
+                let _ = socket.send_to(&answer, from).await;
+            }
+        }
+    }
+
+    /// The kernel answers a connection to any other port with a reset, whose source is what the program wanted.
+    async fn report_resets(&self, socket: UdpSocket) {
+        let mut packet = [0; 80];
+        while socket.recv(&mut packet).await.is_ok() {
+            let segment = &packet[usize::from(packet[0] & 0xf) * 4..];
+            let (port, sequence) = (u16::from_be_bytes([segment[0], segment[1]]), &segment[4..8]);
+            if sequence == [0; 4] {
+                let address = Ipv4Addr::new(packet[12], packet[13], packet[14], packet[15]);
+                let host = self.names.lock().host_of(address.into());
+                self.refuse(&host, port);
+            }
+        }
+    }
+}
+
+fn authority(host: &str, port: u16) -> String {
+    match host.contains(':') {
+        true => format!("[{host}]:{port}"),
+        false => format!("{host}:{port}"),
+    }
+}
+
+/// A tunnel through the proxy in the node's environment, if that applies to this host.
+async fn through_own_proxy(host: &str, port: u16, is_loopback: bool) -> io::Result<Option<TcpStream>> {
+    let target: Uri = format!("https://{}", authority(host, port))
+        .parse()
+        .map_err(io::Error::other)?;
+    let Some(proxy) = Matcher::from_env().intercept(&target).filter(|_| !is_loopback) else {
+        return Ok(None);
+    };
+    let mut tunnel = Tunnel::new(proxy.uri().clone(), HttpConnector::new());
+    if let Some(credentials) = proxy.basic_auth() {
+        tunnel = tunnel.with_auth(credentials.clone());
+    }
+    Ok(Some(
+        tunnel.call(target).await.map_err(io::Error::other)?.into_inner(),
+    ))
+}
+
+/// Serves the sockets that the new process has passed, or the proxy. Never ends.
+pub(super) fn serve(
+    gate: Gate,
+    sockets: Vec<OwnedFd>,
+    proxy: Option<TcpListener>,
+) -> io::Result<impl Future<Output = ()>> {
+    let (gate, mut tasks) = (Arc::new(gate), Vec::new());
+    for (position, socket) in sockets.into_iter().enumerate() {
+        rustix::io::ioctl_fionbio(&socket, true)?;
+        let gate = Arc::clone(&gate);
+        tasks.push(match position {
+            0 => {
+                let socket = UdpSocket::from_std(socket.into())?;
+                async move { gate.answer_queries(socket).await }.boxed()
+            }
+            1 => {
+                let socket = UdpSocket::from_std(socket.into())?; // a raw socket, which is read in the same way
+                async move { gate.report_resets(socket).await }.boxed()
+            }
+            _ => accept(TcpListener::from_std(socket.into())?, gate, false).boxed(),
+        });
+    }
+    tasks.extend(proxy.map(|listener| accept(listener, gate, true).boxed()));
+    Ok(join_all(tasks).map(drop))
+}
+
+async fn accept(listener: TcpListener, gate: Arc<Gate>, is_proxy: bool) {
+    let serve = async |accepted: io::Result<(TcpStream, SocketAddr)>| {
+        let Ok((stream, _)) = accepted else {
+            return tokio::time::sleep(ACCEPT_AGAIN_AFTER).await;
+        };
+        // The program sees a failure as the end of its connection.
+        let _ = stream.set_nodelay(true);
+        let _ = match is_proxy {
+            true => proxy::serve(&gate, stream).await,
+            false => gate.forward(stream).await,
+        };
+    };
+    let connections = stream::poll_fn(|context| listener.poll_accept(context).map(Some));
+    connections
+        .for_each_concurrent(CONNECTIONS_MAX, |accepted| serve(accepted))
+        .await;
+}

@@ -1,0 +1,438 @@
+//! The files that a program gets, and the paths in its errors that it does not get.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Component, Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Refusal, Request};
+
+/// Programs, libraries, and the public settings that they read. Most of `/etc` is not among them.
+const SYSTEM: &str = "/usr /bin /sbin /lib /lib32 /lib64 /nix/store /sys/devices/system/cpu /etc/alternatives \
+    /etc/ld.so.cache /etc/localtime /etc/timezone /etc/passwd /etc/group /etc/os-release /etc/mime.types \
+    /etc/protocols /etc/services /etc/fonts /etc/gitconfig /etc/ssl/certs /etc/ssl/cert.pem /etc/ssl/openssl.cnf \
+    /etc/ca-certificates /etc/crypto-policies /etc/pki/ca-trust /etc/pki/tls/certs /etc/pki/tls/cert.pem \
+    /etc/pki/tls/openssl.cnf";
+/// Beginnings of the names of folders in `/etc` that belong to an interpreter.
+const INTERPRETER_SETTINGS: [&str; 2] = ["python3", "java"];
+const DEVICES: [&str; 5] = [
+    "/dev/null",
+    "/dev/zero",
+    "/dev/full",
+    "/dev/random",
+    "/dev/urandom",
+];
+/// The folders of an installation such as `/opt/node`. `share` is not among them: `~/.local/share` has private data.
+const INSTALLATION: [&str; 6] = ["bin", "lib", "lib64", "libexec", "ssl", "pyvenv.cfg"];
+/// Files that mark the folder of a script's project.
+const PROJECT_FILES: [&str; 3] = ["package.json", "pyproject.toml", "requirements.txt"];
+/// What the C library and Node.js call the errors that a sandbox causes, and whether only writing causes them.
+const ERRORS: [(&str, bool); 6] = [
+    ("read-only file system", true),
+    ("erofs", true),
+    ("permission denied", false),
+    ("eacces", false),
+    ("no such file", false),
+    ("enoent", false),
+];
+const LINKS_MAX: usize = 40;
+const INTERPRETERS_MAX: usize = 4;
+const PATHS_IN_ERROR_MAX: usize = 16;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Access {
+    Read,
+    /// Reading and writing a device, whose file stays unchanged.
+    Device,
+    Write,
+    /// Writing, and using Unix sockets.
+    Own,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Paths {
+    /// By paths without links, so that a folder comes before its content.
+    pub granted: BTreeMap<PathBuf, Access>,
+    /// The symbolic links on the way to them, with their targets.
+    pub links: BTreeMap<PathBuf, PathBuf>,
+    /// Folders in granted ones that are empty in a mount namespace.
+    pub emptied: Vec<PathBuf>,
+    /// The node's data folder.
+    hidden: PathBuf,
+}
+
+impl Paths {
+    pub fn system(data: &Path) -> Self {
+        let mut paths = Self {
+            hidden: data.canonicalize().unwrap_or_else(|_| data.to_owned()),
+            ..Self::default()
+        };
+        SYSTEM.split(' ').for_each(|path| paths.imply(Path::new(path)));
+        for entry in fs::read_dir("/etc").into_iter().flatten().flatten() {
+            let name = entry.file_name();
+            if INTERPRETER_SETTINGS
+                .iter()
+                .any(|start| name.to_string_lossy().starts_with(start))
+            {
+                paths.imply(&entry.path());
+            }
+        }
+        for device in DEVICES {
+            paths.grant(Path::new(device), Access::Device);
+        }
+        paths
+    }
+
+    /// Fails if an allowed path overlaps the data folder.
+    pub fn of(request: &Request, data: &Path) -> Result<Self, String> {
+        let mut paths = Self::system(data);
+        let search_path = request.env.get("PATH").map_or("", String::as_str);
+        for program in &request.programs {
+            paths.imply_program(program, search_path, INTERPRETERS_MAX);
+        }
+        for path in &request.provided {
+            paths.grant(path, Access::Read);
+        }
+        for path in [&request.private].into_iter().chain(&request.installs_in) {
+            paths.grant(path, Access::Own);
+        }
+        let allowed = &request.allowed;
+        for (list, access) in [
+            (&allowed.allow_read, Access::Read),
+            (&allowed.allow_write, Access::Write),
+        ] {
+            for path in list {
+                paths.allow(Path::new(path), access, &allowed.allow_write)?;
+            }
+        }
+        paths.emptied = unwanted_installers(request, search_path);
+        Ok(paths)
+    }
+
+    fn allow(&mut self, path: &Path, access: Access, writable: &[String]) -> Result<(), String> {
+        // The program could replace such a path by a link to anything.
+        if writable
+            .iter()
+            .any(|folder| path != Path::new(folder) && path.starts_with(folder))
+        {
+            return Ok(());
+        }
+        let shown = path.display();
+        let missing = || {
+            format!("the allowed path {shown} does not exist on this node; create it, or allow its folder")
+        };
+        let real = self.resolve(path).ok_or_else(missing)?;
+        if real.starts_with(&self.hidden) || self.hidden.starts_with(&real) {
+            return Err(format!(
+                "the allowed path {shown} overlaps the node's data folder, which has the secrets; allow a folder beside it"
+            ));
+        }
+        let is_socket = fs::metadata(&real)
+            .is_ok_and(|file| std::os::unix::fs::FileTypeExt::is_socket(&file.file_type()));
+        self.insert(
+            real,
+            if is_socket && access == Access::Write {
+                Access::Own
+            } else {
+                access
+            },
+        );
+        Ok(())
+    }
+
+    fn grant(&mut self, path: &Path, access: Access) {
+        if let Some(real) = self.resolve(path) {
+            self.insert(real, access);
+        }
+    }
+
+    fn insert(&mut self, real: PathBuf, access: Access) {
+        let known = self.granted.entry(real).or_insert(access);
+        *known = access.max(*known);
+    }
+
+    /// Makes a path readable, without the data folder. A service has its home there, so its hidden folders may have programs.
+    fn imply(&mut self, path: &Path) {
+        let Some(real) = self.resolve(path) else { return };
+        if let Ok(inside) = real.strip_prefix(&self.hidden) {
+            if inside.to_string_lossy().starts_with('.') {
+                self.insert(real, Access::Read);
+            }
+        } else if self.hidden.starts_with(&real) {
+            let entries = fs::read_dir(&real).into_iter().flatten().flatten();
+            for entry in entries.filter(|entry| entry.file_type().is_ok_and(|kind| !kind.is_symlink())) {
+                self.imply(&entry.path());
+            }
+        } else {
+            self.insert(real, Access::Read);
+        }
+    }
+
+    /// Makes a program or script readable, with its package and its interpreter.
+    fn imply_program(&mut self, program: &Path, search_path: &str, depth: usize) {
+        let Some(real) = self.resolve(program).filter(|_| depth > 0) else {
+            return;
+        };
+        self.imply(&real);
+        // The interpreter of a virtual environment is a link that leaves the environment.
+        for file in [program, &real] {
+            package_of(file).iter().for_each(|path| self.imply(path));
+        }
+        for interpreter in interpreters_of(&real, search_path) {
+            self.imply_program(&interpreter, search_path, depth - 1);
+        }
+    }
+
+    /// The path without links; `None` if it does not exist. Remembers the links.
+    fn resolve(&mut self, path: &Path) -> Option<PathBuf> {
+        let (mut real, mut rest, mut links) = (PathBuf::new(), path.to_owned(), Vec::new());
+        while let Some(component) = rest.components().next() {
+            let mut after: PathBuf = rest.components().skip(1).collect();
+            match component {
+                Component::ParentDir => drop(real.pop()),
+                Component::CurDir => {}
+                name => real.push(name),
+            }
+            if fs::symlink_metadata(&real).ok()?.is_symlink() {
+                let target = fs::read_link(&real).ok().filter(|_| links.len() < LINKS_MAX)?;
+                after = target.join(after);
+                links.push((real.clone(), target));
+                real.pop();
+            }
+            rest = after;
+        }
+        self.links.extend(links);
+        real.is_absolute().then_some(real)
+    }
+
+    pub fn access(&self, real: &Path) -> Option<Access> {
+        real.ancestors()
+            .filter_map(|path| self.granted.get(path))
+            .max()
+            .copied()
+    }
+
+    /// The permission that an existing path lacks for reading.
+    pub fn unreadable(&self, path: &Path) -> Option<Refusal> {
+        let real = self.allowable(path)?;
+        self.access(&real)
+            .is_none()
+            .then(|| Refusal::Read(path.to_owned()))
+    }
+
+    /// The permissions that the paths in an error message lack. A program sees only an error number, so this is an inference.
+    pub fn refusals_in(&self, text: &str) -> Vec<Refusal> {
+        let lower = text.to_lowercase();
+        let Some((_, is_write)) = ERRORS.iter().find(|(words, _)| lower.contains(words)) else {
+            return Vec::new();
+        };
+        let is_denied = *is_write || lower.contains("denied") || lower.contains("eacces");
+        let quoted = text.split(['\'', '"', '`', '\\']);
+        let words = text.split(|c: char| c.is_whitespace() || "'\"`\\:,;()".contains(c));
+        let paths = quoted.chain(words).filter(|word| word.starts_with('/'));
+        let refusal = |path: &Path| {
+            let existing = if path.exists() { path } else { path.parent()? };
+            match self.access(&self.allowable(existing)?) {
+                None if existing == path && !is_write => Some(Refusal::Read(path.to_owned())),
+                None | Some(Access::Read) if is_denied => Some(Refusal::Write(existing.to_owned())),
+                _ => None,
+            }
+        };
+        paths
+            .take(PATHS_IN_ERROR_MAX)
+            .filter_map(|path| refusal(Path::new(path)))
+            .collect()
+    }
+
+    /// The path without links, if it exists and an administrator could sensibly allow it.
+    fn allowable(&self, path: &Path) -> Option<PathBuf> {
+        let real = path.canonicalize().ok().filter(|_| path.is_absolute())?;
+        let is_excluded =
+            real.starts_with(&self.hidden) || self.hidden.starts_with(&real) || real.starts_with("/proc");
+        (!is_excluded).then_some(real)
+    }
+}
+
+/// The folders of npm, unless the request is for npm or allows them. Programs that find npm add optional packages to their own at first
+/// use. That cannot succeed here, and npm tries for minutes; without npm, they do without these packages.
+fn unwanted_installers(request: &Request, search_path: &str) -> Vec<PathBuf> {
+    let folder_of = |program: PathBuf| {
+        let real = program.canonicalize().ok()?;
+        real.ancestors()
+            .nth(2)
+            .filter(|folder| folder.ends_with("npm"))
+            .map(Path::to_owned)
+    };
+    let allowed = &request.allowed;
+    let wanted = allowed
+        .allow_read
+        .iter()
+        .chain(&allowed.allow_write)
+        .map(Path::new);
+    let wanted: Vec<_> = wanted
+        .chain([&*request.program])
+        .flat_map(Path::canonicalize)
+        .collect();
+    let is_wanted = |folder: &PathBuf| {
+        wanted
+            .iter()
+            .any(|path| path.starts_with(folder) || folder.starts_with(path))
+    };
+    let found = which::which_in_all("npm", Some(search_path), "/")
+        .into_iter()
+        .flatten();
+    found
+        .filter_map(folder_of)
+        .filter(|folder| request.installs_in.is_none() && !is_wanted(folder))
+        .collect()
+}
+
+/// The folders that belong to a program or script, as far as conventions tell.
+fn package_of(file: &Path) -> Vec<PathBuf> {
+    let is_named = |folder: &Path, name: &str| folder.file_name().is_some_and(|own| own == name);
+    if let Some(modules) = file
+        .ancestors()
+        .filter(|folder| is_named(folder, "node_modules"))
+        .last()
+    {
+        return vec![modules.to_owned()];
+    }
+    let Some(folder) = file.parent() else {
+        return Vec::new();
+    };
+    let home = std::env::home_dir().unwrap_or_default();
+    let mut folders = folder.ancestors().take_while(|folder| !home.starts_with(folder));
+    match folder.parent() {
+        Some(prefix) if is_named(folder, "bin") => INSTALLATION.map(|name| prefix.join(name)).into(),
+        // A version manager, such as pyenv or asdf.
+        Some(manager) if is_named(folder, "shims") && !home.starts_with(manager) => vec![manager.to_owned()],
+        _ => {
+            let project = folders.find(|folder| PROJECT_FILES.iter().any(|name| folder.join(name).is_file()));
+            project.map(Path::to_owned).into_iter().collect()
+        }
+    }
+}
+
+/// The programs in the first line of a script: `#!/usr/bin/env node` has two.
+fn interpreters_of(script: &Path, search_path: &str) -> Vec<PathBuf> {
+    let mut head = [0; 256];
+    let length = File::open(script)
+        .and_then(|mut file| file.read(&mut head))
+        .unwrap_or(0);
+    let head = String::from_utf8_lossy(&head[..length]);
+    let line = head.strip_prefix("#!").and_then(|rest| rest.lines().next());
+    let mut words = line.unwrap_or_default().split_whitespace();
+    let first = words.next();
+    let second = first
+        .filter(|first| first.ends_with("/env"))
+        .and_then(|_| words.find(|word| !word.starts_with('-')));
+    // Scripts with a long or unusual path are started by `sh`, and run the interpreter beside them.
+    let of_environment = line.and(script.parent()).map(|folder| folder.join("python"));
+    let programs = first
+        .into_iter()
+        .chain(second)
+        .map(PathBuf::from)
+        .chain(of_environment);
+    programs
+        .filter_map(|name| which::which_in(name, Some(search_path), "/").ok())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use troupe_protocol::server::Sandbox;
+
+    use super::*;
+
+    /// A folder with these files.
+    fn folder(files: &[&str]) -> (tempfile::TempDir, PathBuf) {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().canonicalize().unwrap();
+        for file in files.iter().map(|file| root.join(file)) {
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            fs::write(file, "").unwrap();
+        }
+        (folder, root)
+    }
+
+    fn paths(root: &Path, program: &str, read: &[&str], write: &[&str]) -> Result<Paths, String> {
+        let list = |names: &[&str]| {
+            names
+                .iter()
+                .map(|name| root.join(name).display().to_string())
+                .collect()
+        };
+        let request = Request {
+            programs: vec![root.join(program)],
+            allowed: Sandbox {
+                allow_read: list(read),
+                allow_write: list(write),
+                allow_hosts: Vec::new(),
+            },
+            ..Request::default()
+        };
+        Paths::of(&request, &root.join("project/data"))
+    }
+
+    #[test]
+    fn a_script_gets_its_project_without_the_data_folder() {
+        let files = [
+            "project/package.json",
+            "project/src/main.js",
+            "project/data/key",
+            "lone/a.py",
+            "lone/notes",
+        ];
+        let (_folder, root) = folder(&files);
+        let readable = |program| {
+            let paths = paths(&root, program, &[], &[]).unwrap();
+            files.map(|file| paths.access(&root.join(file)).is_some())
+        };
+        assert_eq!(readable("project/src/main.js"), [true, true, false, false, false]);
+        assert_eq!(readable("lone/a.py"), [false, false, false, true, false]);
+    }
+
+    #[test]
+    fn the_data_folder_cannot_be_allowed_by_any_name() {
+        let (_folder, root) = folder(&["project/data/key", "out/a"]);
+        std::os::unix::fs::symlink("../project/data", root.join("out/link")).unwrap();
+        for path in ["project", "project/data/key", "out/link", "out/../project/data"] {
+            assert!(
+                paths(&root, "x", &[path], &[])
+                    .unwrap_err()
+                    .contains("data folder"),
+                "{path}"
+            );
+        }
+        let planted = paths(&root, "x", &["out/link"], &["out"]).unwrap();
+        assert_eq!(planted.access(&root.join("project/data/key")), None);
+    }
+
+    #[test]
+    fn errors_name_the_permission_that_is_missing() {
+        let (_folder, root) = folder(&["project/data/key", "my files/a", "read/b"]);
+        let paths = paths(&root, "x", &["read"], &[]).unwrap();
+        let found = |text: &str| {
+            paths
+                .refusals_in(&text.replace('@', root.to_str().unwrap()))
+                .pop()
+        };
+        let read = Some(Refusal::Read(root.join("my files/a")));
+        assert_eq!(
+            found("FileNotFoundError: [Errno 2] No such file or directory: '@/my files/a'"),
+            read
+        );
+        assert_eq!(
+            found("EROFS: read-only file system, open '@/read/new'"),
+            Some(Refusal::Write(root.join("read")))
+        );
+        assert_eq!(found("cat: @/read/absent: No such file or directory"), None);
+        assert_eq!(
+            found("EACCES: permission denied, open '@/project/data/key'"),
+            None
+        );
+        assert_eq!(found("serving '@/my files/a'"), None);
+    }
+}

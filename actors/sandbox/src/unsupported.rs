@@ -1,0 +1,53 @@
+//! Systems without a sandbox: every start is refused.
+
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use troupe_protocol::server::SandboxSupport;
+
+use crate::{OnRefusal, Request};
+
+const REASON: &str = "the sandbox requires Linux";
+
+#[derive(Debug)]
+pub struct Launcher;
+pub enum Launch {}
+pub enum Running {}
+
+impl Launcher {
+    pub fn new(_program: PathBuf, _data: &Path, _accepts_proxy: bool) -> Self {
+        Self
+    }
+
+    pub async fn support(&self) -> Result<SandboxSupport, String> {
+        Err(REASON.to_owned())
+    }
+
+    pub async fn prepare(&self, _: Request, _: OnRefusal) -> Result<Launch, String> {
+        Err(REASON.to_owned())
+    }
+}
+
+impl Launch {
+    pub fn command(&self) -> (&Path, [&str; 2]) {
+        match *self {}
+    }
+
+    pub async fn complete(self, _process: Option<u32>) -> Result<Running, String> {
+        match self {}
+    }
+}
+
+impl Running {
+    pub fn support(&self) -> SandboxSupport {
+        match *self {}
+    }
+
+    pub fn read_error(&self, _text: &str) {}
+}
+
+pub fn restrict_to_streams() {}
+
+pub fn serve(_socket: &str) -> ExitCode {
+    ExitCode::FAILURE
+}

@@ -1,0 +1,26 @@
+//! The restrictions that a sandbox has on this machine.
+
+use troupe_actors::sandbox::{Launcher, OWN_PROGRAM};
+use troupe_config::Config;
+use troupe_protocol::server::Restriction;
+
+use super::{Check, Verdict};
+use crate::cli::{Target, client::Client};
+
+/// The running node tries them, because a service or container may have other rights than this command.
+pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> {
+    let of_node =
+        async { serde_json::from_value(Client::find(node?).ok()?.get(&["sandbox"], &[]).await.ok()?).ok() };
+    let restrictions = match of_node.await {
+        Some(restrictions) => restrictions,
+        None => {
+            let launcher = Launcher::new(OWN_PROGRAM.into(), &config.data_dir().unwrap_or_default(), false);
+            Restriction::all(launcher.support().await, config.upstream.sandbox_proxy)
+        }
+    };
+    let check = |Restriction { name, holds, detail }| match holds {
+        true => Check::new(&format!("sandbox: {name}"), Verdict::Ok, detail),
+        false => Check::note(&format!("sandbox: {name}"), format!("not enforced: {detail}")),
+    };
+    restrictions.into_iter().map(check).collect()
+}

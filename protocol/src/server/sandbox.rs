@@ -1,0 +1,137 @@
+//! The sandbox of a server that is a process: what it allows, and which restrictions a kernel enforces.
+
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+use utoipa::ToSchema;
+
+/// The permissions of a server in a sandbox, beside system files, its own package and its private home folder.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[serde(default)]
+#[ts(export)]
+pub struct Sandbox {
+    /// Absolute paths of files and folders that the server can read.
+    pub allow_read: Vec<String>,
+    /// Absolute paths of files and folders that the server can read and change.
+    pub allow_write: Vec<String>,
+    /// Hosts to which the server can connect, as `HOST` (ports 80 and 443) or `HOST:PORT`. `*.example.com` stands for
+    /// the hosts in a domain, and `*` for all public hosts.
+    pub allow_hosts: Vec<String>,
+}
+
+/// Turns the sandbox of a server on or off, or changes its permissions.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[serde(default, deny_unknown_fields)]
+#[ts(export, optional_fields)]
+pub struct SandboxChange {
+    /// Whether the server runs in a sandbox. Default: true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
+    /// Paths to add for reading.
+    #[ts(as = "Option<Vec<String>>")]
+    pub allow_read: Vec<String>,
+    /// Paths to add for reading and writing.
+    #[ts(as = "Option<Vec<String>>")]
+    pub allow_write: Vec<String>,
+    /// Hosts to add.
+    #[ts(as = "Option<Vec<String>>")]
+    pub allow_hosts: Vec<String>,
+    /// Paths and hosts to remove, before the others are added.
+    #[ts(as = "Option<Vec<String>>")]
+    pub disallow: Vec<String>,
+}
+
+impl Sandbox {
+    /// The permissions as options of the command line, such as `--allow-host example.com`.
+    pub fn options(&self) -> Vec<String> {
+        let lists = [
+            ("read", &self.allow_read),
+            ("write", &self.allow_write),
+            ("host", &self.allow_hosts),
+        ];
+        let options = lists
+            .into_iter()
+            .flat_map(|(kind, values)| values.iter().map(move |value| format!("--allow-{kind} {value}")));
+        options.collect()
+    }
+}
+
+/// The means of isolation that a node can use.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SandboxSupport {
+    /// Version of the kernel's Landlock interface.
+    pub landlock_abi: u8,
+    /// Whether the node's user can create user, mount and network namespaces.
+    pub has_namespaces: bool,
+}
+
+/// A restriction of the sandbox.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct Restriction {
+    /// Subject of the restriction, such as `files`.
+    pub name: String,
+    /// Whether the kernel enforces the restriction.
+    pub holds: bool,
+    /// What is restricted, or what remains possible.
+    pub detail: String,
+}
+
+impl Restriction {
+    /// What a node can enforce with these means, or why it has no sandbox.
+    pub fn all(support: Result<SandboxSupport, String>, accepts_proxy: bool) -> Vec<Self> {
+        let missing = |name: &str, detail| Self {
+            name: name.to_owned(),
+            holds: false,
+            detail,
+        };
+        let mut all = support.map_or_else(
+            |reason| vec![missing("all", reason)],
+            |support| support.restrictions(true),
+        );
+        for hosts in all
+            .iter_mut()
+            .filter(|found| found.name == "hosts" && !found.holds && !accepts_proxy)
+        {
+            let detail = "without namespaces, a server has no network, and one with allowed hosts does not start (upstream.sandbox_proxy)";
+            *hosts = missing("hosts", detail.to_owned());
+        }
+        all
+    }
+}
+
+impl SandboxSupport {
+    /// The restrictions of a sandbox with or without allowed hosts.
+    pub fn restrictions(self, has_hosts: bool) -> Vec<Restriction> {
+        let restriction = |name: &str, holds, detail: &str| Restriction {
+            name: name.to_owned(),
+            holds,
+            detail: detail.to_owned(),
+        };
+        let files = format!(
+            "only system files, the own package, a private home and allowed paths (Landlock ABI {})",
+            self.landlock_abi
+        );
+        let attributes = match self.has_namespaces {
+            true => "other files are invisible (mount namespace)",
+            false => {
+                "without namespaces, a server can see the names and sizes of other files, and change the \
+                 permissions and times of files that belong to the node's user"
+            }
+        };
+        let hosts = match (self.has_namespaces, has_hosts) {
+            (true, _) => "TCP connections only to allowed hosts (network namespace)",
+            (false, false) => "no connections (seccomp)",
+            (false, true) => {
+                "without namespaces, hosts are reached through an HTTP proxy, and the proxy's port number is \
+                 open at every address (upstream.sandbox_proxy)"
+            }
+        };
+        vec![
+            restriction("files", true, &files),
+            restriction("file attributes", self.has_namespaces, attributes),
+            restriction("processes", true, "no signals or access to other processes"),
+            restriction("sockets", true, "no UDP or Unix sockets of other programs"),
+            restriction("hosts", self.has_namespaces || !has_hosts, hosts),
+        ]
+    }
+}

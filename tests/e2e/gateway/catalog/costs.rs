@@ -1,0 +1,133 @@
+//! `make bench-catalog`: what a search, the sandbox and idle servers cost.
+
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+use troupe_tests::registries::Registries;
+use troupe_tests::report::{figure, percentile};
+use troupe_tests::{Node, eventually, parts, process};
+
+use super::{PATIENCE, REACHING, add_catalog, call};
+
+const PYTHON: &str = "/usr/bin/python3";
+const SEARCHES: [&str; 8] = [
+    "",
+    "s",
+    "mcp+server",
+    "postgres",
+    "weather+forecast",
+    "send+messages+to+slack",
+    "github+pull+requ",
+    "search+the+web+and+read+pages+for+ai+agents",
+];
+
+async fn timed(work: impl Future) -> Duration {
+    let started = Instant::now();
+    work.await;
+    started.elapsed()
+}
+
+#[tokio::test]
+#[ignore = "a benchmark"]
+async fn a_search() {
+    let (Some(file), Some(registries)) = (
+        parts::shared_data("catalog-2120-servers.jsonl.gz"),
+        Registries::start().await,
+    ) else {
+        return;
+    };
+    let node = Node::start().await;
+    for count in [2_120, 30_000] {
+        registries
+            .api
+            .post("/publish", &json!({ "file": file, "count": count }))
+            .await
+            .ok();
+        let reading = timed(add_catalog(&node, &registries)).await;
+        let (mut searches, mut plain) = (Vec::new(), Vec::new());
+        for words in SEARCHES.iter().cycle().take(800) {
+            let path = format!("/api/v1/catalog-entries?limit=20&search={words}");
+            searches.push(timed(async { assert_ne!(node.api.get(&path).await.ok()["total"], 0) }).await);
+            plain.push(timed(node.api.get("/healthz")).await);
+        }
+        let (median, high, plain) = (
+            percentile(&mut searches, 50),
+            percentile(&mut searches, 99),
+            percentile(&mut plain, 50),
+        );
+        let memory_mb = process::resident_bytes(node.pid()) / 1_000_000;
+        let measured = format!(
+            "{median:.1?}, p99 {high:.1?}; a plain request {plain:.2?}; read in {reading:.1?}; node {memory_mb} MB"
+        );
+        figure(&format!("a search of {count} entries"), measured, "20 ms");
+    }
+}
+
+#[tokio::test]
+#[ignore = "a benchmark"]
+async fn the_sandbox() {
+    let Some(_) = parts::sandbox() else { return };
+    let (node, command) = (Node::start().await, [PYTHON, REACHING].map(str::to_owned));
+    let servers = [
+        ("plain", "--no-sandbox"),
+        ("confined", "--allow-host=example.com"),
+    ];
+    let (mut starts, mut calls) = ([Vec::new(), Vec::new()], [Vec::new(), Vec::new()]);
+    for (name, option) in servers {
+        node.add_server_with(name, &[option, "--idle-stop=100ms"], &command)
+            .await;
+    }
+    let timed_call = async |name| timed(async { call(&node, name, "own", "user").await.unwrap() }).await;
+    for _ in 0..40 {
+        for (index, (name, _)) in servers.into_iter().enumerate() {
+            eventually("no process", PATIENCE, async || {
+                process::descendants(node.pid()).is_empty().then_some(())
+            })
+            .await;
+            starts[index].push(timed_call(name).await);
+            for _ in 0..200 {
+                calls[index].push(timed_call(name).await);
+            }
+        }
+    }
+    for (what, times, limit) in [
+        ("a call with a start", starts, "20 ms more"),
+        ("a call", calls, "the same"),
+    ] {
+        let [plain, confined] = times.map(|mut times| percentile(&mut times, 50));
+        figure(
+            what,
+            format!("{confined:.3?} in the sandbox, {plain:.3?} without"),
+            limit,
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "a benchmark"]
+async fn idle_servers() {
+    let Some(_) = parts::sandbox() else { return };
+    let node = Node::start().await;
+    let with_servers = async |numbers: std::ops::Range<u32>| {
+        for name in numbers.map(|number| format!("server{number}")) {
+            let server = json!({ "name": name, "command": PYTHON, "args": [REACHING], "sandbox": {}, "idle_stop_ms": 100 });
+            node.api.post("/api/v1/servers", &server).await.ok();
+            call(&node, &name, "own", "user").await.unwrap();
+            node.wait_tools(&name).await;
+        }
+        eventually("no process", PATIENCE, async || {
+            process::descendants(node.pid()).is_empty().then_some(())
+        })
+        .await;
+        // The allocator returns free memory late.
+        tokio::time::sleep(Duration::from_secs(20)).await;
+        process::resident_bytes(node.pid()) as f64 / 1e6
+    };
+    // The first server loads code that all of them use.
+    let (before, after) = (with_servers(0..1).await, with_servers(1..201).await);
+    figure(
+        "200 idle servers",
+        format!("{:.1} MB more than the {before:.1} MB with one", after - before),
+        "20 MB",
+    );
+}

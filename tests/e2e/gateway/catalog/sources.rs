@@ -1,0 +1,146 @@
+//! Adding, refreshing and searching catalogues.
+
+use serde_json::{Value, json};
+use troupe_tests::registries::Registries;
+use troupe_tests::{Cluster, Node, eventually, parts};
+
+use super::{PATIENCE, add_catalog, assert_has, entry, greeter, run};
+
+async fn found(node: &Node, words: &str) -> Vec<String> {
+    let page = node
+        .api
+        .get(&format!("/api/v1/catalog-entries?search={words}"))
+        .await
+        .ok();
+    let names = page["items"].as_array().unwrap().iter();
+    names
+        .map(|entry| entry["name"].as_str().unwrap().to_owned())
+        .collect()
+}
+
+#[tokio::test]
+async fn a_copy_is_refreshed_by_increments_and_searched_offline() {
+    let Some(mut registries) = Registries::start().await else {
+        return;
+    };
+    let others: Vec<Value> = (0..250)
+        .map(|number| entry("npm", &format!("other{number}"), "1.0.0", json!([])))
+        .collect();
+    registries
+        .api
+        .post("/publish", &json!({ "servers": others, "hours_ago": 2 }))
+        .await
+        .ok();
+    let mut node = Node::start().await;
+    assert_has(
+        &run(&node, "catalog search greeter").await.stderr,
+        &["troupe catalog add official"],
+    );
+    assert_has(&add_catalog(&node, &registries).await, &["250 servers"]);
+    assert_eq!(registries.api.get("/sent").await.ok(), 250);
+
+    registries
+        .publish(
+            "active",
+            &[greeter("1.0.0"), json!({ "name": "no slash", "version": "" })],
+        )
+        .await;
+    registries.publish("deleted", &others[..2]).await;
+    assert_has(
+        &run(&node, "catalog refresh company").await.ok(),
+        &["249 servers"],
+    );
+    assert_eq!(registries.api.get("/sent").await.ok(), 4);
+
+    registries.process.kill().await;
+    assert_has(&run(&node, "catalog refresh company").await.failed(), &["T2019"]);
+    node.kill().await;
+    node.start_again().await;
+    eventually("the copy", PATIENCE, async || found(&node, "greeter").await.pop()).await;
+    assert_eq!(found(&node, "greete").await[0], "com.example/greeter");
+    assert!(
+        !found(&node, "other0")
+            .await
+            .contains(&"com.example/other0".to_owned())
+    );
+    assert_has(&run(&node, "catalog show greeter").await.ok(), &["greeter@1.0.0"]);
+    assert_has(
+        &run(&node, "catalog show greter").await.failed(),
+        &["T2020", "troupe catalog search"],
+    );
+
+    run(&node, "catalog remove company").await.ok();
+    assert!(found(&node, "greeter").await.is_empty());
+    assert_eq!(
+        std::fs::read_dir(node.data().join("catalogs")).unwrap().count(),
+        0
+    );
+}
+
+#[tokio::test]
+async fn a_file_is_a_catalogue_and_a_faulty_source_changes_nothing() {
+    let node = Node::start().await;
+    let file = node.scratch().join("servers.json");
+    let add = async |content: String| {
+        std::fs::write(&file, content).unwrap();
+        node.cli(&["catalog", "add", "own", file.to_str().unwrap()]).await
+    };
+    let as_saved_on_windows =
+        format!("\u{feff}{:#}", json!([greeter("1.0.0"), greeter("2.0.0")])).replace('\n', "\r\n");
+    assert_has(&add(as_saved_on_windows).await.ok(), &["1 server"]);
+    assert_has(
+        &add("{\n\"servers\": [".to_owned()).await.failed(),
+        &["T2019", "line"],
+    );
+    assert_has(
+        &run(&node, &format!("catalog add own {}", node.url("/none")))
+            .await
+            .failed(),
+        &["T2019"],
+    );
+    assert_has(&run(&node, "catalog show greeter").await.ok(), &["2.0.0, 1.0.0"]);
+    let with_password = "catalog add other http://127.0.0.1:1 --header Authorization=hunter2";
+    assert!(!run(&node, with_password).await.failed().contains("hunter2"));
+}
+
+#[tokio::test]
+async fn real_entries_are_found_by_their_purpose() {
+    let (Some(file), Some(registries)) = (
+        parts::shared_data("catalog-2120-servers.jsonl.gz"),
+        Registries::start().await,
+    ) else {
+        return;
+    };
+    registries
+        .api
+        .post("/publish", &json!({ "file": file, "count": 2_120 }))
+        .await
+        .ok();
+    let node = Node::start().await;
+    assert_has(&add_catalog(&node, &registries).await, &["120 servers"]);
+    for (words, expected) in [
+        ("exa+web+search", "exa"),
+        ("postgres", "postgres"),
+        ("weather+forecasts", "weather"),
+    ] {
+        assert_has(&found(&node, words).await[0].to_lowercase(), &[expected]);
+    }
+}
+
+#[tokio::test]
+async fn every_node_gets_the_copy_from_a_peer() {
+    let Some(mut registries) = Registries::start().await else {
+        return;
+    };
+    registries.publish("active", &[greeter("1.0.0")]).await;
+    let mut cluster = Cluster::start(2).await;
+    add_catalog(&cluster.nodes[1], &registries).await;
+    registries.process.kill().await;
+    cluster.join().await;
+    for node in &cluster.nodes {
+        eventually("the copy", PATIENCE, async || {
+            found(node, "greetings").await.pop()
+        })
+        .await;
+    }
+}

@@ -1,0 +1,57 @@
+"""An MCP server (2025-06-18, stdio) whose tools use the file, process or socket that the caller names."""
+import json
+import os
+import signal
+import socket
+import sys
+import urllib.request
+from pathlib import Path
+
+
+def send(family: int, kind: int, address: str | tuple[str, int]) -> None:
+    with socket.socket(family, kind) as own:
+        own.connect(address)
+        own.send(b"hello")
+
+
+TOOLS = {
+    "read": lambda path: Path(path).expanduser().read_text(),
+    "write": lambda path: Path(path).expanduser().write_text("written"),
+    "signal": lambda process: os.kill(int(process), signal.SIGWINCH),
+    "tcp": lambda port: send(socket.AF_INET, socket.SOCK_STREAM, ("127.0.0.1", int(port))),
+    "udp": lambda port: send(socket.AF_INET, socket.SOCK_DGRAM, ("127.0.0.1", int(port))),
+    "unix": lambda path: send(socket.AF_UNIX, socket.SOCK_STREAM, path),
+    "abstract": lambda name: send(socket.AF_UNIX, socket.SOCK_STREAM, f"\0{name}"),
+    "get": lambda url: urllib.request.urlopen(url).read().decode(),
+    "own": lambda fact: {"process": os.getpid(), "user": os.getuid(), "file": __file__}[fact],
+}
+
+
+def call(name: str, arguments: dict) -> dict:
+    try:
+        text, is_error = str(TOOLS[name](arguments["target"])), False
+    except OSError as error:
+        text, is_error = str(error), True
+    return {"content": [{"type": "text", "text": text}], "isError": is_error}
+
+
+def main() -> None:
+    schema = {"type": "object", "properties": {"target": {"type": "string"}}}
+    for request in map(json.loads, sys.stdin):
+        method = request.get("method")
+        reply: dict = {"error": {"code": -32601, "message": "method not found"}}
+        if method == "initialize":
+            info = {"name": "reaching", "version": "1"}
+            reply = {"result": {"protocolVersion": "2025-06-18", "capabilities": {"tools": {}}, "serverInfo": info}}
+        elif method == "ping":
+            reply = {"result": {}}
+        elif method == "tools/list":
+            reply = {"result": {"tools": [{"name": name, "inputSchema": schema} for name in TOOLS]}}
+        elif method == "tools/call":
+            reply = {"result": call(request["params"]["name"], request["params"]["arguments"])}
+        if "id" in request:
+            print(json.dumps({"jsonrpc": "2.0", "id": request["id"], **reply}), flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,52 @@
+// The form of a process's sandbox and idle stop, and the refusals in a server's log. Pure.
+import type { Sandbox, SandboxChange } from "./types";
+
+export type Kind = "read" | "write" | "host";
+export type Permission = { kind: Kind; value: string };
+/** `permissions` has one path or host in each line. */
+export type ProcessForm = { isSandboxed: boolean; permissions: Record<Kind, string>; idleMinutes: number | null };
+
+const LISTS = { read: "allow_read", write: "allow_write", host: "allow_hosts" } as const;
+const KINDS = Object.keys(LISTS) as Kind[];
+const MINUTE_MS = 60_000;
+
+export const PERMISSION_TEXTS: Record<Kind, string> = { read: "Read", write: "Read and write", host: "Connect to" };
+export const CLOSED: Sandbox = { allow_read: [], allow_write: [], allow_hosts: [] };
+
+export function permissionsOf(sandbox: Sandbox): Permission[] {
+  return KINDS.flatMap((kind) => sandbox[LISTS[kind]].map((value) => ({ kind, value })));
+}
+
+export function processFormOf(sandbox?: Sandbox, idleStopMs?: number): ProcessForm {
+  const text = (kind: Kind) => sandbox?.[LISTS[kind]].join("\n") ?? "";
+  return { isSandboxed: sandbox !== undefined, permissions: { read: text("read"), write: text("write"), host: text("host") }, idleMinutes: idleStopMs ? idleStopMs / MINUTE_MS : null };
+}
+
+/** The fields of a request that turn the settings of `before` into those of `form`. */
+export function processChange(form: ProcessForm, before: ProcessForm): { sandbox?: SandboxChange; idle_stop_ms?: number } {
+  const lines = (text: string) => text.split("\n").map((line) => line.trim()).filter(Boolean);
+  const isSame = form.isSandboxed === before.isSandboxed && KINDS.every((kind) => form.permissions[kind] === before.permissions[kind]);
+  const allowed = Object.fromEntries(KINDS.map((kind) => [LISTS[kind], lines(form.permissions[kind])]));
+  const sandbox = form.isSandboxed ? { ...allowed, disallow: [...new Set(KINDS.flatMap((kind) => lines(before.permissions[kind])))] } : { enabled: false };
+  return { ...(!isSame && { sandbox }), ...(form.idleMinutes !== before.idleMinutes && { idle_stop_ms: Math.round((form.idleMinutes ?? 0) * MINUTE_MS) }) };
+}
+
+/** Whether the sandbox has this permission, or one that includes it. */
+export function allows(sandbox: Sandbox, { kind, value }: Permission): boolean {
+  if (kind !== "host") {
+    const folders = [...sandbox.allow_write, ...(kind === "read" ? sandbox.allow_read : [])];
+    return folders.some((folder) => `${value}/`.startsWith(`${folder}/`));
+  }
+  const hosts = [value, value.replace(/:(80|443)$/, "")];
+  return sandbox.allow_hosts.some((rule) => hosts.some((host) => host === rule || (rule.startsWith("*.") && host.endsWith(rule.slice(1)))));
+}
+
+export function allowing({ kind, value }: Permission): SandboxChange {
+  return { [LISTS[kind]]: [value] };
+}
+
+/** The permission that the end of a log line or error message advises. */
+export function advisedPermission(text: string): Permission | null {
+  const found = /; to allow it, set --allow-(read|write|host) (.+)$/.exec(text);
+  return found?.[2] ? { kind: found[1] as Kind, value: found[2] } : null;
+}
