@@ -28,6 +28,8 @@ const DEVICES: [&str; 5] = [
 const INSTALLATION: [&str; 6] = ["bin", "lib", "lib64", "libexec", "ssl", "pyvenv.cfg"];
 /// Files that mark the folder of a script's project.
 const PROJECT_FILES: [&str; 3] = ["package.json", "pyproject.toml", "requirements.txt"];
+/// The folders of a project with the packages that it needs.
+const DEPENDENCIES: [&str; 2] = ["node_modules", ".venv"];
 /// What the C library and Node.js call the errors that a sandbox causes, and whether only writing causes them.
 const ERRORS: [(&str, bool); 6] = [
     ("read-only file system", true),
@@ -310,7 +312,16 @@ fn package_of(file: &Path) -> Vec<PathBuf> {
         Some(manager) if is_named(folder, "shims") && !home.starts_with(manager) => vec![manager.to_owned()],
         _ => {
             let project = folders.find(|folder| PROJECT_FILES.iter().any(|name| folder.join(name).is_file()));
-            project.map(Path::to_owned).into_iter().collect()
+            let Some(project) = project else { return Vec::new() };
+            // A project further up may have other files that are none of the script's business.
+            let own = folder
+                .ancestors()
+                .find(|own| *own == project || own.parent() == Some(project));
+            let shared = PROJECT_FILES
+                .iter()
+                .chain(&DEPENDENCIES)
+                .map(|name| project.join(name));
+            shared.chain(own.map(Path::to_owned)).collect()
         }
     }
 }
@@ -377,21 +388,25 @@ mod tests {
     }
 
     #[test]
-    fn a_script_gets_its_project_without_the_data_folder() {
+    fn a_script_gets_only_its_part_of_a_project() {
         let files = [
             "project/package.json",
             "project/src/main.js",
             "project/data/key",
             "lone/a.py",
             "lone/notes",
+            "project/notes",
         ];
         let (_folder, root) = folder(&files);
         let readable = |program| {
             let paths = paths(&root, program, &[], &[]).unwrap();
             files.map(|file| paths.access(&root.join(file)).is_some())
         };
-        assert_eq!(readable("project/src/main.js"), [true, true, false, false, false]);
-        assert_eq!(readable("lone/a.py"), [false, false, false, true, false]);
+        assert_eq!(
+            readable("project/src/main.js"),
+            [true, true, false, false, false, false]
+        );
+        assert_eq!(readable("lone/a.py"), [false, false, false, true, false, false]);
     }
 
     #[test]

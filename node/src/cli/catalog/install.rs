@@ -102,7 +102,7 @@ pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Resu
     let ended = show_server(client, &name, "installed", server, args.wait, output).await;
     if is_closed {
         output.note(&format!(
-            "{name} runs in a sandbox without a network; `troupe server log {name}` names the hosts and paths that it is refused"
+            "{name} runs in a sandbox without a network; `troupe server log {name}` names the refusals that Troupe can see"
         ));
     }
     access::note_closed(client, vec![name], output).await;

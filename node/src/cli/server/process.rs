@@ -40,6 +40,11 @@ pub struct SandboxArgs {
 impl SandboxArgs {
     /// The change that the options ask for. Paths mean what they mean in this shell, if the node is on this machine.
     pub fn change(&self, client: &Client) -> Option<SandboxChange> {
+        self.change_without(client, &[])
+    }
+
+    /// As [`Self::change`], and removes these paths and hosts.
+    pub fn change_without(&self, client: &Client, disallow: &[String]) -> Option<SandboxChange> {
         let absolute = |path: &String| {
             let home = std::env::home_dir().filter(|_| is_on_this_machine(client.base()))?;
             let path = std::path::PathBuf::from(with_home(path, home.to_str()?));
@@ -61,7 +66,7 @@ impl SandboxArgs {
             allow_read: paths(&self.allow_read),
             allow_write: paths(&self.allow_write),
             allow_hosts: self.allow_host.clone(),
-            disallow: Vec::new(),
+            disallow: paths(disallow),
         };
         (change != SandboxChange::default()).then_some(change)
     }

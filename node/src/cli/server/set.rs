@@ -195,12 +195,16 @@ pub async fn run(client: &Client, mut args: SetArgs, output: Output) -> Result<E
         }
     }
     local_files::resolve(client, &mut args.command, &mut args.env, &mut args.cwd, output);
-    let mut sandbox = args.process.sandbox.change(client);
-    if !args.disallow.is_empty() {
-        sandbox
-            .get_or_insert_default()
-            .disallow
-            .clone_from(&args.disallow);
+    let sandbox = args.process.sandbox.change_without(client, &args.disallow);
+    if sandbox
+        .as_ref()
+        .is_some_and(|change| change.enabled != Some(false))
+        && args.cwd.is_none()
+    {
+        let operation = client.get(&["servers", &args.name], &[]).await?["operation"].take();
+        if operation["sandbox"].is_null() && operation["transport"]["cwd"].is_null() {
+            output.note("in the sandbox, the server runs in its private home folder; to keep using files with relative paths, set --cwd and allow that folder");
+        }
     }
     let patch = ServerPatch {
         grpc,

@@ -348,6 +348,11 @@ async fn the_log_names_what_is_refused_and_its_advice_works() {
         (!node.data().join("servers/own").exists()).then_some(())
     })
     .await;
+    let removed = fs::read_dir(node.data().join("servers/.removed"))
+        .unwrap()
+        .next()
+        .unwrap();
+    assert!(removed.unwrap().path().join("kept").exists());
 }
 
 #[tokio::test]

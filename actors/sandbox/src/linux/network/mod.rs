@@ -214,7 +214,5 @@ async fn accept(listener: TcpListener, gate: Arc<Gate>, is_proxy: bool) {
         };
     };
     let connections = stream::poll_fn(|context| listener.poll_accept(context).map(Some));
-    connections
-        .for_each_concurrent(CONNECTIONS_MAX, |accepted| serve(accepted))
-        .await;
+    connections.for_each_concurrent(CONNECTIONS_MAX, serve).await;
 }

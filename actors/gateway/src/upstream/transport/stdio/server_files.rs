@@ -12,8 +12,11 @@ use troupe_protocol::server::ServerName;
 use troupe_sandbox::Launcher;
 
 const FOLDER: &str = "servers";
-/// No server can have this name.
+/// No server can have these names.
 const TEMPORARY: &str = ".temporary";
+const REMOVED: &str = ".removed";
+/// How long the home folder of a removed server is kept: the server may have stored its only data there.
+const HOME_KEPT_S: u64 = 7 * 24 * 3_600;
 
 /// The files of all servers on this node, and their sandboxes.
 #[derive(Debug)]
@@ -29,7 +32,40 @@ impl ServerFiles {
             .unwrap_or_else(|_| data.to_owned())
             .join(FOLDER);
         remove_folder(&root.join(TEMPORARY));
-        Self { root, launcher }
+        let files = Self { root, launcher };
+        files.outdated_homes().for_each(|home| remove_folder(&home));
+        files
+    }
+
+    fn outdated_homes(&self) -> impl Iterator<Item = PathBuf> {
+        let homes = fs::read_dir(self.root.join(REMOVED))
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|home| home.path());
+        let removed_at = |home: &PathBuf| home.extension()?.to_str()?.parse::<u64>().ok();
+        homes.filter(move |home| removed_at(home).is_some_and(|at| at + HOME_KEPT_S < now_s()))
+    }
+
+    /// Moves the home folder that all callers share to `.removed/NAME.TIME`, unless it is empty. Those of personal accounts go.
+    fn keep_home(&self, server: &ServerName) -> io::Result<()> {
+        let homes = fs::read_dir(self.of(server).join("homes"))
+            .into_iter()
+            .flatten()
+            .flatten();
+        let shared = homes.filter(|home| home.file_name().as_encoded_bytes().ends_with(b"-shared"));
+        let Some(home) = shared
+            .map(|home| home.path().join("home"))
+            .max()
+            .filter(|home| fs::remove_dir(home).is_err())
+        else {
+            return Ok(());
+        };
+        fs::create_dir_all(self.root.join(REMOVED))?;
+        fs::rename(
+            home,
+            self.root.join(REMOVED).join(format!("{server}.{}", now_s())),
+        )
     }
 
     pub(in crate::upstream) fn of(&self, server: &ServerName) -> PathBuf {
@@ -42,17 +78,23 @@ impl ServerFiles {
         Ok(Temporary(tempfile::tempdir_in(folder).map(TempDir::keep)?))
     }
 
-    /// Removes all files of a server. Its name is free at once.
+    /// Removes the files of a server. Its name is free at once.
     pub(in crate::upstream) fn remove(&self, server: &ServerName) {
         let folder = self.of(server);
+        self.outdated_homes().map(Temporary).for_each(drop);
         if folder.exists()
             && let Err(error) = self
-                .temporary()
+                .keep_home(server)
+                .and_then(|()| self.temporary())
                 .and_then(|bin| fs::rename(&folder, bin.0.join("removed")))
         {
             tracing::warn!(%server, %error, "cannot remove the files of a removed server");
         }
     }
+}
+
+fn now_s() -> u64 {
+    jiff::Timestamp::now().as_second().unsigned_abs()
 }
 
 /// A folder that is removed in the background when this is dropped, or at the node's next start.
