@@ -23,7 +23,7 @@ RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RE
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-cluster bench-company bench-documents bench-browser lint deny fmt clean-cache
+.PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-company bench-documents bench-browser lint deny fmt clean-cache
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -113,6 +113,9 @@ bench-index: ## what 17,578 tools cost: memory, search, restart; needs setup and
 
 bench-catalog: ## what a search of a catalogue, the sandbox and idle servers cost; needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture --test-threads=1 catalog::costs
+
+bench-setup: ## how long a setup with 500 servers, 5,000 users and 2,000 rules takes to apply; needs build once
+	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture setup::large
 
 bench-cluster: ## what a cluster costs and how fast it recovers: ten minutes on a quiet machine
 	$(CARGO) run --profile dist -- bench cluster

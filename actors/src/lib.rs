@@ -24,6 +24,7 @@ pub mod catalog;
 pub mod events;
 pub mod history;
 pub mod language_model;
+pub mod setup;
 pub mod trees;
 
 pub use troupe_assistant::{builtin, chat, conversation, documents, responder, router, screen, tools};

@@ -27,7 +27,9 @@ mod users;
 mod via;
 
 pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery};
-pub use changes::{AccessChange, AccessDefault, AccessImpact, AffectedCalls, NewAccessDefault};
+pub use changes::{
+    AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRow, AffectedCalls, NewAccessDefault,
+};
 pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
     RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,
@@ -37,8 +39,8 @@ pub use secret_source::{
     SecretSourceInfo, SecretSourceKind, SourceReference, is_source_name, is_source_path,
 };
 pub use users::{
-    Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount, NewUser, User, UserId, UserInvitation,
-    UserKind, UserPatch,
+    Delegation, Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount, NewUser, User, UserId,
+    UserInvitation, UserKind, UserPatch,
 };
 pub use via::Via;
 

@@ -135,6 +135,9 @@ pub struct Me {
     pub name: String,
     /// Role of the caller.
     pub role: Role,
+    /// What the caller's groups permit beyond the role.
+    #[serde(flatten)]
+    pub delegation: crate::access::Delegation,
     /// ID of the node.
     pub node_id: NodeId,
     /// Name of the node.

@@ -166,6 +166,9 @@ codes! {
     NotInstallable = 2021, 422, "entry not installable",
         "The entry lacks a value, a program or a supported distribution, or its server failed the test. Nothing was saved.",
         "Provide what the error message names. `troupe catalog show ENTRY` lists the inputs.";
+    InvalidSetup = 2022, 422, "invalid setup",
+        "A file of the setup has an error, or one of its expectations does not hold. Nothing was changed.",
+        "Correct the lines that the error message names.";
 
     UpstreamUnreachable = 3001, 502, "server unreachable",
         "Troupe could not start the MCP server or connect to it, or the server rejected the request with an HTTP error. The server may still be starting.",

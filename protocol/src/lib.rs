@@ -64,6 +64,7 @@ pub mod retry;
 pub mod routing;
 pub mod screen;
 pub mod server;
+pub mod setup;
 pub mod text;
 pub mod time;
 pub mod trace;

@@ -6,7 +6,7 @@
 //! # Layout
 //! - here: adding, refreshing and following catalogues; `actor`: doing so in the background
 //! - `source`: reading a registry; `copy`: the local file; `index`: its search; `browse`: entries and warnings
-//! - `installer`: installing and upgrading; `requests`: what users ask for
+//! - `installer`: installing and upgrading; `requests`: what users ask for; `setup`: catalogues as a setup has them
 //!
 //! State: replicated (trees `catalogs` and `catalog_requests`); copies local.
 
@@ -17,6 +17,7 @@ mod error;
 mod index;
 mod installer;
 mod requests;
+mod setup;
 mod source;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,7 +50,7 @@ use requests::StoredRequest;
 use source::Source;
 
 const FOLDER: &str = "catalogs";
-const CATALOGS_MAX: usize = 32;
+pub(crate) const CATALOGS_MAX: usize = 32;
 const READ_WITHIN: Duration = Duration::from_secs(30 * 60);
 const FETCH_WITHIN: Duration = Duration::from_secs(60);
 const NO_COPY: &str = "this node has no copy yet. If no other node has one, add the catalogue again";

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use troupe_protocol::language_model::{ConnectLanguageModel, LanguageModelPatch};
 
 use super::LanguageModelError;
-use super::record::{FIRST_KEY, LanguageModelRecord, ModelSettings};
+use super::record::{FIRST_KEY, LanguageModelRecord, ModelSettings, secret_of};
 use crate::chat::models::{NAME_BYTES_MAX, NotConnected};
 
 const MODELS_MAX: usize = 100;
@@ -31,7 +31,7 @@ impl ModelList {
         records
     }
 
-    fn default_name(&self) -> Option<&str> {
+    pub fn default_name(&self) -> Option<&str> {
         let first = self.records.values().next().map(LanguageModelRecord::name);
         self.settings.default.as_deref().or(first)
     }
@@ -63,8 +63,17 @@ impl ModelList {
             }
         }
         let further = (2..=MODELS_MAX).map(|number| format!("{FIRST_KEY}-{number}"));
-        let mut keys = std::iter::once(FIRST_KEY.to_owned()).chain(further);
-        let free = || keys.find(|key| !self.records.contains_key(key));
+        let keys = std::iter::once(FIRST_KEY.to_owned()).chain(further);
+        // The secret that a key names must not belong to another model.
+        let is_used = |key: &String| {
+            self.records
+                .iter()
+                .any(|(own, other)| own == key || other.key_secret == Some(secret_of(key)))
+        };
+        let free = || {
+            keys.filter(|key| !is_used(key))
+                .min_by_key(|key| record.key_secret != Some(secret_of(key)))
+        };
         let key = self.key_of(&name).ok().or_else(free).ok_or_else(|| {
             invalid(format!(
                 "the maximum of {MODELS_MAX} language models is reached; remove a model first"

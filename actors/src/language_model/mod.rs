@@ -6,7 +6,7 @@
 //! # Layout
 //! - here: the handle, which connects and disconnects; `status`: what it shows; `meter`: tokens and cost for the limits
 //! - `actor`: tries models, and keeps the node on the connected ones
-//! - `record`: what is stored; `list`: the changes to it, pure; `storage`: reading and writing
+//! - `record`: what is stored; `list`: the changes to it, pure; `storage`: reading and writing; `setup`: many changes as one batch
 //! - `servers`: where models are found; `trial`: one tool call before a model is stored; `context`: the context length
 //! - `error`: why a model was not connected, and what to do
 
@@ -17,6 +17,7 @@ mod list;
 mod meter;
 mod record;
 mod servers;
+mod setup;
 mod status;
 mod storage;
 #[cfg(test)]
@@ -49,6 +50,7 @@ use crate::vault::VaultHandle;
 
 pub use error::LanguageModelError;
 pub(crate) use record::open_trees;
+pub(crate) use setup::ModelsDraft;
 
 use actor::{LanguageModelActor, LanguageModelMessage};
 use context::ReadContext;

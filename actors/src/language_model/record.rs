@@ -81,11 +81,19 @@ pub struct LanguageModelRecord {
     /// The context length in tokens that holds whatever the endpoint reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_override: Option<u32>,
+    /// The secret with the API key, if a setup names one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_secret: Option<String>,
 }
 
 impl LanguageModelRecord {
     pub fn name(&self) -> &str {
         self.name.as_deref().unwrap_or(&self.model)
+    }
+
+    /// The secret with the API key of this model, which is stored under this key.
+    pub fn secret(&self, key: &str) -> String {
+        self.key_secret.clone().unwrap_or_else(|| secret_of(key))
     }
 
     /// Whether release 0.2 would ignore a part of the record.

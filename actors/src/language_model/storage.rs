@@ -79,7 +79,7 @@ impl LanguageModelHandle {
         }
     }
 
-    fn changes_into(
+    pub(super) fn changes_into(
         &self,
         batch: &mut RecordBatch,
         before: &ModelList,
@@ -116,7 +116,7 @@ impl LanguageModelHandle {
         key: &str,
         record: &LanguageModelRecord,
     ) -> Result<SecretString, LanguageModelError> {
-        let template = SecretTemplate::new(format!("${{secret:{}}}", secret_of(key)))?;
+        let template = SecretTemplate::new(format!("${{secret:{}}}", record.secret(key)))?;
         let deadline = Deadline::within(WRITE_WITHIN);
         let api_key = self
             .parts

@@ -9,7 +9,7 @@ use troupe_protocol::id::NodeId;
 
 use crate::{
     access, acme, approvals, audit, catalog, cluster, conversation, documents, events, guards, history,
-    language_model, limits, openapi, registry, router, screen, session, vault,
+    language_model, limits, openapi, registry, router, screen, session, setup, vault,
 };
 use troupe_runtime::store::{Store, StoreError};
 
@@ -45,6 +45,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     registry::open_trees(store);
     router::open_trees(store);
     session::open_trees(store);
+    setup::open_trees(store);
     vault::open_trees(store)?;
     store.close_declarations();
     Ok(())

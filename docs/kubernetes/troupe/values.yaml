@@ -23,6 +23,10 @@ hosts: []
 # Further settings in the format of cluster.toml. The chart itself sets node.name, node.data, edge.listen, edge.hosts_allowed, and listen,
 # advertise, discovery, join_secret_file and initial_nodes in [cluster].
 settings: ""
+# Setup files by name, such as `servers.toml: |`, which the cluster applies at its start and when they change. See docs/setup.md.
+setup: {}
+# Remove servers, users, rules and other objects when they leave these files.
+setupPrune: false
 # Further environment variables of the nodes, as in a pod.
 env: []
 

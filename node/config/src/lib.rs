@@ -133,6 +133,10 @@ pub struct NodeConfig {
     pub name: NameChoice,
     /// Shutdown timeout, after which the node exits anyway.
     pub shutdown_timeout_ms: Bounded<100, { 10 * MINUTE_MS }>,
+    /// Folder with setup files that the cluster applies; empty: none.
+    pub setup_folder: String,
+    /// Whether objects that leave the setup folder are removed.
+    pub setup_prune: bool,
 }
 
 impl Default for NodeConfig {
@@ -141,6 +145,8 @@ impl Default for NodeConfig {
             data: String::new(),
             name: NameChoice::default(),
             shutdown_timeout_ms: const { Bounded::new(10 * SECOND_MS) },
+            setup_folder: String::new(),
+            setup_prune: false,
         }
     }
 }

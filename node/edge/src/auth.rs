@@ -121,7 +121,7 @@ fn admit(
 ) -> ApiResult<Option<Caller>> {
     let headers = request.headers();
     if request.extensions().get::<FromNode>().is_some() {
-        return admit_from_node(access, request).map(Some);
+        return admit_from_node(state, access, request).map(Some);
     }
     match access {
         Access::Registry => drop(state.neighbourhood.check_host(headers, request.uri())?),
@@ -143,7 +143,7 @@ fn admit(
     }
     state.check_vouched(&caller.principal)?;
     check_address(state, request.uri().path(), &caller.principal)?;
-    check_role(access, caller).map(Some)
+    check_role(state, access, request, caller).map(Some)
 }
 
 /// Refuses callers of a node that is out of date or about to be removed. Operators can still inspect the node with a key.
@@ -176,19 +176,23 @@ fn check_address(state: &EdgeState, path: &str, principal: &Principal) -> ApiRes
 }
 
 /// Another node has authenticated the caller; this node still checks the permissions.
-fn admit_from_node(access: Access, request: &Request) -> ApiResult<Caller> {
+fn admit_from_node(state: &EdgeState, access: Access, request: &Request) -> ApiResult<Caller> {
     let principal = asserted_principal(request.headers()).ok_or_else(unauthenticated)?;
     let caller = Caller {
         principal: principal.into(),
         proof: Proof::Node,
     };
-    check_role(access, caller)
+    check_role(state, access, request, caller)
 }
 
-fn check_role(access: Access, caller: Caller) -> ApiResult<Caller> {
+fn check_role(state: &EdgeState, access: Access, request: &Request, caller: Caller) -> ApiResult<Caller> {
+    let principal = &caller.principal;
     match access {
-        Access::Role(required) if !caller.principal.may(required) => {
-            Err(forbidden(&caller.principal, required))
+        Access::Role(required) if !principal.may(required) => Err(forbidden(principal, required)),
+        Access::Delegated(required, delegates)
+            if !principal.may(required) && !state.is_delegate(principal, delegates, request.uri().path()) =>
+        {
+            Err(forbidden(principal, required))
         }
         _ => Ok(caller),
     }
@@ -214,7 +218,7 @@ fn identify(state: &EdgeState, headers: &HeaderMap, access: Access) -> ApiResult
     let is_open = match access {
         Access::Open => state.config.edge.open,
         Access::Registry => state.config.edge.open || state.config.edge.registry_public,
-        Access::Public | Access::Role(_) => false,
+        Access::Public | Access::Role(_) | Access::Delegated(..) => false,
     };
     if is_open {
         return Ok(Caller {

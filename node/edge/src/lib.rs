@@ -34,6 +34,7 @@ mod body;
 mod capacity;
 mod client_address;
 mod cors;
+mod delegation;
 mod disk;
 mod errors_page;
 mod everywhere;
@@ -180,6 +181,7 @@ async fn limit_time(State(state): State<EdgeState>, request: Request, next: Next
         unbounded.contains(&route)
             || api::offers::CALL_PATHS.contains(&route)
             || api::catalogs::SLOW_PATHS.contains(&route)
+            || route == api::setup::PATH
             || route.starts_with(api::cluster::MEMBERS_PATH)
     };
     if route.is_some_and(|route| is_unbounded(route.as_str())) {

@@ -93,7 +93,7 @@ fn challenge_at(
         (Code::Unauthenticated, _) => (has_token.then_some("invalid_token"), oauth.client_scopes()),
         (Code::Forbidden, Some(server)) if has_token => {
             let role = match access {
-                Access::Role(role) => role,
+                Access::Role(role) | Access::Delegated(role, _) => role,
                 Access::Open | Access::Registry | Access::Public => Role::User,
             };
             // One of the scopes is enough.

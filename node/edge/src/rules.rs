@@ -9,10 +9,31 @@ pub enum Access {
     Public,
     /// A key or browser session with at least this role.
     Role(Role),
+    /// As [`Self::Role`], and these members of groups with a lower role.
+    Delegated(Role, Delegates),
     /// As [`Self::Role`] with [`Role::User`]; on a node started with `--open`, callers without a key too.
     Open,
     /// As [`Self::Open`]; with `edge.registry_public`, callers without a key too. Pages of every origin may read the answer.
     Registry,
+}
+
+/// Members of groups who may use a route without its role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Delegates {
+    /// The owners of the server in the path. Without a server in the path, all owners: the handler keeps them to their servers.
+    Owners,
+    Auditors,
+    OwnersAndAuditors,
+}
+
+impl Delegates {
+    pub fn in_words(self) -> &'static str {
+        match self {
+            Self::Owners => "the server's owners",
+            Self::Auditors => "auditors",
+            Self::OwnersAndAuditors => "the server's owners and auditors",
+        }
+    }
 }
 
 /// A route with the access that it requires.
@@ -31,6 +52,10 @@ const fn rule(method: &'static str, path: &'static str, access: Access) -> Rule 
 const USER: Access = Access::Role(Role::User);
 const OPERATOR: Access = Access::Role(Role::Operator);
 const ADMIN: Access = Access::Role(Role::Admin);
+const OPERATOR_OR_OWNER: Access = Access::Delegated(Role::Operator, Delegates::Owners);
+const ADMIN_OR_OWNER: Access = Access::Delegated(Role::Admin, Delegates::Owners);
+const ADMIN_OR_AUDITOR: Access = Access::Delegated(Role::Admin, Delegates::Auditors);
+const READER_OF_RULES: Access = Access::Delegated(Role::Admin, Delegates::OwnersAndAuditors);
 
 pub const RULES: &[Rule] = &[
     rule("GET", "/healthz", Access::Public),
@@ -84,10 +109,10 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/servers/test", ADMIN),
     rule("POST", "/api/v1/servers/import", ADMIN),
     rule("GET", "/api/v1/servers/{name}", USER),
-    rule("PATCH", "/api/v1/servers/{name}", ADMIN),
+    rule("PATCH", "/api/v1/servers/{name}", ADMIN_OR_OWNER),
     rule("DELETE", "/api/v1/servers/{name}", ADMIN),
-    rule("POST", "/api/v1/servers/{name}/probe", OPERATOR),
-    rule("POST", "/api/v1/servers/{name}/restart", OPERATOR),
+    rule("POST", "/api/v1/servers/{name}/probe", OPERATOR_OR_OWNER),
+    rule("POST", "/api/v1/servers/{name}/restart", OPERATOR_OR_OWNER),
     rule("GET", "/api/v1/servers/{name}/oauth", OPERATOR),
     rule("POST", "/api/v1/servers/{name}/oauth/start", ADMIN),
     rule("GET", "/api/v1/oauth/callback", Access::Public), // the state and code of a login are secret
@@ -95,13 +120,18 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/servers/{name}/tools", USER),
     rule("GET", "/api/v1/servers/{name}/resources", USER),
     rule("GET", "/api/v1/servers/{name}/prompts", USER),
-    rule("GET", "/api/v1/servers/{name}/log", OPERATOR),
+    rule("GET", "/api/v1/servers/{name}/log", OPERATOR_OR_OWNER),
     rule("GET", "/api/v1/servers/{name}/health", USER),
     rule("POST", "/api/v1/servers/{name}/tools/{tool}/call", USER),
     rule("POST", "/api/v1/servers/{name}/resources/read", USER),
     rule("POST", "/api/v1/servers/{name}/prompts/{prompt}/get", USER),
     rule("POST", "/api/v1/servers/{name}/upgrade", ADMIN),
     rule("GET", "/api/v1/sandbox", OPERATOR),
+    // the setup as files
+    rule("GET", "/api/v1/setup", ADMIN),
+    rule("POST", "/api/v1/setup", ADMIN),
+    rule("GET", "/api/v1/setup/sources", READER_OF_RULES),
+    rule("GET", "/api/v1/access/matrix", READER_OF_RULES),
     // catalogues
     rule("GET", "/api/v1/catalogs", USER),
     rule("PUT", "/api/v1/catalogs/{name}", ADMIN),
@@ -136,8 +166,8 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/conversations/{id}/approval", USER),
     rule("POST", "/api/v1/conversations/{id}/cancel", USER),
     // limits and the record of calls
-    rule("GET", "/api/v1/call-records", ADMIN),
-    rule("GET", "/api/v1/call-records/export", ADMIN),
+    rule("GET", "/api/v1/call-records", ADMIN_OR_AUDITOR),
+    rule("GET", "/api/v1/call-records/export", ADMIN_OR_AUDITOR),
     rule("GET", "/api/v1/limits", ADMIN),
     rule("PUT", "/api/v1/limits/{name}", ADMIN),
     rule("DELETE", "/api/v1/limits/{name}", ADMIN),
@@ -201,7 +231,7 @@ pub const RULES: &[Rule] = &[
     rule("PUT", "/api/v1/secrets/{name}", ADMIN),
     rule("DELETE", "/api/v1/secrets/{name}", ADMIN),
     rule("GET", "/api/v1/secret-sources", ADMIN),
-    rule("GET", "/api/v1/audit", ADMIN),
+    rule("GET", "/api/v1/audit", ADMIN_OR_AUDITOR),
     // accounts at servers; only administrators see those of others
     rule("GET", "/api/v1/accounts", USER),
     rule("PUT", "/api/v1/accounts/{server}", USER),
@@ -220,12 +250,12 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/groups", ADMIN),
     rule("POST", "/api/v1/groups", ADMIN),
     rule("DELETE", "/api/v1/groups/{name}", ADMIN),
-    rule("GET", "/api/v1/access/rules", ADMIN),
-    rule("POST", "/api/v1/access/rules", ADMIN),
-    rule("DELETE", "/api/v1/access/rules/{id}", ADMIN),
+    rule("GET", "/api/v1/access/rules", READER_OF_RULES),
+    rule("POST", "/api/v1/access/rules", ADMIN_OR_OWNER),
+    rule("DELETE", "/api/v1/access/rules/{id}", ADMIN_OR_OWNER),
     rule("POST", "/api/v1/access/explain", ADMIN),
-    rule("POST", "/api/v1/access/preview", ADMIN),
-    rule("GET", "/api/v1/access/default", ADMIN),
+    rule("POST", "/api/v1/access/preview", ADMIN_OR_OWNER),
+    rule("GET", "/api/v1/access/default", READER_OF_RULES),
     rule("PUT", "/api/v1/access/default", ADMIN),
     // the official registry API
     rule("GET", "/v0.1/servers", Access::Registry),

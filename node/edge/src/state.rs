@@ -108,6 +108,7 @@ pub struct Handles {
     pub history: HistoryHandle,
     pub events: EventsHandle,
     pub catalogs: Arc<Catalogs>,
+    pub setups: troupe_actors::setup::Setups,
     /// Backups of the cluster.
     pub backups: BackupsHandle,
     pub vault: VaultHandle,

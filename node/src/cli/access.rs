@@ -11,6 +11,7 @@ use troupe_protocol::{
     },
     api::{PAGE_ITEMS_MAX, Page},
     error::{Code, Problem},
+    time::Timestamp,
 };
 
 use super::{
@@ -22,9 +23,10 @@ use super::{
 };
 
 mod impact;
+mod matrix;
 
 use impact::Preview;
-pub use impact::note_closed;
+pub use impact::{in_words as impact_in_words, note_closed};
 
 const EXAMPLES: &str = "Examples:
   troupe access allow group:sales crm  # only sales may use the server crm
@@ -65,11 +67,16 @@ pub enum AccessCommand {
         #[arg(long)]
         in_person: bool,
     },
+    /// Show which group may use which server, or all rights of one user or key.
+    Matrix {
+        /// Name of a user or key [default: all groups].
+        name: Option<String>,
+    },
     /// List the access rules.
     List,
     /// Remove an access rule.
     Remove {
-        /// ID of the rule; see `troupe access list`.
+        /// Name or ID of the rule; see `troupe access list`.
         id: String,
         #[command(flatten)]
         opening: OpeningArgs,
@@ -133,6 +140,12 @@ pub struct RuleArgs {
     /// Apply the rule only if this CEL expression (https://cel.dev) is true, such as 'arguments.amount <= 100'.
     #[arg(long = "if", value_name = "EXPRESSION")]
     condition: Option<String>,
+    /// Name of the rule. To edit a rule, add it again with its name, or with its ID as the name.
+    #[arg(long)]
+    name: Option<String>,
+    /// End of the rule: a date such as 2030-01-31, which begins at midnight UTC, or a time such as 2030-01-31T18:00:00+01:00.
+    #[arg(long, value_name = "DATE", value_parser = end)]
+    until: Option<Timestamp>,
     /// Note on the rule. If a deny rule refuses a call, the caller sees the note.
     #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
     note: String,
@@ -156,6 +169,16 @@ impl FromStr for CallerList {
     }
 }
 
+fn end(text: &str) -> Result<Timestamp, String> {
+    let at = text
+        .parse::<jiff::Timestamp>()
+        .or_else(|_| format!("{text}T00:00:00Z").parse());
+    match at.map_err(|_| "expected a date such as 2030-01-31, or a time such as 2030-01-31T18:00:00+01:00")? {
+        at if at <= jiff::Timestamp::now() => Err("the time has passed".to_owned()),
+        at => Ok(at.into()),
+    }
+}
+
 fn annotation(text: &str) -> Result<ToolAnnotation, String> {
     text.parse()
         .map_err(|_| "expected read_only, destructive, idempotent or open_world".to_owned())
@@ -172,6 +195,10 @@ pub async fn run(client: &Client, command: AccessCommand, output: Output) -> Res
         } => {
             add(client, RuleEffect::Ask, rule, approvers, in_person, output).await?;
         }
+        AccessCommand::Matrix { name } => {
+            let query = Vec::from_iter(name.map(|name| ("caller", name)));
+            output.show(client.get(&["access", "matrix"], &query).await?, matrix::in_words)?;
+        }
         AccessCommand::List => {
             let limit = ("limit", PAGE_ITEMS_MAX.to_string());
             let rules = client.get(&["access", "rules"], &[limit]).await?;
@@ -185,6 +212,9 @@ pub async fn run(client: &Client, command: AccessCommand, output: Output) -> Res
             }
         }
         AccessCommand::Remove { id, opening } => {
+            let query = [("search", format!("\"name\":{}", Value::from(id.as_str())))];
+            let named = client.get(&["access", "rules"], &query).await?;
+            let id = named["items"][0]["id"].as_str().map_or(id, str::to_owned);
             let Ok(rule) = id.parse() else {
                 let detail = format!("access rule {id:?} does not exist; see `troupe access list`");
                 return Err(CliError::Problem(Box::new(Problem::new(
@@ -251,6 +281,8 @@ async fn add(
     output: Output,
 ) -> Result<(), CliError> {
     let rule = NewAccessRule {
+        name: args.name,
+        expires_at: args.until,
         effect,
         callers: args.callers.0,
         servers: args.servers,
@@ -270,10 +302,10 @@ async fn add(
     let preview = Preview::of(client, &AccessChange::Add(rule.clone()), args.dry_run, output).await?;
     if !args.dry_run {
         let added = client.post(&["access", "rules"], &rule).await?;
-        let done = if preview.has_existing_rule() {
-            "kept the existing"
-        } else {
-            "added"
+        let done = match (preview.has_existing_rule(), &rule.name) {
+            (false, _) => "added",
+            (true, None) => "kept the existing",
+            (true, Some(_)) => "replaced",
         };
         output.show(added, |rule: AccessRule| {
             let id = rule.id;
@@ -324,6 +356,8 @@ fn in_words(rules: Vec<AccessRule>) -> String {
         "if",
         "approvers",
         "note",
+        "name",
+        "until",
     ]);
     for rule in rules {
         let definition = rule.definition;
@@ -346,6 +380,13 @@ fn in_words(rules: Vec<AccessRule>) -> String {
                     .collect(),
             ),
             or_dash(Some(definition.note).filter(|note| !note.is_empty())),
+            or_dash(definition.name),
+            or_dash(definition.expires_at.map(Timestamp::as_jiff).map(|end| {
+                match end <= jiff::Timestamp::now() {
+                    true => format!("{end} (ended)"),
+                    false => end.to_string(),
+                }
+            })),
         ]);
     }
     table.or("no access rules: every user may call every tool")

@@ -46,6 +46,7 @@ mod screen;
 mod secret;
 mod server;
 mod service;
+mod setup;
 mod status;
 mod stop;
 mod text_file;
@@ -139,6 +140,10 @@ enum Command {
     /// Find MCP servers in catalogues, such as the official MCP registry; install and upgrade them.
     #[command(subcommand, alias = "catalogue")]
     Catalog(Box<catalog::CatalogCommand>),
+    /// Print the setup as one TOML file: servers, users, rules and more. Secrets appear by name only.
+    Export(setup::ExportArgs),
+    /// Make the setup that of a file or folder: all changes, or none.
+    Apply(setup::ApplyArgs),
     /// Manage virtual servers. A virtual server offers selected tools, resources and prompts of several servers.
     #[command(subcommand)]
     Virtual(virtual_server::VirtualCommand),
@@ -291,6 +296,7 @@ pub fn run() -> ExitCode {
                 ExitCode::FAILURE
             };
         }
+        Some(Command::Export(setup::ExportArgs { schema: true })) => return setup::print_schema(),
         Some(Command::Calculate) => {
             sandbox::restrict_to_streams();
             return calculator::serve_process();
@@ -347,6 +353,8 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         Command::Status => status::run(&client, output).await,
         Command::Log(args) => log::run(&client, args, output).await,
         Command::Server(command) => server::run(&client, *command, output).await,
+        Command::Export(_) => setup::export(&client, output).await,
+        Command::Apply(args) => setup::apply(&client, args, output).await,
         Command::Catalog(command) => catalog::run(&client, *command, output).await,
         Command::Virtual(command) => virtual_server::run(&client, command, output).await,
         Command::Tool(command) => tool::run(&client, command, output).await,

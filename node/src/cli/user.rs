@@ -88,7 +88,7 @@ pub enum UserCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum GroupCommand {
-    /// Add a group, or change which single sign-on accounts belong to a group (--claim).
+    /// Add a group, or change its single sign-on accounts (--claim), its servers (--owns) or --audits.
     Add {
         /// Name of the group.
         name: String,
@@ -99,6 +99,19 @@ pub enum GroupCommand {
         /// Remove all values of --claim from the group.
         #[arg(long, conflicts_with = "claims")]
         no_claims: bool,
+        /// Let the members manage the settings, access rules and approvals of this server; can be repeated. The given
+        /// servers replace the group's current servers [default: keep the current servers].
+        #[arg(long, value_name = "SERVER")]
+        owns: Vec<String>,
+        /// Remove all servers of --owns from the group.
+        #[arg(long, conflicts_with = "owns")]
+        no_owns: bool,
+        /// Let the members read the audit log, the call records and the access rules.
+        #[arg(long)]
+        audits: bool,
+        /// Take --audits back.
+        #[arg(long, conflicts_with = "audits")]
+        no_audits: bool,
     },
     /// List the groups and their members.
     List,
@@ -207,6 +220,10 @@ pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -
             name,
             claims,
             no_claims,
+            owns,
+            no_owns,
+            audits,
+            no_audits,
         } => {
             let groups = read::<Page<Group>>(
                 client
@@ -228,6 +245,8 @@ pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -
                     &NewGroup {
                         name,
                         claims: Some(claims),
+                        owns: (no_owns || !owns.is_empty()).then_some(owns),
+                        audits: (audits || no_audits).then_some(audits),
                     },
                 )
                 .await?;
@@ -343,11 +362,17 @@ fn users_in_words(users: Vec<User>) -> String {
 }
 
 fn groups_in_words(groups: Vec<Group>, users: &[User]) -> String {
-    let mut table = Table::new(&["name", "members", "claims"]);
+    let mut table = Table::new(&["name", "members", "claims", "owns", "audits"]);
     for group in groups {
         let members = users.iter().filter(|user| user.groups.contains(&group.name));
         let members: Vec<&str> = members.map(|user| user.name.as_str()).collect();
-        table.row([group.name, members.join(", "), group.claims.join(", ")]);
+        table.row([
+            group.name,
+            members.join(", "),
+            group.claims.join(", "),
+            group.delegation.owns.join(", "),
+            if group.delegation.audits { "yes" } else { "" }.to_owned(),
+        ]);
     }
     table.or("no groups; create one with `troupe group add NAME`")
 }

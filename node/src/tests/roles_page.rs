@@ -46,9 +46,13 @@ fn table() -> String {
     for (title, wanted) in sections {
         let _ = write!(text, "\n### {title}\n\n| Route | Purpose |\n|---|---|\n");
         for rule in RULES {
+            let also = match rule.access {
+                Access::Delegated(_, delegates) => format!("; also for {}", delegates.in_words()),
+                _ => String::new(),
+            };
             let (role, note) = match rule.access {
                 Access::Public => (None, ""),
-                Access::Role(role) => (Some(role), ""),
+                Access::Role(role) | Access::Delegated(role, _) => (Some(role), ""),
                 Access::Open => (Some(Role::User), "; with `--open` without a key"),
                 Access::Registry => (
                     Some(Role::User),
@@ -58,7 +62,7 @@ fn table() -> String {
             if role == wanted {
                 let method = if rule.method == "*" { "any" } else { rule.method };
                 let purpose = purpose(rule, &document);
-                let _ = writeln!(text, "| {method} `{}` | {purpose}{note} |", rule.path);
+                let _ = writeln!(text, "| {method} `{}` | {purpose}{note}{also} |", rule.path);
             }
         }
     }

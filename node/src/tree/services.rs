@@ -30,6 +30,7 @@ use troupe_actors::{
         self, Gateway, GatewayLimits,
         suspended::{self, ParkingLimits, StateKey},
     },
+    setup::{SetupParts, Setups},
     store::Store,
     upstream::UpstreamsHandle,
     vault::{self, VaultHandle, VaultKey},
@@ -115,7 +116,7 @@ pub async fn build(
         vault: vault.clone(),
         cluster: cluster.clone(),
     });
-    let (registry_child, registry) = registry::child(system, store, sealer, capacity)?;
+    let (registry_child, registry) = registry::child(system, store, sealer.clone(), capacity)?;
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);
     let (limits, limits_child) = limits::actor(system, top.child("limits"), store, cluster.clone())?;
@@ -353,7 +354,20 @@ pub async fn build(
     if config.edge.is_unencrypted() && certificates.is_none() {
         tracing::warn!(listen = %config.edge.listen, "{UNENCRYPTED}");
     }
+    let setups = Setups::new(SetupParts {
+        store: store.clone(),
+        sealer,
+        capacity,
+        access: access.clone(),
+        catalogs: Arc::clone(&catalogs),
+        guards: guards.clone(),
+        language_model: language_model.clone(),
+        limits: limits.clone(),
+        registry: registry.clone(),
+        virtual_servers: virtual_servers.clone(),
+    });
     let handles = Handles {
+        setups,
         node_id: cluster.node_id(),
         node_name: ground.node_name,
         cluster,
@@ -437,6 +451,10 @@ pub async fn build(
     ];
     // First, so that it stops last and exports the data of the others.
     drop(children.splice(0..0, telemetry_child));
+    children.extend(troupe_edge::api::setup::folder_child(
+        &state,
+        top.child("setup_folder"),
+    ));
     children.extend(secret_sources_child);
     children.extend(call_records_child);
     children.extend(issuer_children);

@@ -31,6 +31,7 @@ pub struct NewAccessDefault {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(rename_all = "snake_case")]
 #[ts(export)]
+#[expect(clippy::large_enum_variant, reason = "a request has one change")]
 pub enum AccessChange {
     /// Add this rule.
     Add(NewAccessRule),
@@ -70,4 +71,26 @@ pub struct AffectedCalls {
     pub servers: Vec<String>,
     /// The calls in words, such as "all tools except get_drafts".
     pub calls: String,
+}
+
+/// Who may use which server.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct AccessMatrix {
+    /// Names of the enabled servers; `virtual/NAME` for virtual servers.
+    pub servers: Vec<String>,
+    /// One row for each caller.
+    pub rows: Vec<AccessRow>,
+    /// Parts that are missing.
+    pub warnings: Vec<String>,
+}
+
+/// What one caller may use.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct AccessRow {
+    /// The caller. `group:NAME` stands for a user who is in only this group, and `everyone` for a user without groups.
+    pub caller: RuleCaller,
+    /// For each server: `all`, an empty text for nothing, or the permitted calls in words.
+    pub calls: Vec<String>,
 }

@@ -269,6 +269,10 @@ pub struct AccessRule {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[ts(export)]
 pub struct NewAccessRule {
+    /// Unique name of the rule. A new rule replaces the rule that has this name or ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub name: Option<String>,
     /// Effect: allow, deny, or require approval.
     pub effect: RuleEffect,
     /// Callers to which the rule applies: `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. One match
@@ -294,7 +298,7 @@ pub struct NewAccessRule {
     #[ts(as = "Option<String>", optional)]
     pub note: String,
     /// Approvers, only for the effect `ask`: `caller`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. Users
-    /// approve their own calls only if `caller` is listed. Default: administrators.
+    /// approve their own calls only if `caller` is listed. Default: administrators, and the owners of the rule's servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<RuleApprover>>", optional)]
     pub approvers: Vec<RuleApprover>,
@@ -303,12 +307,17 @@ pub struct NewAccessRule {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(as = "Option<bool>", optional)]
     pub in_person: bool,
+    /// End of the rule. An allow rule that has ended allows nothing, and still closes its servers. Default: no end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub expires_at: Option<Timestamp>,
 }
 
 impl NewAccessRule {
     /// A rule for whole servers.
     pub fn new(effect: RuleEffect, callers: Vec<RuleCaller>, servers: Vec<String>) -> Self {
         Self {
+            name: None,
             effect,
             callers,
             servers,
@@ -318,10 +327,11 @@ impl NewAccessRule {
             note: String::new(),
             approvers: Vec::new(),
             in_person: false,
+            expires_at: None,
         }
     }
 
-    /// Whether the two rules differ only in their notes and in the order of names.
+    /// Whether the two rules differ only in their names and notes, and in the order of their lists.
     pub fn is_same_as(&self, other: &Self) -> bool {
         fn as_set<T: PartialEq, K: Ord>(names: &mut Vec<T>, key: impl Fn(&T) -> K) {
             names.sort_by_key(key);
@@ -335,10 +345,34 @@ impl NewAccessRule {
             as_set(&mut rule.approvers, Clone::clone);
             as_set(&mut rule.annotations, |annotation| *annotation as u8);
             rule.condition = rule.condition.map(|condition| condition.trim().to_owned());
-            rule.note.clear();
+            (rule.name, rule.note) = (None, String::new());
             rule
         };
         normal(self) == normal(other)
+    }
+
+    /// The rule in one line, for the audit log.
+    pub fn in_words(&self) -> String {
+        fn listed<T: ToString>(before: &str, items: &[T], after: &str) -> String {
+            let items: Vec<String> = items.iter().map(ToString::to_string).collect();
+            match items.is_empty() {
+                true => String::new(),
+                false => format!("{before}{}{after}", items.join(", ")),
+            }
+        }
+        [
+            self.effect.to_string(),
+            listed(" ", &self.callers, ""),
+            listed(": ", &self.servers, ""),
+            listed(" (", &self.tools, ")"),
+            listed(" [", &self.annotations, "]"),
+            listed(", approved by ", &self.approvers, ""),
+            if self.in_person { ", in person" } else { "" }.to_owned(),
+            listed(", if ", self.condition.as_slice(), ""),
+            listed(", until ", self.expires_at.map(Timestamp::as_jiff).as_slice(), ""),
+            listed(", named ", self.name.as_slice(), ""),
+        ]
+        .concat()
     }
 
     /// Whether the rule lets users approve their own calls.

@@ -178,7 +178,7 @@ pub struct UserInvitation {
 }
 
 /// Request for a new group, or for a change of its claims.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[ts(export)]
 pub struct NewGroup {
@@ -189,6 +189,14 @@ pub struct NewGroup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub claims: Option<Vec<String>>,
+    /// Servers that the members manage. Default: the current servers of an existing group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub owns: Option<Vec<String>>,
+    /// Whether the members are auditors. Default: the current value of an existing group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub audits: Option<bool>,
 }
 
 /// A group of users. Access rules name it as `group:NAME`.
@@ -200,10 +208,34 @@ pub struct Group {
     /// Accounts of the authorization server are members if their groups claim has one of these values.
     #[serde(default)]
     pub claims: Vec<String>,
+    /// What the members may do beyond their role.
+    #[serde(flatten)]
+    pub delegation: Delegation,
     /// Creation time.
     pub created_at: Timestamp,
     /// Principal that created the group.
     pub created_by: String,
+}
+
+/// Parts of an administrator's work that groups give to their members.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct Delegation {
+    /// Servers whose settings, access rules and approvals the members manage.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(as = "Option<Vec<String>>", optional)]
+    pub owns: Vec<String>,
+    /// Whether the members are auditors, who read the audit log, the call records and the access rules.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(as = "Option<bool>", optional)]
+    pub audits: bool,
+}
+
+impl Delegation {
+    /// Whether all of these servers are owned. A pattern is never owned.
+    pub fn covers(&self, servers: &[String]) -> bool {
+        !servers.is_empty() && servers.iter().all(|server| self.owns.contains(server))
+    }
 }
 
 /// Restrictions of a key. The access rules apply as well.

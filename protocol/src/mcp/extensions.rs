@@ -11,7 +11,9 @@ use serde_json::value::RawValue;
 
 /// The extension of clients that show user interfaces of servers (MCP Apps).
 pub const APPS: &str = "io.modelcontextprotocol/ui";
-/// The declaration of such a client, if the client's own declaration is unknown.
+/// The extension of servers that offer Agent Skills as resources.
+pub const SKILLS: &str = "io.modelcontextprotocol/skills";
+/// The declaration of a client with MCP Apps, if the client's own declaration is unknown.
 const APPS_ONLY: &str = r#"{"io.modelcontextprotocol/ui":{"mimeTypes":["text/html;profile=mcp-app"]}}"#;
 /// Troupe translates tasks between the protocol generations, so it does not pass on the declarations of clients.
 const TASKS: &str = "io.modelcontextprotocol/tasks";

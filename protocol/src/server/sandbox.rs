@@ -27,15 +27,19 @@ pub struct SandboxChange {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// Paths to add for reading.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>")]
     pub allow_read: Vec<String>,
     /// Paths to add for reading and writing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>")]
     pub allow_write: Vec<String>,
     /// Hosts to add.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>")]
     pub allow_hosts: Vec<String>,
     /// Paths and hosts to remove, before the others are added.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     #[ts(as = "Option<Vec<String>>")]
     pub disallow: Vec<String>,
 }

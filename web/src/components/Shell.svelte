@@ -36,7 +36,7 @@
     { href: "/registry", text: "Registry", icon: Server, role: "user", also: null },
     { href: "/approvals", text: "Approvals", icon: ShieldQuestion, role: "user", also: null },
     { href: "/console", text: "Console", icon: Activity, role: "operator", also: null },
-    { href: "/access", text: "Access", icon: Users, role: "admin", also: null },
+    { href: "/access", text: "Access", icon: Users, role: "user", also: null },
     { href: "/settings", text: "Settings", icon: Settings, role: "admin", also: null },
   ] as const;
   const THEMES = [
@@ -49,7 +49,7 @@
   const location = $derived(router.location === "/" ? "/chat" : router.location);
   /** Few people approve calls: the place appears with the first request. */
   const hasApprovals = $derived((approvals.data ?? []).length > 0 || location === "/approvals");
-  const places = $derived(PLACES.filter((place) => session.may(place.role) && (place.href !== "/approvals" || hasApprovals)));
+  const places = $derived(PLACES.filter((place) => session.may(place.role) && (place.href !== "/approvals" || hasApprovals) && (place.href !== "/access" || session.readsRules)));
   const toDecide = $derived(approvals.toDecide.length);
   const here = $derived(places.find(({ href, also }) => location.startsWith(href) || (also !== null && location.startsWith(also))));
   let main: HTMLElement;

@@ -53,6 +53,19 @@ class Session {
     return this.me !== null && RANK[this.me.role] >= RANK[needed];
   }
 
+  /** Whether the person is an administrator, or owns all of these servers. */
+  manages(servers: string[]): boolean {
+    return this.may("admin") || servers.every((server) => this.me?.owns?.includes(server));
+  }
+
+  get readsRecords(): boolean {
+    return this.may("admin") || this.me?.audits === true;
+  }
+
+  get readsRules(): boolean {
+    return this.readsRecords || this.me?.owns !== undefined;
+  }
+
   #begin(me: Me): void {
     this.me = me;
     live.start();

@@ -211,6 +211,11 @@ impl RouterHandle {
         self.shared.servers.is_registered(server)
     }
 
+    /// The tools of all servers. Ignores permissions.
+    pub fn all_tools(&self) -> Vec<Arc<ToolDocument>> {
+        self.index().tools().chain(general::tools()).cloned().collect()
+    }
+
     /// Whether a server has this tool. Ignores permissions.
     pub fn has_tool(&self, server: &str, tool: &str) -> bool {
         self.index().tool(server, tool).is_some() || general::tool(server, tool).is_some()

@@ -97,7 +97,7 @@ pub struct AccessHandle {
     mailbox: Mailbox<AccessMessage>,
     pub(super) view: Arc<ArcSwap<AccessView>>,
     policy: PolicyHandle,
-    kept: AccessTrees,
+    pub(super) kept: AccessTrees,
     looks: Arc<Semaphore>,
     pub(super) reported: Arc<Mutex<Reported>>,
 }

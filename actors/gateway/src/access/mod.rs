@@ -45,7 +45,7 @@ mod view;
 #[cfg(test)]
 mod tests;
 
-pub use directory::{INVITATION_TTL, Noted, ProofTerms, Statement};
+pub use directory::{DirectoryDraft, INVITATION_TTL, Noted, ProofTerms, Statement};
 pub use error::AccessError;
 pub use first_start::{FirstStart, prepare, prepare_joined};
 pub use messages::{AccessHandle, AccessMessage};

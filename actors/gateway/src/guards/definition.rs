@@ -19,7 +19,7 @@ const KEPT_BYTES_MIN: u64 = 1_024;
 ///
 /// # Errors
 /// [`GuardError::Invalid`].
-pub(super) fn check(name: &str, definition: &GuardDefinition) -> Result<(), GuardError> {
+pub fn check(name: &str, definition: &GuardDefinition) -> Result<(), GuardError> {
     let invalid = |field: &str, reason: &str| {
         Err(GuardError::Invalid {
             field: format!("`{field}`"),

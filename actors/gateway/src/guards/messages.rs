@@ -18,8 +18,8 @@ use super::kept::{self, FetchBlob, KEPT_SCHEME, KeptResult};
 use super::{GUARDS_MAX, GuardError, GuardsContext, definition};
 use crate::apply_changes::{apply_everywhere, apply_here};
 use crate::policy::CallContext;
-use troupe_runtime::store::RecordBatch;
 use troupe_runtime::store::replicated::WRITE_WITHIN;
+use troupe_runtime::store::{RecordBatch, ReplicatedTree};
 use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 
 /// Records that are removed with one write.
@@ -139,6 +139,11 @@ impl GuardsHandle {
         self.context.trees.guards.put(&guard.name, &guard).await?;
         self.apply_everywhere().await?;
         Ok(guard)
+    }
+
+    /// The stored records, for changes in a larger batch.
+    pub fn tree(&self) -> ReplicatedTree<Guard> {
+        self.context.trees.guards.clone()
     }
 
     /// Removes a guard.

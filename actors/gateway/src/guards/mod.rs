@@ -36,6 +36,7 @@ use troupe_protocol::server::ServerName;
 
 pub use change_notice::CHANGED_KEY;
 pub(crate) use check::Checked;
+pub use definition::check as check_guard;
 pub use error::GuardError;
 pub use kept::FetchBlob;
 pub use messages::{CheckedGuard, GuardsHandle, GuardsMessage, SeenTools};

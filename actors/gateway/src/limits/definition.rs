@@ -114,7 +114,7 @@ fn at_once(calls: u32, per: Option<LimitPeriod>) -> Result<Quantity, LimitError>
 ///
 /// # Errors
 /// [`LimitError::Invalid`].
-pub(super) fn check(name: &str, definition: &LimitDefinition) -> Result<(), LimitError> {
+pub fn check(name: &str, definition: &LimitDefinition) -> Result<(), LimitError> {
     if ServerName::new(name).is_err() {
         let reason = "must be 1 to 63 characters long (a-z 0-9 . _ -) and begin with a letter or digit";
         return Err(LimitError::invalid("name", reason));

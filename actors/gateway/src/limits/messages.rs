@@ -11,6 +11,7 @@ use super::account::Account;
 use super::shared::LimitsContext;
 use super::{LIMITS_MAX, LimitError, definition};
 use crate::apply_changes::{apply_everywhere, apply_here};
+use troupe_runtime::store::ReplicatedTree;
 use troupe_runtime::{Mailbox, Message, Reply};
 
 /// Messages to the actor.
@@ -86,6 +87,11 @@ impl LimitsHandle {
         self.context.trees.limits.put(name, &limit).await?;
         self.apply_everywhere().await?;
         Ok(limit)
+    }
+
+    /// The stored records, for changes in a larger batch.
+    pub fn tree(&self) -> ReplicatedTree<Limit> {
+        self.context.trees.limits.clone()
     }
 
     /// Removes a limit.

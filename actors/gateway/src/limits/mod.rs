@@ -51,6 +51,7 @@ use serde_json::json;
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_protocol::cluster::{Address, EntityKind};
 
+pub use definition::check as check_limit;
 pub use error::LimitError;
 pub use messages::{LimitsHandle, LimitsMessage};
 pub use permit::{Admission, CallAllowance, LimitReached};

@@ -133,8 +133,9 @@ impl Policy {
         if self.is_same_caller(principal, identity) {
             return definition.lets_caller_approve();
         }
+        let manages_rule = || principal.may(Role::Admin) || approver.delegation().covers(&definition.servers);
         named_approvers(definition).any(|named| approver.is(named))
-            || (principal.may(Role::Admin) && !self.has_approver(definition, Some(identity)))
+            || (manages_rule() && !self.has_approver(definition, Some(identity)))
     }
 
     /// The approvers that the rule names, if none of them can approve a call of this identity, or any call. Administrators then
@@ -151,7 +152,14 @@ impl Policy {
         }
         let caller = rule.lets_caller_approve().then_some(RuleApprover::Caller);
         let administrators = RuleApprover::Other(RuleCaller::Role(Role::Admin));
-        caller.into_iter().chain([administrators]).collect()
+        let owners = self
+            .groups()
+            .filter(|group| group.delegation.covers(&rule.servers));
+        let mut owners: Vec<_> = owners
+            .map(|group| RuleApprover::Other(RuleCaller::Group(group.name.clone())))
+            .collect();
+        owners.sort();
+        caller.into_iter().chain([administrators]).chain(owners).collect()
     }
 
     /// Whether the named approvers include an active user or a usable key, other than those of the caller with this identity.

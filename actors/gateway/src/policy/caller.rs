@@ -2,7 +2,9 @@
 
 use std::collections::HashMap;
 
-use troupe_protocol::access::{Group, KeyId, KeyScope, Principal, Role, RuleCaller, User, UserId, Via};
+use troupe_protocol::access::{
+    Delegation, Group, KeyId, KeyScope, Principal, Role, RuleCaller, User, UserId, Via,
+};
 use troupe_protocol::time::Timestamp;
 
 /// What decisions need to know of a key.
@@ -59,6 +61,23 @@ impl<'a> Caller<'a> {
         let caller = *self;
         let names = caller.groups.keys().map(String::as_str);
         names.filter(move |name| caller.is_member_of(name))
+    }
+
+    /// What the caller's groups permit beyond the role. A restricted key gets nothing: it could lift its restrictions.
+    pub fn delegation(&self) -> Delegation {
+        let mut all = Delegation::default();
+        if self.key.is_some_and(|key| !key.scope.is_everything()) {
+            return all;
+        }
+        for Group { name, delegation, .. } in self.groups.values() {
+            if (delegation.audits || !delegation.owns.is_empty()) && self.is_member_of(name) {
+                all.owns.extend_from_slice(&delegation.owns);
+                all.audits |= delegation.audits;
+            }
+        }
+        all.owns.sort();
+        all.owns.dedup();
+        all
     }
 
     /// Whether the caller is in this group.

@@ -1,4 +1,4 @@
-//! The rules, and what they decide. Pure but for the clock, which only keys with an end need.
+//! The rules, and what they decide. Pure but for the clock, which only keys and rules with an end need.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt;

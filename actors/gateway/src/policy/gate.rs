@@ -400,7 +400,7 @@ impl<'a> CallContext<'a> {
     pub fn name(&self) -> Option<Cow<'a, str>> {
         let key = match self.method {
             method::TOOLS_CALL | method::PROMPTS_GET => "name",
-            method::RESOURCES_READ | method::RESOURCES_SUBSCRIBE => "uri",
+            method::RESOURCES_READ | method::RESOURCES_SUBSCRIBE | method::SKILLS_GET => "uri",
             _ => return None,
         };
         edit::string_member(self.params?, key)
@@ -447,6 +447,9 @@ impl<'a> CallContext<'a> {
             (
                 method::RESOURCES_READ
                 | method::RESOURCES_SUBSCRIBE
+                | method::RESOURCES_DIRECTORY_READ
+                | method::SKILLS_LIST
+                | method::SKILLS_GET
                 | method::PROMPTS_GET
                 | method::COMPLETION_COMPLETE,
                 _,

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_protocol::access::{
-    AccessImpact, AffectedCalls, Principal, RuleCaller, RuleEffect, ToolAnnotations, Via,
+    AccessImpact, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, ToolAnnotations, Via,
 };
 use troupe_protocol::virtual_server::VirtualKind;
 
@@ -31,6 +31,10 @@ pub struct Known {
     pub servers: BTreeSet<String>,
     /// Each with [`Via::shares_name`].
     pub virtual_servers: Vec<(Arc<VirtualServer>, bool)>,
+    /// The servers that did not exist before; `virtual/NAME` for virtual servers.
+    pub new_servers: BTreeSet<String>,
+    /// Whether users or groups differ between the policies.
+    pub has_changed_callers: bool,
 }
 
 /// Calls that the rules cannot tell apart, except by annotations and arguments.
@@ -121,7 +125,7 @@ struct Comparison<'a> {
 
 impl<'a> Comparison<'a> {
     fn of_server(&mut self, server: &str) {
-        if !self.differs(None, server) {
+        if !self.differs(None, server) && !self.known.new_servers.contains(server) {
             return;
         }
         let (before, after) = (self.before, self.after);
@@ -150,13 +154,14 @@ impl<'a> Comparison<'a> {
         let items = &server.definition.items;
         let whole = Via::new(&server.name, shares_name, items);
         let behind = server.servers();
-        if !behind
-            .iter()
-            .any(|behind| self.differs(Some(&whole), behind.as_str()))
+        let name = format!("virtual/{}", server.name);
+        if !self.known.new_servers.contains(&name)
+            && !behind
+                .iter()
+                .any(|behind| self.differs(Some(&whole), behind.as_str()))
         {
             return;
         }
-        let name = format!("virtual/{}", server.name);
         self.note_state(&name, |policy| {
             let mut rules = policy.rules_about(None, server.name.as_str());
             rules.any(|compiled| {
@@ -180,12 +185,14 @@ impl<'a> Comparison<'a> {
     fn differs(&self, via: Option<&Via>, server: &str) -> bool {
         let [before, after] = [self.before, self.after]
             .map(|policy| policy.rules_about(via, server).map(|compiled| &compiled.rule));
-        !before.eq(after)
+        self.known.has_changed_callers
+            || !before.eq(after)
             || self.before.is_closed_by_default(server) != self.after.is_closed_by_default(server)
     }
 
     fn note_state(&mut self, name: &str, is_closed: impl Fn(&Policy) -> bool) {
         match (is_closed(self.before), is_closed(self.after)) {
+            _ if self.known.new_servers.contains(name) => {}
             (false, true) => self.impact.closed.push(name.to_owned()),
             (true, false) => self.impact.opened.push(name.to_owned()),
             _ => {}
@@ -197,7 +204,8 @@ impl<'a> Comparison<'a> {
     where
         'a: 'e,
     {
-        let (after, known) = (self.after, self.known);
+        let (before, after, known) = (self.before, self.after, self.known);
+        let is_new = known.new_servers.contains(name);
         let mut found: BTreeMap<RuleCaller, [String; 2]> = BTreeMap::new();
         for principal in &known.principals {
             if self.decisions > DECISIONS_MAX {
@@ -207,10 +215,11 @@ impl<'a> Comparison<'a> {
             let examples = examples_for(&caller);
             let shares: Vec<[Share; 2]> = examples
                 .iter()
-                .map(|example| self.shares(principal, example))
+                .map(|example| self.shares(principal, example, is_new))
                 .collect();
             let calls = [0, 1].map(|side| in_words(&examples, |at| shares[at][side]));
-            let user = caller.user().map(|user| RuleCaller::User(user.name.clone()));
+            let user = caller.user().or_else(|| before.caller(principal).user());
+            let user = user.map(|user| RuleCaller::User(user.name.clone()));
             match (caller.key(), user) {
                 // Users come before their keys.
                 (Some(_), Some(user)) if found.get(&user) == Some(&calls) => {}
@@ -244,26 +253,31 @@ impl<'a> Comparison<'a> {
     }
 
     /// The gain and the loss of a principal.
-    fn shares(&mut self, principal: &Principal, example: &Example<'_>) -> [Share; 2] {
-        let principal = Principal {
-            via: example.via.clone(),
-            ..principal.clone()
-        };
-        let policies = [self.before, self.after];
-        let needs_annotations = policies
-            .iter()
-            .any(|policy| policy.needs_annotations(&principal, example.server));
-        // Every combination of the four hints.
-        let hints = (0..if needs_annotations { 16_u8 } else { 1 })
-            .map(|bits| [1, 2, 4, 8].map(|bit| Some(bits & bit != 0)));
-        let reaches = hints.map(|hints| {
-            let action = example.tool.map_or(Action::Read, |(name, _)| Action::Tool {
-                name,
-                annotations: ToolAnnotations::of_hints(hints),
-                arguments: Arguments::Any,
-            });
-            policies.map(|policy| policy.reach(&principal, example.server, &action))
+    fn shares(&mut self, principal: &Principal, example: &Example<'_>, is_new: bool) -> [Share; 2] {
+        let sides = [self.before, self.after].map(|policy| {
+            let principal = Principal {
+                via: example.via.clone(),
+                role: policy.role_of(principal),
+                ..principal.clone()
+            };
+            (policy, principal)
         });
+        let needs_annotations = sides
+            .iter()
+            .any(|(policy, principal)| policy.needs_annotations(principal, example.server));
+        let reaches = all_annotations()
+            .take(if needs_annotations { usize::MAX } else { 1 })
+            .map(|annotations| {
+                let action = example.tool.map_or(Action::Read, |(name, _)| Action::Tool {
+                    name,
+                    annotations,
+                    arguments: Arguments::Any,
+                });
+                [0, 1].map(|side| match &sides[side] {
+                    _ if is_new && side == 0 => Reach::Nothing,
+                    (policy, principal) => policy.reach(principal, example.server, &action),
+                })
+            });
         let reaches: Vec<[Reach; 2]> = reaches.collect();
         self.decisions += reaches.len();
         [(1, 0), (0, 1)].map(|(more, less)| {
@@ -281,7 +295,28 @@ impl<'a> Comparison<'a> {
     }
 }
 
+/// Every combination of the four hints.
+pub(super) fn all_annotations() -> impl Iterator<Item = ToolAnnotations> {
+    (0..16_u8).map(|bits| ToolAnnotations::of_hints([1, 2, 4, 8].map(|bit| Some(bits & bit != 0))))
+}
+
 impl Policy {
+    /// The role of a user or key under this policy.
+    pub(super) fn role_of(&self, principal: &Principal) -> Role {
+        let caller = self.caller(principal);
+        let roles = caller
+            .key()
+            .map(|key| key.role)
+            .into_iter()
+            .chain(caller.user().map(|user| user.role));
+        roles.min().unwrap_or(principal.role)
+    }
+
+    /// Whether the principal may make this call with some arguments.
+    pub(super) fn reaches(&self, principal: &Principal, server: &str, action: &Action<'_>) -> bool {
+        self.reach(principal, server, action) != Reach::Nothing
+    }
+
     /// Whether calls to the server need an allow rule.
     pub fn is_closed(&self, server: &str) -> bool {
         let mut rules = self.rules_about(None, server);

@@ -11,6 +11,7 @@
 //! # Layout
 //! - [`decision`]: the rules and what they decide; [`action`]: what rules and scopes cover; pure
 //! - [`rule`]: whether one rule applies; [`impact`]: who gains and who loses by a change; pure
+//! - [`overview`]: who may use what: the matrix, expectations, and the impact of a whole setup; pure
 //! - [`asking`]: calls that require approval, and their approvers
 //! - [`caller`]: a principal with its key, user and groups
 //! - [`condition`]: conditions on arguments and callers, in CEL; [`condition_arguments`]: the arguments that they read;
@@ -40,6 +41,7 @@ mod impact;
 mod interruptions;
 mod limit_check;
 mod meter;
+mod overview;
 mod own_keys;
 mod pattern;
 mod permit;

@@ -184,9 +184,13 @@ impl CompiledRule {
         seen.filter(move |seen| by_own_name || covers(&self.rule, via.name.as_str(), seen))
     }
 
-    /// Whether the rule names the caller.
+    /// Whether the rule names the caller, and has not ended.
     pub fn is_for(&self, caller: &Caller<'_>) -> bool {
-        self.rule.definition.callers.iter().any(|named| caller.is(named))
+        let rule = &self.rule.definition;
+        rule.callers.iter().any(|named| caller.is(named))
+            && rule
+                .expires_at
+                .is_none_or(|end| end.as_jiff() > jiff::Timestamp::now())
     }
 
     fn holds(&self, caller: &Caller<'_>, server: &str, action: &Action<'_>) -> Applies {

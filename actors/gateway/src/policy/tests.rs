@@ -79,6 +79,7 @@ fn team(rules: Vec<AccessRule>) -> Team {
             created_by: "node".to_owned(),
         }],
         groups: vec![Group {
+            delegation: Default::default(),
             name: "finance".to_owned(),
             claims: vec!["Finance EU".to_owned()],
             created_at: then(),

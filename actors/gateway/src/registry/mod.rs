@@ -11,6 +11,7 @@
 //!   the latest
 //! - `draft`, `check`, `derive`, `seal`: from what a user gives to an operation that holds no secret
 //! - `missing`: values that an entry needs and does not contain; `process`: sandbox and idle stop
+//! - `setup`: servers as a setup has them, and many changes as one batch
 //! - [`install`]: an entry of a catalogue as a server
 //! - `view`, `list`, `search`, `official`: what can be read, as functions
 //! - [`virtual_servers`]: parts of several servers offered as one: kept by an actor of their own
@@ -34,6 +35,7 @@ mod record;
 mod seal;
 mod search;
 mod secrets;
+mod setup;
 mod shell;
 mod state;
 mod storage;
@@ -49,6 +51,7 @@ pub use messages::{RegistryEvent, RegistryHandle, RegistryMessage};
 pub use process::changed as changed_sandbox;
 pub use seal::login_secret;
 pub use secrets::SecretSealer;
+pub use setup::RegistryDraft;
 pub use shell::{RegistryActor, child};
 pub use storage::TREES;
 pub use version::compare_versions;

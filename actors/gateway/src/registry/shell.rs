@@ -140,7 +140,7 @@ impl Actor for RegistryActor {
 }
 
 /// The digest of the OpenAPI document or the gRPC descriptors to which a server's entry refers.
-fn digest_of(record: &ServerRecord) -> Option<String> {
+pub(super) fn digest_of(record: &ServerRecord) -> Option<String> {
     match record.operation.transport.as_ref()? {
         Transport::OpenApi { document, .. } => Some(document.digest.clone()),
         Transport::Grpc { descriptors, .. } => Some(descriptors.as_ref()?.digest.clone()),
@@ -158,33 +158,8 @@ impl RegistryActor {
     async fn register(&mut self, new: NewServer, owner: String) -> Result<Arc<ServerEntry>, RegistryError> {
         let document = draft::description_in(new.openapi.as_ref(), new.grpc.as_ref());
         let is_of_document = document.is_some();
-        let (sandbox, idle_stop_ms) = (new.sandbox.clone(), new.idle_stop_ms);
-        let draft = Draft::from_new(new)?;
-        let name = draft.name.clone();
-        let (transport, secrets) = split(&name, draft.transport, None)?;
-        seal::check_references(transport.as_ref(), &*self.sealer)?;
-        let mut operation = Operation {
-            enabled: draft.enabled,
-            transport,
-            labels: draft.labels,
-            owner,
-            call_timeout_ms: draft.call_timeout_ms,
-            start_timeout_ms: draft.start_timeout_ms,
-            sharing: draft.sharing,
-            accounts: draft.accounts,
-            token_audience: draft.token_audience,
-            tool_timeouts_ms: draft.tool_timeouts_ms,
-            calls_max: draft.calls_max,
-            process_per_capabilities: draft.process_per_capabilities,
-            ca_certificate: draft.ca_certificate,
-            ..Operation::default()
-        };
-        process::change(&mut operation, sandbox.as_ref(), idle_stop_ms)?;
-        let registration = Registration {
-            name: name.clone(),
-            manifest: draft.manifest,
-            operation,
-        };
+        let (registration, secrets) = registration_of(new, owner, &*self.sealer, |_| {})?;
+        let name = registration.name.clone();
         let changed = self
             .change(document.map(|text| (name.clone(), text)), |state| {
                 let change = state.register(registration.clone(), now())?;
@@ -489,6 +464,45 @@ async fn pause() {
 
 type Secrets = Vec<(SecretName, ClearText)>;
 
+/// Checks a new server. `adapt` can change its values before they are sealed.
+pub(super) fn registration_of(
+    new: NewServer,
+    owner: String,
+    sealer: &dyn SecretSealer,
+    adapt: impl FnOnce(&mut DraftTransport),
+) -> Result<(Registration, Secrets), RegistryError> {
+    let (sandbox, idle_stop_ms) = (new.sandbox.clone(), new.idle_stop_ms);
+    let mut draft = Draft::from_new(new)?;
+    if let Some(transport) = &mut draft.transport {
+        adapt(transport);
+    }
+    let (transport, secrets) = split(&draft.name, draft.transport, None)?;
+    seal::check_references(transport.as_ref(), sealer)?;
+    let mut operation = Operation {
+        enabled: draft.enabled,
+        transport,
+        labels: draft.labels,
+        owner,
+        call_timeout_ms: draft.call_timeout_ms,
+        start_timeout_ms: draft.start_timeout_ms,
+        sharing: draft.sharing,
+        accounts: draft.accounts,
+        token_audience: draft.token_audience,
+        tool_timeouts_ms: draft.tool_timeouts_ms,
+        calls_max: draft.calls_max,
+        process_per_capabilities: draft.process_per_capabilities,
+        ca_certificate: draft.ca_certificate,
+        ..Operation::default()
+    };
+    process::change(&mut operation, sandbox.as_ref(), idle_stop_ms)?;
+    let registration = Registration {
+        name: draft.name,
+        manifest: draft.manifest,
+        operation,
+    };
+    Ok((registration, secrets))
+}
+
 /// Splits the secrets off what a draft says of the transport.
 fn split(
     name: &ServerName,
@@ -501,7 +515,7 @@ fn split(
     }))
 }
 
-fn now() -> Timestamp {
+pub(super) fn now() -> Timestamp {
     jiff::Timestamp::now().into()
 }
 

@@ -314,6 +314,36 @@ impl RegistryState {
         Ok(self.updated_with_secrets(record, now))
     }
 
+    /// Gives a server this manifest and these settings, or registers it. An empty change if it has them.
+    pub fn replace(&self, mut new: Registration, now: Timestamp) -> Result<Change, RegistryError> {
+        let Some(known) = self.servers.get(&new.name) else {
+            return self.register(new, now);
+        };
+        let mut record = ServerRecord::clone(known);
+        if record.entry().is_none_or(|entry| *entry.manifest != new.manifest) {
+            if let Err(error @ RegistryError::OtherManifest { .. }) =
+                self.check_version(&record, &new.manifest)
+            {
+                return Err(error);
+            }
+            // The latest version is the one in use.
+            let version = &new.manifest.version;
+            record.versions.retain(|known| {
+                known.manifest.version != *version
+                    && version::compare_versions(&known.manifest.version, version).is_le()
+            });
+            push_version(&mut record, new.manifest, now);
+            new.operation.origin = None;
+        } else if new.operation == record.operation {
+            return Ok(Change::default());
+        }
+        if ConnectOptions::of(&new.operation) != ConnectOptions::of(&record.operation) {
+            request_restart(&mut new.operation, now);
+        }
+        record.operation = new.operation;
+        Ok(self.updated_with_secrets(record, now))
+    }
+
     /// Requests a restart of an enabled server.
     pub fn restart(&self, name: &ServerName, now: Timestamp) -> Result<Change, RegistryError> {
         let mut record = ServerRecord::clone(self.get(name)?);
@@ -481,7 +511,7 @@ fn patched_manifest(record: &ServerRecord, patch: &ServerPatch) -> Result<Option
     Ok(Some(manifest))
 }
 
-fn unused_version(record: &ServerRecord, version: &str) -> String {
+pub(super) fn unused_version(record: &ServerRecord, version: &str) -> String {
     let used: BTreeSet<&str> = record
         .versions
         .iter()

@@ -75,6 +75,7 @@ pub(super) fn is_list(requested: &str) -> bool {
         method::TOOLS_LIST
             | method::RESOURCES_LIST
             | method::RESOURCES_TEMPLATES_LIST
+            | method::SKILLS_LIST
             | method::PROMPTS_LIST
             | method::PING
             | method::LOGGING_SET_LEVEL

@@ -44,7 +44,8 @@ impl Gateway {
             method::PROMPTS_LIST => self.list_all(ListKind::Prompts, &request).await,
             method::TOOLS_CALL => self.call_exposed(request).await,
             method::PROMPTS_GET => self.get_exposed_prompt(request).await,
-            method::RESOURCES_READ => self.by_uri(request).await,
+            method::SKILLS_LIST => Box::pin(self.list_skills(None, &request)).await,
+            method::RESOURCES_READ | method::SKILLS_GET => self.by_uri(request).await,
             method::COMPLETION_COMPLETE => self.by_reference(request).await,
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
                 let AboutTask { server, params } = tasks::exposed::about(&request, |name| self.knows(name))?;
@@ -281,7 +282,7 @@ impl Gateway {
             names::split_name(exposed, |name| self.knows(name)).is_some_and(|(found, _)| found == server)
         };
         let page = merge::page(kind, &listings, &start, self.parts.limits.page, leads_to);
-        Ok(listed(kind, page, ttl, request.client.era))
+        Ok(listed(kind.method(), page, ttl, request.client.era))
     }
 }
 
@@ -305,14 +306,14 @@ pub(super) fn start_of(request: &ClientRequest) -> Result<Position, Refusal> {
 
 /// A page as the answer for a client of this era; `ttl` is the time for which the shortest-lived part of it counts,
 /// nothing if no part says.
-pub(super) fn listed(kind: ListKind, page: Page, ttl: Option<Duration>, client: Era) -> Answer {
+pub(super) fn listed(method: &str, page: Page, ttl: Option<Duration>, client: Era) -> Answer {
     if client == Era::Legacy {
         return Answer::Result(page.result.into());
     }
     let ttl = ttl.unwrap_or(LIST_TTL).min(LIST_TTL_MAX);
     let ttl_ms = if page.is_incomplete { 0 } else { ttl.as_millis() };
     let timed = page.result.replacen('{', &format!("{{\"ttlMs\":{ttl_ms},"), 1);
-    Answer::Result(bridge::completed(kind.method(), &timed).into())
+    Answer::Result(bridge::completed(method, &timed).into())
 }
 
 /// A completion does not say what it is for.

@@ -80,6 +80,8 @@ fn is_cacheable(method: &str) -> bool {
             | method::RESOURCES_LIST
             | method::RESOURCES_TEMPLATES_LIST
             | method::RESOURCES_READ
+            | method::SKILLS_LIST
+            | method::SKILLS_GET
     )
 }
 

@@ -45,6 +45,7 @@ impl Gateway {
                 let enabled = || view.enabled().map(|entry| entry.name.clone()).filter(shown);
                 let mut introduction = self.with_tasks(of_all(), enabled(), client);
                 self.add_what_servers_say(&mut introduction, enabled());
+                self.announce_skills(&mut introduction.capabilities, None, principal);
                 Ok(introduction)
             }
             Endpoint::Server(server) => {
@@ -61,7 +62,9 @@ impl Gateway {
                 let gone = || Refusal::VirtualServer(VirtualServerError::NotFound(name.clone()));
                 let server = server.ok_or_else(gone)?;
                 let parts = server.definition.items.iter().map(|item| item.server.clone());
-                Ok(self.with_tasks(of_virtual(&server), parts, client))
+                let mut introduction = self.with_tasks(of_virtual(&server), parts, client);
+                self.announce_skills(&mut introduction.capabilities, Some(&server), principal);
+                Ok(introduction)
             }
         }
     }

@@ -120,7 +120,18 @@ pub fn page(
     limits: PageLimits,
     leads_to: impl Fn(&str, &str) -> bool,
 ) -> Page {
-    let mut writer = PageWriter::new(kind, limits);
+    page_of(kind.member(), listings, start, limits, leads_to)
+}
+
+/// As [`page`], with the entries in this member of the result.
+pub fn page_of(
+    member: &'static str,
+    listings: &[Listing<ExposedList>],
+    start: &Position,
+    limits: PageLimits,
+    leads_to: impl Fn(&str, &str) -> bool,
+) -> Page {
+    let mut writer = PageWriter::new(member, limits);
     for listing in listings.iter().filter(|listing| *listing.server >= *start.server) {
         match &listing.items {
             Err(missing) => writer.note_missing(&listing.server, missing),
@@ -162,7 +173,7 @@ impl Notes {
 }
 
 struct PageWriter {
-    kind: ListKind,
+    member: &'static str,
     limits: PageLimits,
     items: String,
     count: usize,
@@ -173,9 +184,9 @@ struct PageWriter {
 }
 
 impl PageWriter {
-    fn new(kind: ListKind, limits: PageLimits) -> Self {
+    fn new(member: &'static str, limits: PageLimits) -> Self {
         Self {
-            kind,
+            member,
             limits,
             items: String::new(),
             count: 0,
@@ -237,7 +248,7 @@ impl PageWriter {
     }
 
     fn finish(self) -> Page {
-        let mut result = format!(r#"{{"{}":[{}]"#, self.kind.member(), self.items);
+        let mut result = format!(r#"{{"{}":[{}]"#, self.member, self.items);
         if let Some(next) = &self.next {
             let _ = write!(result, r#","nextCursor":"{}""#, next.to_cursor());
         }

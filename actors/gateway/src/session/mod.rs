@@ -9,6 +9,7 @@
 //!   legacy server needs a person to visit a web address
 //! - [`gateway`], `aggregate`, `virtual_server`, `listings`, `last_lists`, `client_lists`: from a client's request to its answer; [`introduction`]: how
 //!   clients are greeted; [`instructions`]: what servers tell language models
+//! - `skills`: the Skills extension at `/mcp` and at virtual servers
 //! - `account_link`: the link for callers who have to connect an account at a server
 //! - `repeat`: which requests may be made again
 //! - [`parked`]: calls that stand still while a modern client gathers what a legacy server asks
@@ -58,6 +59,7 @@ mod resolve;
 #[allow(clippy::module_inception, reason = "the family is named after what it keeps")]
 mod session;
 mod session_id;
+mod skills;
 pub mod state;
 pub mod subscriptions;
 pub mod suspended;

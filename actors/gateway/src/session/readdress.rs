@@ -8,6 +8,7 @@
 //! | Place | Of |
 //! |---|---|
 //! | `contents[].uri` | `resources/read` |
+//! | `uri` and `resources[].uri` of a skill | `skills/get`, `skills/list` |
 //! | resource links and embedded resources in `content` | `tools/call`, `prompts/get`, results of tasks |
 //! | `_meta`: `ui.resourceUri`, `ui/resourceUri`, `openai/outputTemplate` | tools and their results (MCP Apps) |
 //! | `data.uri` | errors |
@@ -40,6 +41,9 @@ pub fn readdressed<'a>(method: &str, exposed: Exposed<'_>, result: &'a RawValue)
     }
     let rewritten = match method {
         method::RESOURCES_READ => in_array(result, "contents", |item| with_exposed_uri(exposed, item)),
+        method::SKILLS_GET => {
+            edit::member(result, "skill").and_then(|skill| with(result, "skill", of_skill(exposed, skill)?))
+        }
         method::TOOLS_CALL | method::TASKS_RESULT => of_tool(exposed, result),
         // What a task of a tool came to.
         method::TASKS_GET => edit::member(result, "result")
@@ -91,6 +95,13 @@ pub fn with_exposed_interface(exposed: Exposed<'_>, object: &RawValue) -> Option
         return None;
     }
     with(object, "_meta", edit::with_members(meta, &edits)?)
+}
+
+/// A skill with the addresses of its files as they are exposed; nothing if that changes nothing.
+pub fn of_skill(exposed: Exposed<'_>, skill: &RawValue) -> Option<String> {
+    let with_files = in_array(skill, "resources", |file| with_exposed_uri(exposed, file));
+    let changed = with_files.as_deref().and_then(edit::known);
+    with_exposed_uri(exposed, changed.unwrap_or(skill)).or(with_files)
 }
 
 fn of_tool(exposed: Exposed<'_>, result: &RawValue) -> Option<String> {

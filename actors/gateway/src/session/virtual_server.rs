@@ -106,6 +106,8 @@ impl Gateway {
             method::TOOLS_CALL => self.call_chosen(&server, VirtualKind::Tool, request).await,
             method::PROMPTS_GET => self.call_chosen(&server, VirtualKind::Prompt, request).await,
             method::RESOURCES_READ => self.read_chosen(&server, request).await,
+            method::SKILLS_LIST => Box::pin(self.list_skills(Some(&server), &request)).await,
+            method::SKILLS_GET => Box::pin(self.get_chosen_skill(&server, request)).await,
             method::COMPLETION_COMPLETE => self.complete_chosen(&server, request).await,
             method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
                 let is_part = |name: &str| server.has_part(name);
@@ -185,7 +187,7 @@ impl Gateway {
                 .map(|(server, reason)| Listing::of(server.as_str(), Err(reason))),
         );
         let page = merge::page(kind, &listings, &start, self.parts.limits.page, |_, _| true);
-        Ok(listed(kind, page, ttl, request.client.era))
+        Ok(listed(kind.method(), page, ttl, request.client.era))
     }
 
     /// A tool call or prompt.
@@ -441,7 +443,7 @@ fn not_offered(refused: view::NotOffered) -> Refusal {
 }
 
 /// What some servers would read otherwise than it is read here is refused.
-fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Result<(), Refusal> {
+pub(super) fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Result<(), Refusal> {
     // `null` and absent are the same.
     let object = object.filter(|object| object.get() != "null");
     object.map_or(Ok(()), |object| {
@@ -495,7 +497,7 @@ fn warnings_of(item: &VirtualItem, found: Result<Descriptor, Missing>) -> Vec<Vi
     reasons.into_iter().map(warning).collect()
 }
 
-fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> Refusal {
+pub(super) fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> Refusal {
     Refusal::NotChosen {
         server: server.name.clone(),
         kind,

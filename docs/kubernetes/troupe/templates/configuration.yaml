@@ -6,6 +6,15 @@ metadata:
   labels: {{- include "troupe.labels" . | nindent 4 }}
 data:
   cluster.toml: {{ .Values.settings | toJson }}
+{{- with .Values.setup }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-setup
+  labels: {{- include "troupe.labels" $ | nindent 4 }}
+data: {{ toJson . }}
+{{- end }}
 {{- $join := include "troupe.joinSecret" . }}
 {{- if not (or .Values.joinSecret.existingSecret (lookup "v1" "Secret" .Release.Namespace $join)) }}
 ---

@@ -128,6 +128,12 @@ spec:
               value: /etc/troupe/join/secret
             - name: TROUPE_CLUSTER_INITIAL_NODES
               value: {{ $initial | quote }}
+            {{- if .Values.setup }}
+            - name: TROUPE_NODE_SETUP_FOLDER
+              value: /etc/troupe/setup
+            - name: TROUPE_NODE_SETUP_PRUNE
+              value: {{ .Values.setupPrune | quote }}
+            {{- end }}
             {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - name: http
@@ -168,6 +174,11 @@ spec:
             - name: join
               mountPath: /etc/troupe/join
               readOnly: true
+            {{- if .Values.setup }}
+            - name: setup
+              mountPath: /etc/troupe/setup
+              readOnly: true
+            {{- end }}
             {{- with .Values.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: temporary
@@ -179,6 +190,11 @@ spec:
           secret:
             secretName: {{ include "troupe.joinSecret" . }}
             defaultMode: 0440
+        {{- if .Values.setup }}
+        - name: setup
+          configMap:
+            name: {{ $name }}-setup
+        {{- end }}
         {{- with .Values.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata:

@@ -5,11 +5,12 @@ use http::{HeaderMap, StatusCode};
 use secrecy::ExposeSecret;
 use troupe_actors::{
     access::{AccessError, INVITATION_TTL},
+    registry::RegistryError,
     upstream::is_secret_of_owner,
 };
 use troupe_protocol::{
     access::{
-        AccessRule, Group, NewAccessRule, NewGroup, NewLinkedAccount, NewUser, RuleCaller, RuleId,
+        AccessRule, Group, NewAccessRule, NewGroup, NewLinkedAccount, NewUser, Role, RuleCaller, RuleId,
         SecretName, User, UserId, UserInvitation, UserPatch,
     },
     api::{Page, PageQuery},
@@ -131,17 +132,21 @@ async fn remove_user(
     let audited = state.auditing(&caller, "user.remove", &name);
     let removed = state.access.remove_user(&name).await;
     audited.ended(&removed);
-    let user = removed?;
-    let identities: Vec<String> = std::iter::once(user.id)
-        .chain(user.linked())
-        .map(UserId::identity)
-        .collect();
+    remove_accounts_of(&state, &[removed?]).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Removes the accounts at servers of users that were removed.
+pub(super) async fn remove_accounts_of(state: &EdgeState, users: &[User]) -> ApiResult<()> {
+    let ids = users
+        .iter()
+        .flat_map(|user| user.linked().into_iter().chain([user.id]));
+    let identities: Vec<String> = ids.map(UserId::identity).collect();
     let is_theirs = |secret: &SecretName| {
         let mut identities = identities.iter();
         identities.any(|identity| is_secret_of_owner(secret, identity))
     };
-    server_accounts::remove(&state, is_theirs).await?;
-    Ok(StatusCode::NO_CONTENT)
+    server_accounts::remove(state, is_theirs).await
 }
 
 /// Creates a link that signs the user in once. Earlier links of the user stop working.
@@ -215,7 +220,7 @@ async fn list_groups(
     page(state.access.groups(), |group| group.name.as_str(), &query)
 }
 
-/// Creates a group, or replaces the claims of an existing group. Without `claims`, an existing group keeps its claims.
+/// Creates or changes a group. Absent fields of an existing group keep their values.
 /// To add a user to the group, use `PATCH /api/v1/users/{name}`.
 #[utoipa::path(
     post, path = "/api/v1/groups", tag = "access", request_body = NewGroup, responses((status = 200, body = Group))
@@ -226,7 +231,21 @@ async fn put_group(
     ApiJson(new): ApiJson<NewGroup>,
 ) -> ApiResult<Json<Group>> {
     check_release(&state)?;
-    let audited = state.auditing(&caller, "group.put", &new.name);
+    let mut subject = new.name.clone();
+    if let Some(owns) = &new.owns {
+        for name in owns {
+            let entry = state.registry.view().get(name);
+            entry.ok_or_else(|| RegistryError::NotFound { name: name.clone() })?;
+        }
+        subject = format!("{subject}, owns [{}]", owns.join(", "));
+    }
+    if let Some(audits) = new.audits {
+        subject = format!("{subject}, audits: {audits}");
+    }
+    if subject != new.name && state.cluster.membership().format() < ClusterFormat::V3 {
+        return Err(access_changes::needs_upgrade("owners and auditors"));
+    }
+    let audited = state.auditing(&caller, "group.put", &subject);
     let put = state.access.put_group(new, &caller.principal).await;
     audited.ended(&put);
     Ok(Json(put?))
@@ -260,16 +279,20 @@ fn limits_with(state: &EdgeState, is_meant: impl Fn(&LimitDefinition) -> bool) -
     meant.map(|limit| format!("limit {}", limit.name)).collect()
 }
 
-/// Lists the access rules, oldest first.
+/// Lists the access rules, oldest first. Owners get the rules that name only their servers.
 #[utoipa::path(
     get, path = "/api/v1/access/rules", tag = "access", params(PageQuery),
     responses((status = 200, body = Page<AccessRule>))
 )]
 async fn list_rules(
     State(state): State<EdgeState>,
+    caller: Caller,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<AccessRule>> {
     let mut rules: Vec<AccessRule> = state.access.policy().load().rules().cloned().collect();
+    if let Some(own) = state.readable_servers(&caller.principal) {
+        rules.retain(|rule| own.covers(&rule.definition.servers));
+    }
     if let Some(search) = &query.search {
         rules.retain(|rule| serde_json::to_string(rule).is_ok_and(|text| text.contains(search.as_str())));
     }
@@ -281,7 +304,7 @@ async fn list_rules(
 }
 
 /// Adds an access rule. All nodes apply the rule when the response arrives. If the same rule exists, the response is
-/// that rule.
+/// that rule. A rule whose `name` is the name or ID of another rule replaces that rule.
 #[utoipa::path(
     post, path = "/api/v1/access/rules", tag = "access", request_body = NewAccessRule,
     responses((status = 201, body = AccessRule))
@@ -291,33 +314,12 @@ async fn add_rule(
     caller: Caller,
     ApiJson(KnownFields(new)): ApiJson<KnownFields<NewAccessRule>>,
 ) -> ApiResult<impl IntoResponse> {
+    state.check_manages(&caller.principal, &new)?;
     let opens = access_changes::virtual_names(&state, &new)?;
-    let audited = state.auditing(&caller, "access.add", &subject_of(&new));
+    let audited = state.auditing(&caller, "access.add", &new.in_words());
     let added = state.access.add_rule(new, opens, false, &caller.principal).await;
     audited.ended(&added);
     Ok((StatusCode::CREATED, Json(added?)))
-}
-
-/// A rule in one line, for the audit log.
-fn subject_of(rule: &NewAccessRule) -> String {
-    fn listed<T: ToString>(before: &str, items: &[T], after: &str) -> String {
-        let items: Vec<String> = items.iter().map(ToString::to_string).collect();
-        match items.is_empty() {
-            true => String::new(),
-            false => format!("{before}{}{after}", items.join(", ")),
-        }
-    }
-    [
-        rule.effect.to_string(),
-        listed(" ", &rule.callers, ""),
-        listed(": ", &rule.servers, ""),
-        listed(" (", &rule.tools, ")"),
-        listed(" [", &rule.annotations, "]"),
-        listed(", approved by ", &rule.approvers, ""),
-        if rule.in_person { ", in person" } else { "" }.to_owned(),
-        listed(", if ", rule.condition.as_slice(), ""),
-    ]
-    .concat()
 }
 
 /// Removes an access rule.
@@ -334,13 +336,17 @@ async fn remove_rule(
         let detail = format!("access rule {id:?} does not exist; see `troupe access list`");
         ApiError::new(Code::AccessRuleNotFound, detail)
     })?;
-    let known = state
-        .access
-        .policy()
-        .load()
-        .rule(rule)
-        .map(|rule| subject_of(&rule.definition));
-    let audited = state.auditing(&caller, "access.remove", &known.unwrap_or(id));
+    let known = state.access.policy().load().rule(rule).cloned();
+    match &known {
+        Some(known) => state.check_manages(&caller.principal, &known.definition)?,
+        None if caller.principal.may(Role::Admin) => {}
+        None => return Err(AccessError::RuleNotFound { id: rule }.into()),
+    }
+    let audited = state.auditing(
+        &caller,
+        "access.remove",
+        &known.map_or(id, |rule| rule.definition.in_words()),
+    );
     let removed = state.access.remove_rule(rule).await;
     audited.ended(&removed);
     removed?;

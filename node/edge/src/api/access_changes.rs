@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use axum::{Json, extract::State};
+use serde::Deserialize;
 use troupe_actors::{
     access::AccessError,
     policy::{Known, Policy, compares_paths_as_text, impact_of, matches, uses_paths, without_server},
 };
 use troupe_protocol::{
     access::{
-        AccessChange, AccessDefault, AccessImpact, AccessRule, NewAccessDefault, NewAccessRule, Principal,
-        RuleEffect,
+        AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRule, NewAccessDefault, NewAccessRule,
+        Principal, Role, RuleEffect,
     },
     cluster::ClusterFormat,
     error::Code,
@@ -18,14 +19,16 @@ use troupe_protocol::{
     server::name::BUILTIN_SERVER,
     virtual_server::VirtualKind,
 };
+use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::access::check_release;
-use crate::{ApiError, ApiJson, ApiResult, Caller, EdgeState};
+use crate::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, EdgeState};
 
 pub fn routes() -> OpenApiRouter<EdgeState> {
     OpenApiRouter::new()
         .routes(routes!(preview_access))
+        .routes(routes!(show_access_matrix))
         .routes(routes!(show_access_default, set_access_default))
 }
 
@@ -44,6 +47,7 @@ async fn preview_access(
     let (mut warnings, mut existing_rule, mut named) = (Vec::new(), None, Vec::new());
     match change {
         AccessChange::Add(new) => {
+            state.check_manages(&caller.principal, &new)?;
             let opens = virtual_names(&state, &new)?;
             let rule = state.access.add_rule(new, opens, true, &caller.principal).await?;
             (warnings, named) = (warnings_of(&state, &rule), rule.definition.servers.clone());
@@ -53,12 +57,19 @@ async fn preview_access(
         }
         AccessChange::Remove(id) => {
             let rule = before.rule(id).ok_or(AccessError::RuleNotFound { id })?;
+            state.check_manages(&caller.principal, &rule.definition)?;
             named.clone_from(&rule.definition.servers);
             records.rules.retain(|known| known.id != id);
         }
+        AccessChange::Default(_) if !caller.principal.may(Role::Admin) => {
+            return Err(ApiError::new(
+                Code::Forbidden,
+                "only administrators change the default for new servers",
+            ));
+        }
         AccessChange::Default(new) => records.default = default_after(&state, &before, new)?,
     }
-    let known = known(&state, &before, named);
+    let known = known(&state, &caller.principal, &before, named);
     let compared = tokio::task::spawn_blocking(move || impact_of(&before, &Policy::new(records), &known));
     let mut impact = compared
         .await
@@ -70,27 +81,56 @@ async fn preview_access(
     }))
 }
 
-/// The callers and servers that exist, and the servers that a rule names before they are added.
-fn known(state: &EdgeState, policy: &Policy, mut named: Vec<String>) -> Known {
+/// The rows of a matrix.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct MatrixQuery {
+    /// Name of a user or key; `user:NAME` or `key:NAME` if both exist. Default: a member of each group.
+    caller: Option<String>,
+}
+
+/// Returns who may use which server: for each group, or for one user or key.
+#[utoipa::path(
+    get, path = "/api/v1/access/matrix", tag = "access", params(MatrixQuery), responses((status = 200, body = AccessMatrix))
+)]
+async fn show_access_matrix(
+    State(state): State<EdgeState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<MatrixQuery>,
+) -> ApiResult<Json<AccessMatrix>> {
+    let only = query
+        .caller
+        .map(|name| super::access_explanation::named(&state, &name))
+        .transpose()?;
+    let policy = state.access.policy().load_full();
+    let known = known(&state, &caller.principal, &policy, Vec::new());
+    let matrix = tokio::task::spawn_blocking(move || policy.matrix(known, only)).await;
+    Ok(Json(matrix.map_err(|error| {
+        ApiError::new(Code::Internal, error.to_string())
+    })?))
+}
+
+/// The callers and servers that exist, and the servers that a rule names before they are added. Owners get their servers only.
+fn known(state: &EdgeState, reader: &Principal, policy: &Policy, mut named: Vec<String>) -> Known {
     let (registry, virtual_servers) = (state.registry.view(), state.virtual_servers.view());
-    let users = policy
-        .users()
-        .map(|user| Principal::of_user(user.name.clone(), user.role, user.id));
-    let keys = state.access.list().into_iter().map(|key| {
-        let mut principal = Principal::of_key(key.name, key.role, key.id);
-        let user = policy.caller(&principal).user();
-        principal.role = user.map_or(key.role, |user| user.role.min(key.role));
-        principal
-    });
     named.retain(|name| !name.contains('*') && !virtual_servers.keys().any(|known| known.as_str() == name));
     let enabled = registry.enabled().map(|entry| entry.name.to_string());
     let virtual_servers = virtual_servers.values();
+    if let Some(own) = state.readable_servers(reader) {
+        return Known {
+            principals: policy.principals(),
+            servers: own.owns.into_iter().collect(),
+            ..Known::default()
+        };
+    }
     Known {
-        principals: users.chain(keys).collect(),
+        principals: policy.principals(),
         servers: enabled.chain(named).chain([BUILTIN_SERVER.to_owned()]).collect(),
         virtual_servers: virtual_servers
             .map(|server| (Arc::clone(server), registry.entry(server.name.as_str()).is_some()))
             .collect(),
+        ..Known::default()
     }
 }
 
@@ -121,6 +161,8 @@ pub fn virtual_names(state: &EdgeState, rule: &NewAccessRule) -> ApiResult<Vec<S
         Err(needs_upgrade("SERVER__TOOL in access rules"))
     } else if rule.condition.as_deref().is_some_and(uses_paths) {
         Err(needs_upgrade("`isWithin` in conditions"))
+    } else if rule.name.is_some() || rule.expires_at.is_some() {
+        Err(needs_upgrade("names and ends of access rules"))
     } else if rule.in_person {
         Err(needs_upgrade("approvals in person"))
     } else {
@@ -128,7 +170,7 @@ pub fn virtual_names(state: &EdgeState, rule: &NewAccessRule) -> ApiResult<Vec<S
     }
 }
 
-fn needs_upgrade(feature: &str) -> ApiError {
+pub(super) fn needs_upgrade(feature: &str) -> ApiError {
     let detail =
         format!("some nodes run an earlier release, which does not support {feature}; upgrade all nodes");
     ApiError::new(Code::WireVersionUnsupported, detail)
@@ -178,8 +220,12 @@ fn warnings_of(state: &EdgeState, rule: &AccessRule) -> Vec<String> {
 #[utoipa::path(
     get, path = "/api/v1/access/default", tag = "access", responses((status = 200, body = AccessDefault))
 )]
-async fn show_access_default(State(state): State<EdgeState>) -> Json<AccessDefault> {
-    Json(state.access.policy().load().access_default().clone())
+async fn show_access_default(State(state): State<EdgeState>, caller: Caller) -> Json<AccessDefault> {
+    let mut default = state.access.policy().load().access_default().clone();
+    if let Some(own) = state.readable_servers(&caller.principal) {
+        default.open_servers.retain(|server| own.owns.contains(server));
+    }
+    Json(default)
 }
 
 /// Closes or opens new servers by default, on all nodes. Closing changes nothing for the servers that exist.

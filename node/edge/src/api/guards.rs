@@ -92,8 +92,17 @@ async fn set_with_baseline(
         });
     }
     let guard = state.guards.check_definition(name, definition).await?;
+    accept_current_tools(state, guard.definition()).await?;
+    state.guards.set(guard, by).await
+}
+
+/// Accepts the current tools of the servers whose changes a new guard will hold.
+pub(super) async fn accept_current_tools(
+    state: &EdgeState,
+    guard: &GuardDefinition,
+) -> Result<(), GuardError> {
     let deadline = state.work_deadline().earlier(Deadline::within(LISTED_WITHIN));
-    let servers = newly_held(state, guard.definition()).into_iter();
+    let servers = newly_held(state, guard).into_iter();
     let accepting: Vec<_> = servers
         .map(|server| {
             let state = state.clone();
@@ -104,7 +113,7 @@ async fn set_with_baseline(
     while let Some(accepted) = accepting.next().await {
         accepted?;
     }
-    state.guards.set(guard, by).await
+    Ok(())
 }
 
 /// Online servers whose changed tools no other guard holds.

@@ -32,6 +32,7 @@ mod secrets;
 mod server_accounts;
 mod servers;
 mod session;
+pub mod setup;
 pub mod status;
 mod tools;
 mod virtual_servers;
@@ -83,5 +84,6 @@ fn documented() -> OpenApiRouter<EdgeState> {
         .merge(access::routes())
         .merge(access_changes::routes())
         .merge(access_explanation::routes())
+        .merge(setup::routes())
         .merge(openapi::routes())
 }

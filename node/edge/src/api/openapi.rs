@@ -81,7 +81,7 @@ pub fn document() -> OpenApi {
         .build();
     for (path, item) in &mut document.paths.paths {
         for (method, operation) in operations(item) {
-            if let Access::Role(role) = access_of(&method, path) {
+            if let Access::Role(role) | Access::Delegated(role, _) = access_of(&method, path) {
                 require(operation, role);
             }
             operation

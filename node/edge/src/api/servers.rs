@@ -1,6 +1,6 @@
 //! Registered servers.
 
-mod descriptions;
+pub(super) mod descriptions;
 
 use std::time::Duration;
 
@@ -32,7 +32,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use self::descriptions::{prepare, prepare_change};
 use super::{builtin, server_accounts, tools};
 use crate::{
-    ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState, extract::DocumentJson, state::Missing,
+    ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, EdgeState, delegation, extract::DocumentJson,
+    state::Missing,
 };
 
 pub fn routes() -> OpenApiRouter<EdgeState> {
@@ -111,8 +112,9 @@ async fn register_server(
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
 }
 
-/// Removes the accounts and accepted tools of a former server of this name, if its removal was interrupted.
+/// Removes the owners, accounts and accepted tools of a former server of this name, if its removal was interrupted.
 pub(super) async fn forget_former(state: &EdgeState, name: &ServerName) -> ApiResult<()> {
+    state.access.forget_server(name.as_str()).await?;
     state.guards.forget_server(name).await?;
     server_accounts::remove(state, |secret| is_secret_at_server(secret, name)).await?;
     Ok(())
@@ -216,6 +218,7 @@ async fn change_server(
     DocumentJson(mut patch): DocumentJson<ServerPatch>,
 ) -> ApiResult<Json<ServerDetail>> {
     let name = named(&name)?;
+    delegation::check_settings(&caller.principal, &patch)?;
     if patch.sandbox.is_some() || patch.idle_stop_ms.is_some() {
         state.catalogs.check_format()?;
     }

@@ -123,6 +123,7 @@ fn who(state: &EdgeState, principal: &Principal) -> Me {
     Me {
         name: principal.name.clone(),
         role: principal.role,
+        delegation: state.delegation(principal),
         node_id: state.node_id,
         node_name: state.node_name.to_string(),
         version: env!("CARGO_PKG_VERSION").to_owned(),

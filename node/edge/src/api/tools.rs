@@ -100,7 +100,11 @@ pub fn count_permitted(state: &EdgeState, caller: &Caller, servers: &mut [Server
     if principal.may(Role::Admin) {
         return;
     }
-    let is_restricted = |server: &ServerSummary| !policy.shows_all_tools(principal, server.name.as_str());
+    let owned = state.delegation(principal).owns;
+    let is_restricted = |server: &ServerSummary| {
+        !policy.shows_all_tools(principal, server.name.as_str())
+            && !owned.iter().any(|name| name == server.name.as_str())
+    };
     if !servers.iter().any(is_restricted) {
         return;
     }

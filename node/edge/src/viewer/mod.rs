@@ -45,9 +45,11 @@ impl EdgeState {
         }
     }
 
-    /// Whether the principal may see a server: operators see all servers, others those of which they may use something.
+    /// Whether the principal may see a server: operators see all servers, others those that they own or of which they may use something.
     pub fn shows_server(&self, principal: &Principal, server: &str) -> bool {
-        principal.may(Role::Operator) || self.upstreams.gate().allows(principal, server, &Action::Anything)
+        principal.may(Role::Operator)
+            || self.upstreams.gate().allows(principal, server, &Action::Anything)
+            || self.owns(principal, server)
     }
 
     /// The same for a virtual server.
@@ -139,7 +141,7 @@ impl Viewer<'_> {
     /// The lines of a server's log on this node, oldest first: the viewer's own, and for operators the shared ones.
     pub fn log(self, server: &ServerName) -> Vec<LogLine> {
         let mut lines = self.own_log(server);
-        if self.principal.may(Role::Operator) {
+        if self.principal.may(Role::Operator) || self.state.owns(self.principal, server.as_str()) {
             let upstreams = &self.state.upstreams;
             lines.extend(upstreams.lines_for(self.audience(), server, upstreams.log(server)));
             lines.sort_by_key(|line| line.at);
@@ -169,8 +171,8 @@ impl Viewer<'_> {
         let (upstreams, principal) = (&self.state.upstreams, self.principal);
         let items = upstreams.list_for(server, principal, kind, deadline).await;
         let items = items.map_err(|error| upstreams.error_for(self.audience(), error))?;
-        // Administrators see denied items, too, because they write the rules.
-        let permitted = match principal.may(Role::Admin) {
+        // Administrators and owners see denied items, too, because they write the rules.
+        let permitted = match principal.may(Role::Admin) || self.state.owns(principal, server.as_str()) {
             true => None,
             false => upstreams
                 .gate()

@@ -83,7 +83,7 @@ impl Preview {
     }
 }
 
-fn in_words(impact: &AccessImpact) -> String {
+pub fn in_words(impact: &AccessImpact) -> String {
     let mut lines = Vec::new();
     if !impact.closed.is_empty() {
         lines.push(format!(

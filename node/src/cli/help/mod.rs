@@ -18,7 +18,7 @@ const EXAMPLES: [(&str, &str); 4] = [
 ];
 
 /// The headings with their commands. Each command that is not hidden belongs to one group.
-const GROUPS: [(&str, &[&str]); 7] = [
+const GROUPS: [(&str, &[&str]); 8] = [
     ("Node", &["up", "stop", "status", "log", "doctor", "service"]),
     (
         "MCP server",
@@ -34,6 +34,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
             "user", "group", "key", "access", "approval", "guard", "limit", "audit",
         ],
     ),
+    ("Setup", &["export", "apply"]),
     ("Cluster", &["node", "event", "backup", "restore"]),
     ("Other", &["actor", "record", "bench", "completions"]),
 ];

@@ -6,6 +6,7 @@ import type {
   AccessDefault,
   AccessExplanation,
   AccessImpact,
+  AccessMatrix,
   AccessQuestion,
   AccessRule,
   CallerLimit,
@@ -57,7 +58,7 @@ export const users = {
 
 export const groups = {
   list: (options?: CallOptions) => readAll<Group>("/groups", options),
-  /** Creates a group, or replaces its claims. */
+  /** Creates or changes a group. */
   put: (group: NewGroup) => post<Group>("/groups", group),
   remove: (name: string) => del<void>(path`/groups/${name}`),
 };
@@ -76,6 +77,8 @@ export const accessRules = {
   explain: (question: AccessQuestion) => post<AccessExplanation>("/access/explain", question),
   /** Who would gain and who would lose access. Changes nothing. */
   preview: (change: AccessChange, options?: CallOptions) => post<AccessImpact>("/access/preview", change, options),
+  /** What each group may use; with a caller, what this user or key may use. */
+  matrix: (caller: string | undefined, options?: CallOptions) => get<AccessMatrix>("/access/matrix", { caller }, options),
   readDefault: (options?: CallOptions) => get<AccessDefault>("/access/default", {}, options),
   setDefault: (closed: boolean) => put<AccessDefault>("/access/default", { closed }),
 };

@@ -19,11 +19,15 @@ async function namesOf(list: Promise<{ name: string }[]>): Promise<string[]> {
 
 /** Only administrators can list users, groups and the keys of others. */
 export async function readKnown(): Promise<Known> {
-  const servers = registry.list({ sort: "name", limit: SERVERS_MAX }).then(({ items }) => items);
-  if (!session.may("admin")) return { ...NOTHING_KNOWN, servers: await namesOf(servers) };
-  const lists = await Promise.all([users.list(), groups.list(), keys.list(), servers].map(namesOf));
+  const servers = knownServers();
+  if (!session.may("admin")) return { ...NOTHING_KNOWN, servers: await servers };
+  const lists = await Promise.all([...[users.list(), groups.list(), keys.list()].map(namesOf), servers]);
   const [userNames = [], groupNames = [], keyNames = [], serverNames = []] = lists;
   return { users: userNames, groups: groupNames, keys: keyNames, servers: serverNames };
+}
+
+export async function knownServers(): Promise<string[]> {
+  return namesOf(registry.list({ sort: "name", limit: SERVERS_MAX }).then(({ items }) => items));
 }
 
 export async function knownVirtualServers(): Promise<string[]> {

@@ -33,3 +33,10 @@ export function conditionText({ annotations = [], condition }: NewAccessRule): s
   const marks = annotations.map((annotation) => ANNOTATIONS[annotation]).join(" or ");
   return [marks && `only ${marks} tools`, condition && `if ${condition}`].filter(Boolean).join("; ");
 }
+
+/** A time as the value of a `datetime-local` field. */
+export function localTime(time: string | undefined): string {
+  if (time === undefined) return "";
+  const at = new Date(time);
+  return new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+}

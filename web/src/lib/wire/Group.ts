@@ -19,4 +19,12 @@ created_at: string,
 /**
  * Principal that created the group.
  */
-created_by: string, };
+created_by: string, 
+/**
+ * Servers whose settings, access rules and approvals the members manage.
+ */
+owns?: Array<string>, 
+/**
+ * Whether the members are auditors, who read the audit log, the call records and the access rules.
+ */
+audits?: boolean, };

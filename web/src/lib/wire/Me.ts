@@ -28,4 +28,12 @@ version: string,
 /**
  * Address of the cluster for people and clients, without a final slash; absent if the settings contain none.
  */
-public_url?: string, };
+public_url?: string, 
+/**
+ * Servers whose settings, access rules and approvals the members manage.
+ */
+owns?: Array<string>, 
+/**
+ * Whether the members are auditors, who read the audit log, the call records and the access rules.
+ */
+audits?: boolean, };

@@ -10,6 +10,10 @@ import type { ToolAnnotation } from "./ToolAnnotation";
  */
 export type NewAccessRule = { 
 /**
+ * Unique name of the rule. A new rule replaces the rule that has this name or ID.
+ */
+name?: string, 
+/**
  * Effect: allow, deny, or require approval.
  */
 effect: RuleEffect, 
@@ -41,11 +45,15 @@ condition?: string,
 note?: string, 
 /**
  * Approvers, only for the effect `ask`: `caller`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. Users
- * approve their own calls only if `caller` is listed. Default: administrators.
+ * approve their own calls only if `caller` is listed. Default: administrators, and the owners of the rule's servers.
  */
 approvers?: Array<string>, 
 /**
  * Only for the effect `ask`: a person must approve, in the form of the MCP client or in the web UI. API keys, tokens,
  * webhooks and a "yes" in a chat cannot approve.
  */
-in_person?: boolean, };
+in_person?: boolean, 
+/**
+ * End of the rule. An allow rule that has ended allows nothing, and still closes its servers. Default: no end.
+ */
+expires_at?: string, };

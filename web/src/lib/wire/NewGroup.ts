@@ -12,4 +12,12 @@ name: string,
  * Accounts of the authorization server are members if their groups claim has one of these values. Default:
  * the current values of an existing group.
  */
-claims?: Array<string>, };
+claims?: Array<string>, 
+/**
+ * Servers that the members manage. Default: the current servers of an existing group.
+ */
+owns?: Array<string>, 
+/**
+ * Whether the members are auditors. Default: the current value of an existing group.
+ */
+audits?: boolean, };

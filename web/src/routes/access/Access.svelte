@@ -8,31 +8,35 @@
   import GuardList from "./GuardList.svelte";
   import KeyList from "./KeyList.svelte";
   import LimitList from "./LimitList.svelte";
+  import Matrix from "./Matrix.svelte";
   import RuleList from "./RuleList.svelte";
   import UserList from "./UserList.svelte";
 
   let { params }: { params?: { tab?: string | null } } = $props();
 
-  const PAGES = {
-    users: { text: "Users", href: "/access", page: UserList, exact: true },
-    groups: { text: "Groups", href: "/access/groups", page: GroupList, exact: false },
-    keys: { text: "API keys", href: "/access/keys", page: KeyList, exact: false },
-    rules: { text: "Access rules", href: "/access/rules", page: RuleList, exact: false },
-    limits: { text: "Limits", href: "/access/limits", page: LimitList, exact: false },
-    guards: { text: "Guards", href: "/access/guards", page: GuardList, exact: false },
-    calls: { text: "Call records", href: "/access/calls", page: CallRecordList, exact: false },
-    audit: { text: "Audit log", href: "/access/audit", page: AuditList, exact: false },
-  } as const;
+  const [isAdmin, { readsRules, readsRecords }] = [session.may("admin"), session];
+  const pages = [
+    { text: "Users", href: "/access", page: UserList, exact: true, isShown: isAdmin },
+    { text: "Groups", href: "/access/groups", page: GroupList, isShown: isAdmin },
+    { text: "API keys", href: "/access/keys", page: KeyList, isShown: isAdmin },
+    { text: "Access rules", href: isAdmin ? "/access/rules" : "/access", page: RuleList, exact: !isAdmin, isShown: readsRules },
+    { text: "Who may use what", href: "/access/matrix", page: Matrix, isShown: readsRules },
+    { text: "Limits", href: "/access/limits", page: LimitList, isShown: isAdmin },
+    { text: "Guards", href: "/access/guards", page: GuardList, isShown: isAdmin },
+    { text: "Call records", href: "/access/calls", page: CallRecordList, isShown: readsRecords },
+    { text: "Audit log", href: "/access/audit", page: AuditList, isShown: readsRecords },
+  ].filter(({ isShown }) => isShown);
 
-  const page = $derived((PAGES as Record<string, (typeof PAGES)[keyof typeof PAGES] | undefined>)[params?.tab ?? "users"]);
+  const isFirst = $derived(!params?.tab || params.tab === (isAdmin ? "users" : "rules"));
+  const page = $derived(isFirst ? pages[0] : pages.find(({ href }) => href === `/access/${params?.tab}`));
 </script>
 
 <svelte:head><title>{page?.text ?? "Access"} · Access · Troupe</title></svelte:head>
-{#if page && session.may("admin")}
+{#if page}
   <div class="flex h-full min-h-0 flex-col">
     <header class="bg-surface px-4 pt-3 md:px-6">
       <h1>Access</h1>
-      <div class="mt-1"><Tabs tabs={Object.values(PAGES)} label="Access" /></div>
+      <div class="mt-1"><Tabs tabs={pages} label="Access" /></div>
     </header>
     <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
     <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">

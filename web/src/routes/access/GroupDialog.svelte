@@ -3,9 +3,11 @@
   import { untrack } from "svelte";
   import { groups, users } from "$lib/access/api";
   import { membershipChanges } from "$lib/access/groups";
+  import { knownServers } from "$lib/access/known";
   import type { Group, User } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import ListField from "../../components/ListField.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
 
   let { group, taken, known, onclose, onsaved }: { group: Group | null; taken: string[]; known: User[]; onclose: () => void; onsaved: () => void } = $props();
@@ -15,10 +17,15 @@
   let name = $state(before?.name ?? "");
   let members = $state(untrack(() => known.filter((user) => before && user.groups.includes(before.name)).map((user) => user.name)));
   let claims = $state(before?.claims ?? []);
+  let owns = $state(before?.owns ?? []);
+  let audits = $state(before?.audits ?? false);
+  let servers = $state.raw<string[]>([]);
   /** Whether the group exists while its members are still being added. */
   let isCreated = $state(false);
   let saving = $state(false);
   let error = $state.raw<Error | null>(null);
+
+  void knownServers().then((found) => (servers = found));
 
   async function save(event: SubmitEvent) {
     event.preventDefault();
@@ -26,7 +33,9 @@
     error = null;
     try {
       if (!before && !isCreated && taken.includes(name.trim())) throw new Error(`The group ${name.trim()} already exists. Edit that group instead.`);
-      const { name: saved } = await groups.put({ name: name.trim(), claims });
+      // Nodes of earlier releases refuse these fields.
+      const delegation = owns.length > 0 || audits || before?.owns || before?.audits ? { owns, audits } : {};
+      const { name: saved } = await groups.put({ name: name.trim(), claims, ...delegation });
       isCreated = true;
       // Another administrator may have changed users since the dialog was opened.
       for (const change of membershipChanges(saved, members, await users.list())) {
@@ -44,6 +53,7 @@
 
 <Dialog title={before ? `Edit ${before.name}` : "Add group"} {onclose}>
   <form id="{id}-form" class="space-y-4" onsubmit={save}>
+    <Managed table="groups" name={before?.name} warns />
     {#if !before}
       <div>
         <label class="label" for="{id}-name">Name</label>
@@ -57,6 +67,11 @@
       placeholder="crm-users"
       hint="Accounts whose “groups” claim contains one of these values also belong to this group."
     />
+    <ListField label="Owned servers" bind:values={owns} known={servers} placeholder="Add a server" hint="The members manage the settings, access rules and approvals of these servers, but not their commands, addresses or sandboxes." />
+    <div>
+      <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-audits-hint" bind:checked={audits} />Auditors</label>
+      <p id="{id}-audits-hint" class="hint">The members read the audit log, the call records and the access rules.</p>
+    </div>
     {#if error}<Problem {error} />{/if}
   </form>
   {#snippet footer()}

@@ -11,6 +11,7 @@
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import GroupDialog from "./GroupDialog.svelte";
 
@@ -54,7 +55,11 @@
           {#each list.data.groups as group (group.name)}
             {@const members = membersOf(group, list.data.users)}
             <tr>
-              <td class="font-medium break-words">{group.name}</td>
+              <td class="min-w-40 font-medium break-words">
+                {group.name} <Managed table="groups" name={group.name} />
+                {#if group.owns}<span class="text-muted block text-xs font-normal">Owns {group.owns.join(", ")}</span>{/if}
+                {#if group.audits}<span class="text-muted block text-xs font-normal">Auditors</span>{/if}
+              </td>
               <td class="w-full">
                 {#if members.length === 0}
                   <span class="text-faint">none</span>
@@ -93,6 +98,7 @@
       read();
     }}
   >
+    <Managed table="groups" {name} warns />
     <p>First remove all access rules and limits that name this group. The members keep their user accounts.</p>
   </Confirm>
 {/if}

@@ -8,6 +8,7 @@
   import type { Guard, GuardAction, GuardPlace } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import ListField from "../../components/ListField.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import WebhookFields from "./WebhookFields.svelte";
 
@@ -59,6 +60,7 @@
 
 <Dialog title={before ? `Edit ${before.name}` : "Add guard"} {onclose} wide>
   <form id="{id}-form" class="space-y-5" onsubmit={save}>
+    <Managed table="guards" name={before?.name} warns />
     <div class="grid gap-4 sm:grid-cols-2">
       {#if !before}
         <div>

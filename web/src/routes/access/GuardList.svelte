@@ -12,6 +12,7 @@
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import GuardDialog from "./GuardDialog.svelte";
   import ToolChangeList from "./ToolChangeList.svelte";
@@ -59,7 +60,7 @@
             {#each list.data as guard (guard.name)}
               <tr>
                 <td class="w-full min-w-32 md:w-1/2">
-                  <span class="font-medium break-words">{guard.name}</span>
+                  <span class="font-medium break-words">{guard.name}</span> <Managed table="guards" name={guard.name} />
                   <span class="text-muted block text-xs [overflow-wrap:anywhere]">{guardText(guard.definition)}</span>
                   <span class="text-muted block text-xs break-words md:hidden">{coverageText(guard.definition)}</span>
                 </td>
@@ -96,6 +97,7 @@
       read();
     }}
   >
+    <Managed table="guards" {name} warns />
     <p>All nodes stop applying this guard immediately.</p>
   </Confirm>
 {/if}

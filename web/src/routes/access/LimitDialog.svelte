@@ -8,6 +8,7 @@
   import { param } from "$lib/query";
   import type { LimitPeriod, LimitShare, ListedLimit } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import PriceFields from "./PriceFields.svelte";
 
@@ -65,6 +66,7 @@
 
 <Dialog title={before ? `Edit ${before.name}` : "Add limit"} {onclose} wide>
   <form id="{id}-form" class="space-y-5" onsubmit={save}>
+    <Managed table="limits" name={before?.name} warns />
     {#if !before}
       <div>
         <label class="label" for="{id}-name">Name</label>

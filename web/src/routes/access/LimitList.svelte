@@ -14,6 +14,7 @@
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import LimitDialog from "./LimitDialog.svelte";
   import LimitUsageList from "./LimitUsageList.svelte";
@@ -73,7 +74,7 @@
             {@const part = usedPart(limit)}
             <tr>
               <td class="min-w-32 break-words">
-                <span class="font-medium">{limit.name}</span>
+                <span class="font-medium">{limit.name}</span> <Managed table="limits" name={limit.name} />
                 <span class="text-muted block text-xs">{limitText(limit.definition)}</span>
                 <span class="text-muted block text-xs md:hidden">{conditionsText(limit.definition)}</span>
               </td>
@@ -129,6 +130,7 @@
       read();
     }}
   >
+    <Managed table="limits" {name} warns />
     <p>All nodes stop applying this limit immediately.</p>
   </Confirm>
 {/if}

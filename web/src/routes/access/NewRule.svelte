@@ -1,15 +1,18 @@
 <script lang="ts">
-  // Adds an access rule.
+  // Adds or edits an access rule.
+  import { untrack } from "svelte";
   import { accessRules } from "$lib/access/api";
   import { type Known, knownVirtualServers, toolsOfServers } from "$lib/access/known";
-  import { ANNOTATIONS, callersOf } from "$lib/access/rules";
-  import type { AccessImpact, NewAccessRule, RuleEffect, ToolAnnotation } from "$lib/types";
+  import { ANNOTATIONS, callersOf, localTime } from "$lib/access/rules";
+  import { session } from "$lib/session.svelte";
+  import type { AccessImpact, AccessRule, NewAccessRule, RuleEffect, ToolAnnotation } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import ListField from "../../components/ListField.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import Impact from "./Impact.svelte";
 
-  let { known, onclose, onadded }: { known: Known; onclose: () => void; onadded: () => void } = $props();
+  let { edited, taken, known, onclose, onadded }: { edited: AccessRule | null; taken: string[]; known: Known; onclose: () => void; onadded: () => void } = $props();
 
   const EFFECTS: Record<RuleEffect, { text: string; hint: string }> = {
     deny: { text: "Deny", hint: "A deny rule overrides every allow rule." },
@@ -17,21 +20,28 @@
     ask: { text: "Require approval", hint: "A person must approve each call before it is made. Calls that other rules deny stay denied." },
   };
   const id = $props.id();
-  let chosenEffect = $state<RuleEffect>("deny");
-  let callers = $state<string[]>([]);
-  let approvers = $state<string[]>([]);
-  let inPerson = $state<boolean>(false);
-  let servers = $state<string[]>([]);
-  let tools = $state<string[]>([]);
-  let annotations = $state<ToolAnnotation[]>([]);
-  let condition = $state("");
-  let note = $state("");
+  const before = untrack(() => edited);
+  const action = before ? "Save" : "Add";
+  let name = $state(before?.name ?? "");
+  const endBefore = localTime(before?.expires_at);
+  let end = $state(endBefore);
+  let chosenEffect = $state<RuleEffect>(before?.effect ?? "deny");
+  let callers = $state<string[]>(before?.callers ?? []);
+  let approvers = $state<string[]>(before?.approvers ?? []);
+  let inPerson = $state<boolean>(before?.in_person ?? false);
+  let servers = $state<string[]>(before?.servers ?? []);
+  let tools = $state<string[]>(before?.tools ?? []);
+  let annotations = $state<ToolAnnotation[]>(before?.annotations ?? []);
+  let condition = $state(before?.condition ?? "");
+  let note = $state(before?.note ?? "");
   let knownTools = $state.raw<string[]>([]);
   let adding = $state(false);
   let error = $state.raw<Error | null>(null);
   let knownVirtual = $state.raw<string[]>([]);
   let previewed = $state.raw<{ rule: string; impact: AccessImpact } | null>(null);
   const rule: NewAccessRule = $derived({
+    ...(before ? { name: before.id } : name.trim() && { name: name.trim() }),
+    ...(end && { expires_at: (end === endBefore && before?.expires_at) || new Date(end).toISOString() }),
     effect: chosenEffect,
     callers,
     servers,
@@ -53,6 +63,7 @@
     adding = true;
     error = null;
     try {
+      if (!before && taken.includes(name.trim())) throw new Error(`The rule ${name.trim()} already exists. Edit that rule instead.`);
       const isPreview = event.submitter?.getAttribute("name") === "preview";
       if (isPreview || !impact) {
         previewed = { rule: JSON.stringify(rule), impact: await accessRules.preview({ add: rule }) };
@@ -69,8 +80,9 @@
   }
 </script>
 
-<Dialog title="Add access rule" {onclose}>
+<Dialog title={before ? `Edit ${before.name ?? "access rule"}` : "Add access rule"} {onclose}>
   <form id="{id}-form" class="space-y-4" onsubmit={add}>
+    <Managed table="rules" name={before?.name} warns />
     <fieldset aria-describedby="{id}-effect-hint">
       <legend class="label">Effect</legend>
       <div class="flex flex-wrap gap-x-5 gap-y-2">
@@ -81,14 +93,14 @@
       <p id="{id}-effect-hint" class="hint">{EFFECTS[chosenEffect].hint}</p>
     </fieldset>
     <ListField label="Callers" bind:values={callers} known={callersOf(known)} required placeholder="Add a caller" hint="Enter “everyone”, user:NAME, group:NAME, key:NAME or role:ROLE." />
-    <ListField label="Servers" bind:values={servers} known={["*", ...new Set([...known.servers, ...knownVirtual])]} required placeholder="Add a server" hint="Servers or virtual servers. An asterisk (*) matches any characters." />
+    <ListField label="Servers" bind:values={servers} known={session.may("admin") ? ["*", ...new Set([...known.servers, ...knownVirtual])] : session.me?.owns} required placeholder="Add a server" hint="Servers or virtual servers. An asterisk (*) matches any characters." />
     <ListField label="Tools" bind:values={tools} known={knownTools} placeholder={chosenEffect === "ask" ? "all tools" : "all tools, resources and prompts"} />
     {#if chosenEffect === "ask"}
       <ListField
         label="Approvers"
         bind:values={approvers}
         known={["caller", ...callersOf(known)]}
-        placeholder="administrators"
+        placeholder="administrators and owners"
         hint="Enter “caller”, user:NAME, group:NAME, key:NAME or role:ROLE. To let users approve their own calls, add “caller”."
       />
       <div>
@@ -113,14 +125,24 @@
     <div>
       <label class="label" for="{id}-note">Note</label>
       <input id="{id}-note" class="field" autocomplete="off" placeholder="Ask Grace for access" aria-describedby="{id}-note-hint" bind:value={note} />
-      <p id="{id}-note-hint" class="hint">{chosenEffect === "deny" ? "Callers see this note when the rule denies their call." : "Only administrators see this note."}</p>
+      <p id="{id}-note-hint" class="hint">{chosenEffect === "deny" ? "Callers see this note when the rule denies their call." : "Callers do not see this note."}</p>
+    </div>
+    <div class="grid gap-4 sm:grid-cols-2">
+      {#if !before}
+        <div><label class="label" for="{id}-name">Name</label><input id="{id}-name" class="field" maxlength="64" autocomplete="off" placeholder="optional" bind:value={name} /></div>
+      {/if}
+      <div>
+        <label class="label" for="{id}-end">End</label>
+        <input id="{id}-end" class="field" type="datetime-local" max="9999-12-29T00:00" aria-describedby="{id}-end-hint" bind:value={end} />
+        <p id="{id}-end-hint" class="hint">Optional.{chosenEffect === "allow" ? " After its end, the rule still closes its servers." : ""}</p>
+      </div>
     </div>
     {#if impact}<Impact {impact} />{/if}
     {#if error}<Problem {error} />{/if}
   </form>
   {#snippet footer()}
     <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={adding}>{adding ? "Adding …" : impact && needsReading(impact) ? "Add anyway" : "Add"}</button>
+    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={adding}>{adding ? "Saving …" : impact && needsReading(impact) ? `${action} anyway` : action}</button>
     <button type="submit" form="{id}-form" class="btn" name="preview" disabled={adding}>Preview</button>
   {/snippet}
 </Dialog>

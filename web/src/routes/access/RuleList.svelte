@@ -9,10 +9,12 @@
   import { ago } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
+  import { session } from "$lib/session.svelte";
   import type { AccessDefault, AccessRule } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import ExplainAccess from "./ExplainAccess.svelte";
@@ -23,9 +25,11 @@
   const rules = new Resource<AccessRule[]>();
   const accessDefault = new Resource<AccessDefault>();
   const isClosed = $derived(accessDefault.data?.closed ?? false);
+  const isAdmin = session.may("admin");
   let changingDefault = $state(false);
   let known = $state.raw(NOTHING_KNOWN);
   let adding = $state(false);
+  let editing = $state.raw<AccessRule | null>(null);
   let removing = $state.raw<AccessRule | null>(null);
   /** The rule that the address names. */
   const linked = $derived(new URLSearchParams(router.querystring).get("rule"));
@@ -47,15 +51,17 @@
     <div class="panel-head">
       <h2>Access rules</h2>
       <p class="text-muted text-xs">A deny rule overrides every allow rule. {isClosed ? "New servers are closed until an allow rule opens them." : "A server without allow rules is open to every user."}</p>
-      <button type="button" class="btn ml-auto" disabled={!accessDefault.data} onclick={() => (changingDefault = true)}>{isClosed ? "Open" : "Close"} new servers</button>
-      <button type="button" class="btn btn-primary" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add rule</button>
+      <span class="ml-auto"></span>
+      {#if isAdmin}<button type="button" class="btn" disabled={!accessDefault.data} onclick={() => (changingDefault = true)}>{isClosed ? "Open" : "Close"} new servers</button>{/if}
+      {#if isAdmin || session.me?.owns}<button type="button" class="btn btn-primary" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add rule</button>{/if}
     </div>
+    {#if !session.readsRecords}<p class="text-muted px-4 py-2 text-xs">These rules name only your servers. Rules of the administrators for several servers apply as well.</p>{/if}
     {#if rules.error && !rules.data}
       <div class="p-4"><Problem error={rules.error} what="The access rules could not be loaded" again={read} /></div>
     {:else if !rules.data}
       <Loading label="Loading access rules" />
     {:else if rules.data.length === 0}
-      <Empty title="No access rules yet" icon={ShieldCheck}>{isClosed ? "" : "Every user may call every tool. "}Add a rule to deny tools, to require approval for their calls, or to allow a server only for certain users and groups.</Empty>
+      <Empty title="No access rules yet" icon={ShieldCheck}>{isClosed || !session.readsRecords ? "" : "Every user may call every tool. "}Add a rule to deny tools, to require approval for their calls, or to allow a server only for certain users and groups.</Empty>
     {:else}
       <div class="scroll-x" {@attach scrollable("Access rules")}>
         <table class="table">
@@ -74,11 +80,19 @@
             {#each rules.data as rule (rule.id)}
               <tr class={[rule.id === linked && "bg-accent-soft"]} aria-current={rule.id === linked ? "true" : undefined} {@attach rule.id === linked && comeIntoView}>
                 <td><StatusBadge status={rule.effect} /></td>
-                <td class="w-full min-w-40"><RuleText {rule} /></td>
+                <td class="w-full min-w-40">
+                  {#if rule.name}<span class="text-muted text-xs break-words">{rule.name}</span> <Managed table="rules" name={rule.name} />{/if}
+                  <RuleText {rule} />
+                </td>
                 <td class="text-muted hidden min-w-48 break-words md:table-cell">{rule.note || "–"}</td>
                 <td class="text-muted hidden lg:table-cell">{rule.created_by}</td>
                 <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(rule.created_at, now())}</td>
-                <td class="text-right"><button type="button" class="btn btn-small btn-danger" aria-label="Remove the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (removing = rule)}>Remove</button></td>
+                <td class="text-right sm:whitespace-nowrap">
+                  {#if session.manages(rule.servers)}
+                    <button type="button" class="btn btn-small max-sm:mb-1" aria-label="Edit the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (editing = rule)}>Edit</button>
+                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove the rule for {rule.callers.join(', ')} at {coverageText(rule)}" onclick={() => (removing = rule)}>Remove</button>
+                  {/if}
+                </td>
               </tr>
             {/each}
           </tbody>
@@ -86,10 +100,12 @@
       </div>
     {/if}
   </section>
-  <ExplainAccess {known} />
+  {#if isAdmin}<ExplainAccess {known} />{/if}
 </div>
 
-{#if adding}<NewRule {known} onclose={() => (adding = false)} onadded={read} />{/if}
+{#if adding || editing}
+  <NewRule edited={editing} taken={(rules.data ?? []).flatMap(({ name }) => name ?? [])} {known} onclose={() => ((adding = false), (editing = null))} onadded={read} />
+{/if}
 {#if removing}
   {@const rule = removing}
   <Confirm
@@ -101,6 +117,7 @@
       read();
     }}
   >
+    <Managed table="rules" name={rule.name} warns />
     <div><StatusBadge status={rule.effect} /><RuleText {rule} /></div>
     {#if rule.effect === "ask"}
       <p>After removal, these calls need approval only if another rule requires approval.</p>

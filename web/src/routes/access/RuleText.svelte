@@ -1,6 +1,8 @@
 <script lang="ts">
   // Callers, servers, tools and conditions of an access rule, in two lines.
   import { approversText, conditionText, coverageText } from "$lib/access/rules";
+  import { now } from "$lib/clock.svelte";
+  import { moment } from "$lib/format";
   import type { AccessRule } from "$lib/types";
 
   let { rule }: { rule: AccessRule } = $props();
@@ -14,3 +16,7 @@
 </span>
 {#if rule.effect === "ask"}<span class="text-muted block text-xs break-words">Approvers: {approversText(rule)}</span>{/if}
 {#if condition}<span class="text-muted block font-mono text-xs break-words">{condition}</span>{/if}
+{#if rule.expires_at}
+  {@const hasEnded = Date.parse(rule.expires_at) <= now()}
+  <span class={["block text-xs", hasEnded ? "text-warn" : "text-muted"]}>{hasEnded ? "Ended" : "Ends"} {moment(rule.expires_at)}</span>
+{/if}

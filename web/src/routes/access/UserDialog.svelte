@@ -5,6 +5,7 @@
   import type { Role, User, UserKind } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import ListField from "../../components/ListField.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import { ROLES } from "./roles";
 
@@ -55,6 +56,7 @@
 
 <Dialog title={before ? `Edit ${before.name}` : "Add user"} {onclose}>
   <form id="{id}-form" class="space-y-4" onsubmit={save}>
+    <Managed table="users" name={before?.name} warns />
     {#if !before}
       <div>
         <label class="label" for="{id}-name">Name</label>

@@ -18,6 +18,7 @@
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
   import Problem from "../../components/Problem.svelte";
   import RowsFooter from "../../components/RowsFooter.svelte";
@@ -117,6 +118,7 @@
                 <span class="flex items-center gap-2">
                   {#if user.kind === "program"}<Bot class="text-muted size-4 shrink-0" aria-label="Program" />{:else}<UserIcon class="text-muted size-4 shrink-0" aria-label="Person" />{/if}
                   <span class={["truncate font-medium", user.is_deactivated && "text-muted"]} title={user.name}>{user.name}</span>
+                  <Managed table="users" name={user.name} />
                   {#if user.is_deactivated}<StatusBadge status="deactivated" />{/if}
                 </span>
                 {#if memberships.length > 0}<span class="text-muted mt-0.5 block truncate pl-6 text-xs sm:hidden">{memberships.join(", ")}</span>{/if}
@@ -166,6 +168,7 @@
 {#if deactivating}
   {@const name = deactivating}
   <Confirm title="Deactivate {name}" action="Deactivate" onclose={() => (deactivating = null)} onconfirm={() => setDeactivated(name, true)}>
+    <Managed table="users" {name} warns />
     <p>All nodes refuse the keys, sessions and accounts of {name} and close open connections. You can activate {name} again at any time.</p>
   </Confirm>
 {/if}
@@ -182,6 +185,7 @@
       read();
     }}
   >
+    <Managed table="users" {name} warns />
     <p>The keys and sessions of {name} are removed, too. To block {name} but keep the keys, deactivate the user instead.</p>
   </Confirm>
 {/if}

@@ -6,6 +6,7 @@
   import { ago, plural } from "$lib/format";
   import type { Catalog, NewCatalog } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
 
   let { list, onchanged }: { list: Catalog[]; onchanged: () => void } = $props();
@@ -52,7 +53,7 @@
     {#each list as catalog (catalog.name)}
       <li class="flex flex-wrap items-center gap-2 px-4 py-2">
         <div class="min-w-0 flex-1 basis-48 break-words">
-          <span class="font-medium">{catalog.name}</span>
+          <span class="font-medium">{catalog.name}</span> <Managed table="catalogs" name={catalog.name} />
           <p class="text-muted text-xs">{catalog.url ?? "File"}: {plural(catalog.entries, "server")}, read {ago(catalog.refreshed_at, now())}</p>
           {#if catalog.skipped > 0}<p class="text-muted text-xs">{plural(catalog.skipped, "invalid version")} left out: {catalog.skipped_reason}</p>{/if}
           {#if catalog.error}<p class="text-warn text-xs">{catalog.error}</p>{/if}
@@ -80,6 +81,7 @@
 {#if removing}
   {@const name = removing}
   <Confirm title="Remove the catalogue {name}" action="Remove" onclose={() => (removing = null)} onconfirm={() => catalogs.remove(name).then(onchanged)}>
+    <Managed table="catalogs" {name} warns />
     <p>The servers that were installed from this catalogue stay, but get no upgrades or warnings.</p>
   </Confirm>
 {/if}

@@ -6,6 +6,7 @@
   import { toasts } from "$lib/toasts.svelte";
   import type { Difference, SandboxChange, SetupInput, UpgradeReport } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import InputFields from "./InputFields.svelte";
 
@@ -45,6 +46,7 @@
 
 <Dialog title={undo ? `Undo the upgrade of ${name}` : `Upgrade ${name}`} {onclose} wide>
   <form id="{id}-form" class="space-y-4 text-sm" onsubmit={submit}>
+    <Managed table="servers" {name} warns />
     {#if report.data}
       {@const { from, to, endpoint, permissions, tools, notes } = report.data}
       <p>From version {from} to {to}. The installed version runs until the other one has passed its test.</p>

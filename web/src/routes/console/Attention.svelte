@@ -41,6 +41,8 @@
       case "catalog_stale":
       case "install_requests":
         return { Catalogue: isAdmin && CATALOG_PAGE };
+      case "setup_folder":
+        return {};
       case "tools_held":
         return { "Review changes": isAdmin && "#/access/guards" };
     }

@@ -6,11 +6,13 @@
   import { changeOf, type Pair, pairsOf } from "$lib/import/pairs";
   import { registry, SHARING } from "$lib/registry";
   import { processChange, processFormOf } from "$lib/sandbox";
+  import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import { changeOfToolTimes, type ToolTime, toolTimesOf } from "$lib/tool-times";
   import type { Accounts, ServerDetail, ServerPatch, Sharing } from "$lib/types";
   import Dialog from "../../components/Dialog.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import AccountChoice from "./AccountChoice.svelte";
   import GrpcFields from "./GrpcFields.svelte";
@@ -21,6 +23,8 @@
   let { name, onclose, onsaved }: { name: string; onclose: () => void; onsaved: () => void } = $props();
 
   const id = $props.id();
+  /** Owners change neither what runs nor where calls go. */
+  const isAdmin = session.may("admin");
   let server = $state.raw<ServerDetail | null>(null);
   let error = $state<Error | null>(null);
   let saving = $state(false);
@@ -84,6 +88,17 @@
   // For completion alone: a server that does not answer can be edited all the same.
   registry.tools(untrack(() => name)).then((offered) => (tools = offered.map((tool) => tool.name)), () => undefined);
 
+  function connectionChange(server: ServerDetail): ServerPatch {
+    const headers = changeOf(pairs);
+    if (transport?.type === "stdio") {
+      const [program = "", ...args] = splitCommand(command);
+      return { command: program, args, cwd: cwd.trim(), env: changeOf(pairs), ...processChange(process, savedProcess(server)) };
+    }
+    if (transport?.type === "openapi") return { openapi: { base_url: url.trim(), security: changeOf(credentials) }, headers };
+    if (transport?.type === "grpc") return { grpc: sourceOf(grpc), headers };
+    return url.trim() === "" ? {} : { url: url.trim(), headers };
+  }
+
   async function save(event: SubmitEvent) {
     event.preventDefault();
     if (!server) return;
@@ -96,21 +111,11 @@
       ...(owner.trim() !== "" && { owner: owner.trim() }),
       calls_max: callsMax ?? 0,
       ...(sharing !== (server.operation.sharing ?? "shared") && { sharing }),
-      accounts: isPersonal ? "personal" : accounts,
+      ...(isAdmin && { accounts: isPersonal ? "personal" : accounts, ...connectionChange(server) }),
       call_timeout_ms: timeout ?? 0,
       start_timeout_ms: startTimeout ?? 0,
       tool_timeouts_ms: changeOfToolTimes(server.operation.tool_timeouts_ms, toolTimes),
     };
-    if (transport?.type === "stdio") {
-      const [program = "", ...args] = splitCommand(command);
-      Object.assign(change, { command: program, args, cwd: cwd.trim(), env: changeOf(pairs) }, processChange(process, savedProcess(server)));
-    } else if (transport?.type === "openapi") {
-      Object.assign(change, { openapi: { base_url: url.trim(), security: changeOf(credentials) }, headers: changeOf(pairs) });
-    } else if (transport?.type === "grpc") {
-      Object.assign(change, { grpc: sourceOf(grpc), headers: changeOf(pairs) });
-    } else if (url.trim() !== "") {
-      Object.assign(change, { url: url.trim(), headers: changeOf(pairs) });
-    }
     try {
       await registry.change(name, change);
       toasts.ok(`${name} saved`);
@@ -131,7 +136,10 @@
     <Loading />
   {:else}
     <form id="{id}-form" class="space-y-5" onsubmit={save}>
-      {#if transport?.type === "stdio"}
+      <Managed table="servers" {name} warns />
+      {#if !isAdmin}
+        <p class="text-muted text-sm">Only administrators change the command, the address, the credentials and the sandbox.</p>
+      {:else if transport?.type === "stdio"}
         <div>
           <label class="label" for="{id}-command">Command</label>
           <input id="{id}-command" class="field font-mono text-xs" autocomplete="off" spellcheck="false" required bind:value={command} />
@@ -155,7 +163,7 @@
           <PairFields legend="Credentials for security schemes" what="credential" example="api_key" bind:pairs={credentials} />
         {/if}
       {/if}
-      <AccountChoice way={transport?.type === "stdio" ? "command" : transport?.type === "openapi" || transport?.type === "grpc" ? transport.type : "url"} {isPersonal} bind:accounts />
+      {#if isAdmin}<AccountChoice way={transport?.type === "stdio" ? "command" : transport?.type === "openapi" || transport?.type === "grpc" ? transport.type : "url"} {isPersonal} bind:accounts />{/if}
       <div class="grid gap-4 sm:grid-cols-2">
         <div><label class="label" for="{id}-title">Title</label><input id="{id}-title" class="field" autocomplete="off" bind:value={title} /></div>
         <div><label class="label" for="{id}-description">Description</label><input id="{id}-description" class="field" autocomplete="off" bind:value={description} /></div>
@@ -179,7 +187,7 @@
           <label class="label" for="{id}-calls">Maximum concurrent calls per connection</label>
           <input id="{id}-calls" class="field tabular-nums" type="number" min="1" step="1" placeholder="default" bind:value={callsMax} />
         </div>
-        {#if transport?.type !== "openapi" && transport?.type !== "grpc" && !isPersonal && accounts === "shared"}
+        {#if isAdmin && transport?.type !== "openapi" && transport?.type !== "grpc" && !isPersonal && accounts === "shared"}
           <div>
             <label class="label" for="{id}-sharing">{transport?.type === "stdio" ? "Process sharing" : "Connection sharing"}</label>
             <select id="{id}-sharing" class="field" bind:value={sharing}>{#each Object.entries(SHARING) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
@@ -192,6 +200,6 @@
   {/if}
   {#snippet footer()}
     <button type="button" class="btn" onclick={onclose}>Cancel</button>
-    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving || !server || (transport?.type === "grpc" && !isComplete(grpc))}>{saving ? "Saving …" : "Save"}</button>
+    <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving || !server || (isAdmin && transport?.type === "grpc" && !isComplete(grpc))}>{saving ? "Saving …" : "Save"}</button>
   {/snippet}
 </Dialog>

@@ -5,6 +5,7 @@
   import { advisedPermission, allowing, allows, PERMISSION_TEXTS, type Permission } from "$lib/sandbox";
   import type { Sandbox } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
+  import Managed from "../../components/Managed.svelte";
 
   let { name, sandbox, onchanged }: { name: string; sandbox: Sandbox; onchanged: () => void } = $props();
 
@@ -35,6 +36,7 @@
 {#if chosen}
   {@const permission = chosen}
   <Confirm title="Add a permission to {name}" action="Allow" danger={false} onclose={() => (chosen = null)} onconfirm={() => registry.change(name, { sandbox: allowing(permission) }).then(onchanged)}>
+    <Managed table="servers" {name} warns />
     <p class="break-words">{PERMISSION_TEXTS[permission.kind]} <code class="font-mono text-xs">{permission.value}</code></p>
     <p>The server or one of its callers has chosen this {permission.kind === "host" ? "host" : "path"}. Allow only what the server needs for its purpose. The server restarts.</p>
   </Confirm>

@@ -21,6 +21,7 @@
   import type { HealthStatus, LiveEvent, NodeStatus, Page, ServerSummary } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
   import Problem from "../../components/Problem.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
@@ -29,6 +30,7 @@
   import AddServer from "./AddServer.svelte";
   import EditServer from "./EditServer.svelte";
   import RemoveServer from "./RemoveServer.svelte";
+  import SwitchServer from "./SwitchServer.svelte";
 
   const PAGE_SIZE = 100;
   const RELOAD_PAUSE_MS = 400;
@@ -50,6 +52,7 @@
     sort: asked && sort.column === "status" && !sort.descending ? undefined : `${sort.descending ? "-" : ""}${sort.column}`,
     limit: PAGE_SIZE,
   });
+  let switching = $state.raw<{ name: string; enabled: boolean } | null>(null);
   const mayEdit = $derived(session.may("admin"));
   const status = polled(2_000, async (signal) => (session.may("operator") ? get<NodeStatus>("/status", undefined, { signal }) : undefined));
   const counts = $derived(status.data?.servers);
@@ -94,15 +97,6 @@
       toasts.failed("Could not load more servers", error);
     } finally {
       loadingMore = false;
-    }
-  }
-
-  async function setEnabled(server: ServerSummary, enabled: boolean) {
-    try {
-      await registry.change(server.name, { enabled });
-      read(query);
-    } catch (error) {
-      toasts.failed(enabled ? "Server not enabled" : "Server not disabled", error);
     }
   }
 
@@ -161,7 +155,7 @@
             <tr>
               <td><StatusBadge status={cluster.isFailing(server.name) ? "failing" : statusOf(server)} detail={server.last_error} /></td>
               <td class="w-full max-w-0 min-w-40 lg:w-[40%]">
-                <a href={address(server.name)} use:link class="hover:text-accent block truncate font-medium">{server.title || server.name}</a>
+                <span class="flex items-center gap-2"><a href={address(server.name)} use:link class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="servers" name={server.name} /></span>
                 <span class="text-muted block truncate text-xs" title={server.description}>
                   {server.starting ? startText(server.starting, now()) : server.description || server.name}
                 </span>
@@ -187,7 +181,7 @@
                     <button type="button" class={item} onclick={() => push(address(server.name))}>View</button>
                     {#if mayEdit && !isBuiltIn(server)}
                       <button type="button" class={item} onclick={() => (close(), (editing = server.name))}>Edit</button>
-                      <button type="button" class={item} onclick={() => (close(), setEnabled(server, !server.enabled))}>{server.enabled ? "Disable" : "Enable"}</button>
+                      <button type="button" class={item} onclick={() => (close(), (switching = { name: server.name, enabled: !server.enabled }))}>{server.enabled ? "Disable" : "Enable"}</button>
                       <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
                     {/if}
                   {/snippet}
@@ -208,3 +202,4 @@
 {#if adding}<AddServer onclose={() => (adding = false)} onadded={() => read(query)} />{/if}
 {#if editing}<EditServer name={editing} onclose={() => (editing = null)} onsaved={() => read(query)} />{/if}
 {#if removing}<RemoveServer name={removing} onclose={() => (removing = null)} onremoved={() => read(query)} />{/if}
+{#if switching}<SwitchServer {...switching} onclose={() => (switching = null)} onchanged={() => read(query)} />{/if}

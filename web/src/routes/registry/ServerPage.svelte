@@ -12,6 +12,7 @@
   import type { ServerDetail } from "$lib/types";
   import JsonView from "../../components/JsonView.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import Tabs from "../../components/Tabs.svelte";
@@ -22,6 +23,7 @@
   import RestartServer from "./RestartServer.svelte";
   import ServerLog from "./ServerLog.svelte";
   import ServerOverview from "./ServerOverview.svelte";
+  import SwitchServer from "./SwitchServer.svelte";
   import ToolChangeNote from "./ToolChangeNote.svelte";
   import TryList from "./TryList.svelte";
 
@@ -33,12 +35,14 @@
   let editing = $state(false);
   let removing = $state(false);
   let restarting = $state(false);
+  let switching = $state.raw<{ name: string; enabled: boolean } | null>(null);
   let undoing = $state(false);
   let probing = $state(false);
 
   const base = $derived(`/registry/servers/${encodeURIComponent(name)}`);
   const mayEdit = $derived(session.may("admin"));
-  const mayProbe = $derived(session.may("operator"));
+  const mayManage = $derived(session.manages([name]));
+  const mayProbe = $derived(session.may("operator") || mayManage);
   const offers = $derived(new Set(server.data?.capabilities ?? []));
   const tabs = $derived([
     { text: "Overview", href: base, exact: true },
@@ -71,15 +75,6 @@
     void server.load((signal) => registry.detail(name, { signal }));
   }
 
-  async function setEnabled(enabled: boolean) {
-    try {
-      await registry.change(name, { enabled });
-      read();
-    } catch (error) {
-      toasts.failed(enabled ? "Server not enabled" : "Server not disabled", error);
-    }
-  }
-
   async function logIn() {
     try {
       const started = await registry.logIn(name);
@@ -108,6 +103,7 @@
     <a href="/registry" use:link class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />Servers</a>
     <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
       <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
+      <Managed table="servers" {name} />
       {#if server.data}
         <StatusBadge status={cluster.isFailing(name) ? "failing" : statusOf(server.data)} detail={server.data.last_error} />
         {#if server.data.starting}<span class="text-muted text-xs tabular-nums">{startText(server.data.starting, now())}</span>{/if}
@@ -119,12 +115,12 @@
           {/if}
           <button type="button" class="btn btn-small h-8" disabled={probing} onclick={probe}>{probing ? "Checking …" : "Check health"}</button>
           {#if server.data.enabled}<button type="button" class="btn btn-small h-8" onclick={() => (restarting = true)}>Restart</button>{/if}
-          {#if mayEdit}
-            <a class="btn btn-small h-8" href={callsAddress({ server: name })} use:link>Call records</a>
-            <button type="button" class="btn btn-small h-8" onclick={() => setEnabled(!server.data?.enabled)}>{server.data.enabled ? "Disable" : "Enable"}</button>
-            {#if server.data.operation.origin?.previous}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
+          {#if session.readsRecords}<a class="btn btn-small h-8" href={callsAddress({ server: name })} use:link>Call records</a>{/if}
+          {#if mayManage}
+            <button type="button" class="btn btn-small h-8" onclick={() => (switching = { name, enabled: !server.data?.enabled })}>{server.data.enabled ? "Disable" : "Enable"}</button>
+            {#if mayEdit && server.data.operation.origin?.previous}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
             <button type="button" class="btn btn-small h-8" onclick={() => (editing = true)}>Edit</button>
-            <button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>
+            {#if mayEdit}<button type="button" class="btn btn-small btn-danger h-8" onclick={() => (removing = true)}>Remove</button>{/if}
           {/if}
         </div>
       {/if}
@@ -157,6 +153,7 @@
 </div>
 
 {#if editing}<EditServer {name} onclose={() => (editing = false)} onsaved={read} />{/if}
+{#if switching}<SwitchServer {...switching} onclose={() => (switching = null)} onchanged={read} />{/if}
 {#if undoing}<UpgradeDialog {name} undo onclose={() => (undoing = false)} ondone={read} />{/if}
 {#if restarting}<RestartServer {name} onclose={() => (restarting = false)} />{/if}
 {#if removing}<RemoveServer {name} onclose={() => (removing = false)} onremoved={() => push("/registry")} />{/if}

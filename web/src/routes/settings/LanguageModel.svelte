@@ -6,6 +6,7 @@
   import type { LanguageModel, LanguageModelStatus } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import ModelForm from "./ModelForm.svelte";
   import ModelSettings from "./ModelSettings.svelte";
@@ -62,7 +63,7 @@
           <li class="flex flex-wrap items-start gap-3 p-4">
             <div class="min-w-0 flex-1 basis-64 space-y-1 break-words">
               <p>
-                <strong>{model.name}</strong>
+                <strong>{model.name}</strong> <Managed table="language_models" name={model.name} />
                 {#each [place === 0 && models.length > 1 && "default", model.name === status.data.fallback && "fallback"].filter(Boolean) as role (role)}
                   <span class="bg-accent-soft text-accent ml-1 rounded-full px-2 py-0.5 text-xs font-medium">{role}</span>
                 {/each}
@@ -112,6 +113,7 @@
       read();
     }}
   >
+    <Managed table="language_models" {name} warns />
     <p>Troupe deletes the API key. {models.length > 1 ? "Conversations with this model continue with the default model." : "Without a language model, Troupe answers only simple questions."}</p>
   </Confirm>
 {/if}

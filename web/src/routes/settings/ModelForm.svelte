@@ -4,6 +4,7 @@
   import { get, post } from "$lib/api";
   import { Resource } from "$lib/resource.svelte";
   import type { ConnectLanguageModel, LanguageModel, LanguageModelStatus, LocalModelServer, ModelApi } from "$lib/types";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
 
   let { status, edited, onstatus, oncancel }: { status: LanguageModelStatus; edited?: LanguageModel; onstatus: (status: LanguageModelStatus) => void; oncancel?: () => void } = $props();
@@ -63,6 +64,7 @@
 
 <form class="space-y-4" aria-labelledby="{id}-title" onsubmit={connect}>
   <h3 id="{id}-title" class="font-semibold">{before ? `Edit ${before.name}` : "Connect a model"}</h3>
+  <Managed table="language_models" name={before?.name} warns />
   {#if !before}
     <div class="space-y-2">
       <button type="button" class="btn" disabled={local.loading} onclick={find}>{local.loading ? "Searching …" : "Find models on the node's machine"}</button>

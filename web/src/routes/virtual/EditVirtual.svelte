@@ -12,6 +12,7 @@
   import { type Pick, serversThatAnswer, thingsOf } from "$lib/virtual/picks";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import ItemEditor from "./ItemEditor.svelte";
   import Picker from "./Picker.svelte";
@@ -135,6 +136,7 @@
       {#if draft}
         <div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-[minmax(0,3fr)_minmax(24rem,2fr)]">
           <form id="{id}-form" bind:this={form} class="min-w-0 space-y-4" onsubmit={save} novalidate>
+            <Managed table="virtual_servers" {name} warns />
             <section class="panel">
               <div class="panel-head"><h2>Name and description</h2></div>
               <div class="grid gap-4 p-4 sm:grid-cols-2">

@@ -2,6 +2,7 @@
   import { toasts } from "$lib/toasts.svelte";
   import { virtualServers } from "$lib/virtual/api";
   import Confirm from "../../components/Confirm.svelte";
+  import Managed from "../../components/Managed.svelte";
 
   let { name, onclose, onremoved }: { name: string; onclose: () => void; onremoved: () => void } = $props();
 
@@ -13,5 +14,6 @@
 </script>
 
 <Confirm title="Remove {name}" action="Remove" typed={name} onconfirm={remove} {onclose}>
+  <Managed table="virtual_servers" {name} warns />
   <p>Connected clients lose access immediately. The included servers do not change.</p>
 </Confirm>

@@ -13,6 +13,7 @@
   import Copy from "../../components/Copy.svelte";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
   import Problem from "../../components/Problem.svelte";
   import Search from "../../components/Search.svelte";
@@ -77,7 +78,7 @@
           {#each found as server (server.name)}
             <tr>
               <td class="w-full max-w-0 min-w-40 lg:w-[35%]">
-                <a href={address(server.name)} use:link class="hover:text-accent block truncate font-medium">{server.title || server.name}</a>
+                <span class="flex items-center gap-2"><a href={address(server.name)} use:link class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="virtual_servers" name={server.name} /></span>
                 <span class="text-muted block truncate text-xs" title={server.description}>{server.description || server.name}</span>
               </td>
               <td class="hidden max-w-80 lg:table-cell">

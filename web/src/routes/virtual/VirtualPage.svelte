@@ -8,6 +8,7 @@
   import type { VirtualDetail, VirtualSummary } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
   import Loading from "../../components/Loading.svelte";
+  import Managed from "../../components/Managed.svelte";
   import Problem from "../../components/Problem.svelte";
   import Tabs from "../../components/Tabs.svelte";
   import TryList from "../registry/TryList.svelte";
@@ -55,6 +56,7 @@
     <a href="/registry/virtual" use:link class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />Virtual servers</a>
     <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
       <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
+      <Managed table="virtual_servers" {name} />
       {#if server.data && mayEdit}
         <div class="ml-auto flex flex-wrap gap-2">
           <a class="btn btn-small h-8" href="{base}/edit" use:link>Edit</a>

@@ -238,7 +238,8 @@ impl AccessHandle {
     /// # Errors
     /// When the store fails.
     pub async fn forget_server(&self, name: &str) -> Result<(), AccessError> {
-        if !self.policy().load().access_default().closed {
+        let policy = self.policy().load_full();
+        if !policy.access_default().closed && policy.groups().all(|group| group.delegation.owns.is_empty()) {
             return Ok(());
         }
         let name = name.to_owned();

@@ -4,6 +4,7 @@
 //! - [`state`]: users, groups and rules, and which changes are possible; pure
 //! - [`proofs`]: what authorization servers last stated about accounts; pure
 //! - [`accounts`]: how statements reach the actor, and the check of a key's owner
+//! - [`setup`]: many changes as one batch
 //! - [`storage`]: the records
 //! - [`messages`]: messages to the actor, and the handle's methods
 //! - here: how the actor carries out a change
@@ -11,6 +12,7 @@
 mod accounts;
 mod messages;
 mod proofs;
+mod setup;
 mod state;
 mod storage;
 #[cfg(test)]
@@ -27,10 +29,15 @@ pub(super) use accounts::Reported;
 pub use messages::DirectoryMessage;
 pub(super) use proofs::{ProofRecord, Standing};
 pub use proofs::{ProofTerms, Statement};
+pub use setup::DirectoryDraft;
 pub use state::INVITATION_TTL;
 pub(super) use state::{Directory, InvitationRecord};
 pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE};
 
+use troupe_runtime::store::RecordBatch;
+
+use super::state::AccessState;
+use super::storage::AccessTrees;
 use super::token::{Token, TokenKind};
 use super::{Access, AccessError, now};
 
@@ -77,49 +84,15 @@ impl Access {
     async fn change_user(&mut self, name: &str, patch: &UserPatch) -> Result<User, AccessError> {
         self.change(|access, batch| {
             let user = access.state.directory().changed_user(name, patch)?;
-            let loses_right = user.is_deactivated || user.role != Role::Admin;
-            if loses_right && let Some(remaining) = access.state.admin_without(user.id)? {
-                access.require_key(batch, remaining)?;
-            }
-            if user.is_deactivated {
-                // For good: an activation must not sign in a browser that is in other hands.
-                let (_, sessions, _) = access.state.belongings(user.id);
-                for hash in sessions {
-                    access.kept.remove_session(batch, hash);
-                }
-            }
-            access.kept.directory.replace_user(batch, &user)?;
+            access.kept.replace_user(&access.state, batch, &user)?;
             Ok(user)
         })
         .await
     }
 
-    /// Removes the user's keys and sessions in the same write.
     async fn remove_user(&mut self, name: &str) -> Result<User, AccessError> {
-        self.change(|access, batch| {
-            let user = access.state.directory().user_named(name)?.clone();
-            let named = RuleCaller::User(name.to_owned());
-            access.state.directory().check_unnamed(&named)?;
-            if let Some(remaining) = access.state.admin_without(user.id)? {
-                access.require_key(batch, remaining)?;
-            }
-            let (keys, sessions, codes) = access.state.belongings(user.id);
-            for key in &keys {
-                access.kept.remove_key(batch, key);
-            }
-            for hash in sessions {
-                access.kept.remove_session(batch, hash);
-            }
-            for hash in codes {
-                access.kept.remove_code(batch, hash);
-            }
-            for proof in access.state.directory().proofs_of(&user) {
-                access.kept.directory.remove_proof(batch, proof.account);
-            }
-            access.kept.directory.remove_user(batch, &user);
-            Ok(user)
-        })
-        .await
+        self.change(|access, batch| access.kept.remove_user(&access.state, batch, name))
+            .await
     }
 
     async fn invite(&mut self, name: &str) -> Result<SecretString, AccessError> {
@@ -151,10 +124,8 @@ impl Access {
     async fn link_account(&mut self, name: &str, account: &str) -> Result<User, AccessError> {
         self.change(|access, batch| {
             let (user, linked) = access.state.directory().linked(name, account)?;
-            if user.role != Role::Admin
-                && let Some(remaining) = access.state.admin_without(linked.id)?
-            {
-                access.require_key(batch, remaining)?;
+            if user.role != Role::Admin {
+                access.kept.keep_an_admin(&access.state, batch, &linked)?;
             }
             access.kept.directory.require_user(batch, linked.id)?;
             access.kept.directory.remove_user(batch, &linked);
@@ -182,19 +153,9 @@ impl Access {
         .await
     }
 
-    /// Removes the group from its members in the same write.
     async fn remove_group(&mut self, name: &str) -> Result<(), AccessError> {
-        self.change(|access, batch| {
-            let members = access.state.directory().without_group(name)?;
-            let named = RuleCaller::Group(name.to_owned());
-            access.state.directory().check_unnamed(&named)?;
-            for user in members {
-                access.kept.directory.replace_user(batch, &user)?;
-            }
-            access.kept.directory.remove_group(batch, name);
-            Ok(())
-        })
-        .await
+        self.change(|access, batch| access.kept.remove_group(&access.state, batch, name).map(drop))
+            .await
     }
 
     async fn add_rule(
@@ -204,12 +165,25 @@ impl Access {
         is_dry_run: bool,
         by: &Principal,
     ) -> Result<AccessRule, AccessError> {
+        let is_checked = |server: &String| by.may(Role::Admin) || new.servers.contains(server);
         self.change(|access, batch| {
             let key_names = access.state.key_names();
             let rule = access
                 .state
                 .directory()
                 .new_rule(&new, &key_names, &by.name, now())?;
+            // Owners have been checked for the servers of the new rule only.
+            let is_foreign = |known: &&AccessRule| !known.definition.servers.iter().all(is_checked);
+            if let Some(known) = access.state.directory().rules.get(&rule.id).filter(is_foreign) {
+                let name = known
+                    .definition
+                    .name
+                    .clone()
+                    .unwrap_or_else(|| known.id.to_string());
+                return Err(AccessError::Rule(format!(
+                    "the rule {name} is also about other servers; choose another name, or remove that rule"
+                )));
+            }
             let rule = state::opening(rule, opens);
             if !is_dry_run {
                 access.kept.directory.put_rule(batch, &rule)?;
@@ -247,8 +221,92 @@ impl Access {
                 default.open_servers.remove(at);
                 access.kept.directory.put_default(batch, &default)?;
             }
+            for group in access.state.directory().without_server(name) {
+                access.kept.directory.put_group(batch, &group)?;
+            }
             Ok(())
         })
         .await
+    }
+}
+
+/// Changes that touch several trees.
+impl AccessTrees {
+    fn keep_an_admin(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        without: &User,
+    ) -> Result<(), AccessError> {
+        match state.admin_without(without.id)? {
+            Some(id) if !self.require_key(batch, id)? => Err(AccessError::NotFound { id }), // revoked meanwhile
+            _ => Ok(()),
+        }
+    }
+
+    fn replace_user(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        user: &User,
+    ) -> Result<(), AccessError> {
+        if user.is_deactivated || user.role != Role::Admin {
+            self.keep_an_admin(state, batch, user)?;
+        }
+        if user.is_deactivated {
+            // For good: an activation must not sign in a browser that is in other hands.
+            let (_, sessions, _) = state.belongings(user.id);
+            for hash in sessions {
+                self.remove_session(batch, hash);
+            }
+        }
+        self.directory.replace_user(batch, user)
+    }
+
+    /// Also removes the user's keys and sessions.
+    fn remove_user(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        name: &str,
+    ) -> Result<User, AccessError> {
+        let user = state.directory().user_named(name)?.clone();
+        state
+            .directory()
+            .check_unnamed(&RuleCaller::User(name.to_owned()))?;
+        self.keep_an_admin(state, batch, &user)?;
+        let (keys, sessions, codes) = state.belongings(user.id);
+        for key in &keys {
+            self.remove_key(batch, key);
+        }
+        for hash in sessions {
+            self.remove_session(batch, hash);
+        }
+        for hash in codes {
+            self.remove_code(batch, hash);
+        }
+        for proof in state.directory().proofs_of(&user) {
+            self.directory.remove_proof(batch, proof.account);
+        }
+        self.directory.remove_user(batch, &user);
+        Ok(user)
+    }
+
+    /// Returns the former members.
+    fn remove_group(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        name: &str,
+    ) -> Result<Vec<User>, AccessError> {
+        let members = state.directory().without_group(name)?;
+        state
+            .directory()
+            .check_unnamed(&RuleCaller::Group(name.to_owned()))?;
+        for user in &members {
+            self.directory.replace_user(batch, user)?;
+        }
+        self.directory.remove_group(batch, name);
+        Ok(members)
     }
 }

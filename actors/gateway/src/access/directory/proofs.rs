@@ -193,7 +193,10 @@ pub(super) fn groups_of<'a>(proofs: impl Iterator<Item = &'a ProofRecord>) -> Ve
 /// Whether the first request of an account created this user. Its ID is then a digest, whereas the ID of a user whom an administrator
 /// with an account created begins with the time.
 fn is_made_for_account(user: &User) -> bool {
+    user.created_by.starts_with("oauth:") && has_id_of_account(user)
+}
+
+pub(super) fn has_id_of_account(user: &User) -> bool {
     let created_ms = user.created_at.unix_ms().unsigned_abs();
-    user.created_by.starts_with("oauth:")
-        && user.id.as_ulid().timestamp_ms().abs_diff(created_ms) > ID_MADE_WITHIN_MS
+    user.id.as_ulid().timestamp_ms().abs_diff(created_ms) > ID_MADE_WITHIN_MS
 }

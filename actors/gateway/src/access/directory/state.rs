@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser, RuleCaller,
-    RuleEffect, RuleId, User, UserId, UserPatch,
+    AccessDefault, AccessRule, Delegation, Group, LinkedAccount, NewAccessRule, NewGroup, NewUser,
+    RuleCaller, RuleEffect, RuleId, User, UserId, UserPatch,
 };
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::time::Timestamp;
@@ -183,13 +183,21 @@ impl Directory {
         Ok(user)
     }
 
-    /// The new record of a group. An existing group keeps its creator, and its claims unless the request has some.
+    /// The new record of a group. An existing group keeps its creator, and the fields that the request does not have.
     pub fn group(&self, new: &NewGroup, by: &str, now: Timestamp) -> Result<Group, AccessError> {
         check_name(&new.name)?;
         let known = self.groups.get(&new.name);
         let claims = new.claims.as_ref().or(known.map(|group| &group.claims));
         let claims = claims.cloned().unwrap_or_default();
         check_names("claims", &claims)?;
+        let former = known.map(|group| group.delegation.clone()).unwrap_or_default();
+        let mut owns = new.owns.clone().unwrap_or(former.owns);
+        owns.sort();
+        owns.dedup();
+        let delegation = Delegation {
+            owns,
+            audits: new.audits.unwrap_or(former.audits),
+        };
         if known.is_none() && self.groups.len() >= self.capacity.groups_max {
             return Err(AccessError::Full {
                 entries: "groups",
@@ -200,9 +208,24 @@ impl Directory {
         Ok(Group {
             name: new.name.clone(),
             claims,
+            delegation,
             created_at: known.map_or(now, |group| group.created_at),
             created_by: known.map_or_else(|| by.to_owned(), |group| group.created_by.clone()),
         })
+    }
+
+    /// The owners of a server without it: a later server of this name is not theirs.
+    pub fn without_server(&self, server: &str) -> Vec<Group> {
+        let is_server = |name: &String| name == server;
+        let owners = self
+            .groups
+            .values()
+            .filter(|group| group.delegation.owns.iter().any(is_server));
+        let mut owners: Vec<Group> = owners.cloned().collect();
+        for group in &mut owners {
+            group.delegation.owns.retain(|name| !is_server(name));
+        }
+        owners
     }
 
     /// Refuses to remove a user or group that access rules name.
@@ -233,7 +256,7 @@ impl Directory {
     }
 
     /// The record of a new rule. Users, groups and keys that the rule names must exist: a misspelt name would open or close a server to
-    /// the wrong callers. If the same rule exists, the record is that rule's.
+    /// the wrong callers. If the same rule exists, or one with its name or ID, the record is that rule's.
     pub fn new_rule(
         &self,
         new: &NewAccessRule,
@@ -241,7 +264,58 @@ impl Directory {
         by: &str,
         now: Timestamp,
     ) -> Result<AccessRule, AccessError> {
+        if let Some(known) = new.name.as_deref().and_then(|name| self.rule_named(name)) {
+            let name = known.definition.name.clone();
+            return self.rule_after(
+                Some(known),
+                &NewAccessRule { name, ..new.clone() },
+                key_names,
+                by,
+                now,
+            );
+        }
+        let is_same = |known: &&AccessRule| {
+            (new.name.is_none() || known.definition.name.is_none()) && known.definition.is_same_as(new)
+        };
+        let Some(known) = self.rules.values().find(is_same) else {
+            return self.rule_after(None, new, key_names, by, now);
+        };
+        let mut kept = known.definition.clone();
+        kept.name = kept.name.or(new.name.clone());
+        if !new.note.is_empty() {
+            kept.note.clone_from(&new.note);
+        }
+        self.rule_after(Some(known), &kept, key_names, by, now)
+    }
+
+    fn rule_named(&self, name: &str) -> Option<&AccessRule> {
+        let by_name = || {
+            self.rules
+                .values()
+                .find(|rule| rule.definition.name.as_deref() == Some(name))
+        };
+        name.parse()
+            .ok()
+            .and_then(|id| self.rules.get(&id))
+            .or_else(by_name)
+    }
+
+    /// The record of a rule with this definition, in place of `known`.
+    pub fn rule_after(
+        &self,
+        known: Option<&AccessRule>,
+        new: &NewAccessRule,
+        key_names: &HashSet<&str>,
+        by: &str,
+        now: Timestamp,
+    ) -> Result<AccessRule, AccessError> {
         let invalid = |reason: String| Err(AccessError::Rule(reason));
+        if let Some(name) = new.name.as_deref() {
+            check_name(name)?;
+            if let Ok(id) = name.parse() {
+                return Err(AccessError::RuleNotFound { id });
+            }
+        }
         if new.callers.is_empty() || new.servers.is_empty() {
             return invalid("an access rule needs at least one caller and one server".to_owned());
         }
@@ -271,12 +345,14 @@ impl Directory {
         }
         crate::policy::check_condition(new).map_err(AccessError::Rule)?;
         crate::policy::check_approvers(new).map_err(AccessError::Rule)?;
-        if let Some(known) = self.rules.values().find(|known| known.definition.is_same_as(new)) {
-            let mut known = known.clone();
-            if !new.note.is_empty() {
-                known.definition.note.clone_from(&new.note);
-            }
-            return Ok(known);
+        if let Some(known) = known {
+            let mut rule = AccessRule {
+                definition: new.clone(),
+                ..known.clone()
+            };
+            rule.opens_virtual_servers
+                .retain(|name| new.effect == RuleEffect::Allow && new.servers.contains(name));
+            return Ok(rule);
         }
         if self.rules.len() >= self.capacity.access_rules_max {
             return Err(AccessError::Full {
@@ -353,7 +429,8 @@ pub(super) fn rules_naming<'a>(
         .map(|rule| {
             let definition = &rule.definition;
             let servers = definition.servers.join(", ");
-            format!("access rule {} ({} {servers})", rule.id, definition.effect)
+            let name = definition.name.clone().unwrap_or_else(|| rule.id.to_string());
+            format!("access rule {name} ({} {servers})", definition.effect)
         })
         .collect()
 }

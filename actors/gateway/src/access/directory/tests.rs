@@ -33,6 +33,7 @@ fn directory() -> Directory {
     let sales = NewGroup {
         name: "sales".to_owned(),
         claims: None,
+        ..NewGroup::default()
     };
     let sales = directory.group(&sales, "node", then()).unwrap();
     directory.groups.insert(sales.name.clone(), sales);

@@ -174,6 +174,8 @@ fn a_change_names_who_gains_and_who_loses_what() {
         updated_by: "ada".to_owned(),
     };
     let known = Known {
+        new_servers: Default::default(),
+        has_changed_callers: false,
         principals: vec![Principal::of_user("ada", Role::User, records.users[0].id), ada],
         servers: ["tickets".to_owned(), "wiki".to_owned()].into(),
         virtual_servers: vec![(Arc::new(desk), false)],

@@ -24,7 +24,7 @@ const TOGETHER_BYTES_MAX: usize = RECORD_BATCH_BYTES_MAX / 2;
 /// A part of what carries out a change; the parts are written in their order.
 #[derive(Debug)]
 pub(in crate::registry) struct Part {
-    batch: RecordBatch,
+    pub batch: RecordBatch,
     /// Whether the change has happened without it already, and this only clears away what is left.
     is_remainder: bool,
 }

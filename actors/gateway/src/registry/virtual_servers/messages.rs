@@ -14,7 +14,7 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::virtual_server::{VirtualDefinition, VirtualItem, VirtualKind, VirtualSummary};
 
 use super::{VirtualServerError, view};
-use troupe_runtime::store::{Store, WriteError};
+use troupe_runtime::store::{ReplicatedTree, Store, WriteError};
 use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 
 /// How long a change may take; a durable write, with room for a slow disk.
@@ -33,6 +33,25 @@ pub struct VirtualServer {
 }
 
 impl VirtualServer {
+    /// # Errors
+    /// When the definition says something that is not allowed.
+    pub fn checked(
+        name: ServerName,
+        definition: VirtualDefinition,
+        by: &str,
+    ) -> Result<Self, VirtualServerError> {
+        super::check(&name, &definition)?;
+        Ok(Self {
+            definition: VirtualDefinition {
+                name: Some(name.clone()),
+                ..definition
+            },
+            name,
+            updated_at: jiff::Timestamp::now().into(),
+            updated_by: by.to_owned(),
+        })
+    }
+
     /// Whether something of this server is offered.
     pub fn has_part(&self, server: &str) -> bool {
         self.definition
@@ -209,18 +228,14 @@ impl VirtualServersHandle {
         definition: VirtualDefinition,
         by: &Principal,
     ) -> Result<Arc<VirtualServer>, VirtualServerError> {
-        super::check(&name, &definition)?;
-        let server = Box::new(VirtualServer {
-            definition: VirtualDefinition {
-                name: Some(name.clone()),
-                ..definition
-            },
-            name,
-            updated_at: jiff::Timestamp::now().into(),
-            updated_by: by.name.clone(),
-        });
+        let server = Box::new(VirtualServer::checked(name, definition, &by.name)?);
         self.change(|reply| VirtualServersMessage::Put { server, reply })
             .await
+    }
+
+    /// The stored records, for changes in a larger batch.
+    pub fn tree(&self) -> ReplicatedTree<VirtualServer> {
+        super::tree(&self.store)
     }
 
     /// Forgets a virtual server.

@@ -34,6 +34,8 @@ pub(crate) fn is_harmless(requested: &str) -> bool {
             | method::RESOURCES_LIST
             | method::RESOURCES_TEMPLATES_LIST
             | method::RESOURCES_READ
+            | method::SKILLS_LIST
+            | method::SKILLS_GET
             | method::PROMPTS_LIST
             | method::PROMPTS_GET
             | method::COMPLETION_COMPLETE

@@ -366,14 +366,15 @@ impl<'a> Applying<'a> {
         index: LogIndex,
         batch: RecordBatch,
     ) -> Result<Result<(), Conflict>, EngineError> {
-        for guard in &batch.guards {
-            if !self.holds(guard)? {
-                let RecordGuard { tree, key, .. } = guard.clone();
-                return Ok(Err(Conflict { tree, key }));
-            }
+        if let Some(conflict) = self.conflict(&batch.guards)? {
+            return Ok(Err(conflict));
+        }
+        let staged = self.staged(&batch.guards)?;
+        if let Some(conflict) = self.conflict(&staged.guards)? {
+            return Ok(Err(conflict));
         }
         let mut keys = Vec::with_capacity(batch.changes.len());
-        for RecordChange { tree, key, record } in batch.changes {
+        for RecordChange { tree, key, record } in staged.changes.into_iter().chain(batch.changes) {
             self.changed
                 .insert(raw_key(&tree, &key), record.map(|record| record.0));
             keys.push(RecordKey { tree, key });
@@ -385,8 +386,14 @@ impl<'a> Applying<'a> {
         Ok(Ok(()))
     }
 
-    fn holds(&self, guard: &RecordGuard) -> Result<bool, EngineError> {
-        let record = self.record(&guard.tree, &guard.key)?;
-        Ok(record.as_deref().map(RecordVersion::of) == guard.expected)
+    /// The first guard that does not hold.
+    fn conflict(&self, guards: &[RecordGuard]) -> Result<Option<Conflict>, EngineError> {
+        for RecordGuard { tree, key, expected } in guards {
+            if self.record(tree, key)?.as_deref().map(RecordVersion::of) != *expected {
+                let (tree, key) = (tree.clone(), key.clone());
+                return Ok(Some(Conflict { tree, key }));
+            }
+        }
+        Ok(None)
     }
 }

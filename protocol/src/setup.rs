@@ -1,0 +1,290 @@
+//! The setup of a cluster as a file: what `troupe export` prints and `troupe apply` reads.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use ts_rs::TS;
+use utoipa::ToSchema;
+
+use crate::access::{
+    AccessDefault, AccessImpact, NewAccessRule, Role, RuleCaller, SecretName, UserId, UserKind,
+};
+use crate::guard::GuardDefinition;
+use crate::language_model::{ModelApi, ModelPrices};
+use crate::limits::LimitDefinition;
+use crate::server::{ClearText, NewServer};
+use crate::virtual_server::VirtualDefinition;
+
+/// The setup of a cluster. Each table has objects by their names.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct Setup {
+    /// Access to servers without allow rules. Default: unchanged.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub access: Option<AccessDefault>,
+    /// Settings of all language models. Default: unchanged.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub assistant: Option<AssistantSetup>,
+    /// Catalogues of servers.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub catalogs: BTreeMap<String, CatalogSetup>,
+    /// MCP servers.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub servers: BTreeMap<String, NewServer>,
+    /// Virtual servers.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub virtual_servers: BTreeMap<String, VirtualDefinition>,
+    /// Groups of users.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub groups: BTreeMap<String, GroupSetup>,
+    /// People and programs.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub users: BTreeMap<String, UserSetup>,
+    /// Access rules.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub rules: BTreeMap<String, NewAccessRule>,
+    /// Limits on calls and language models.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub limits: BTreeMap<String, LimitDefinition>,
+    /// Guards of calls and results.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub guards: BTreeMap<String, GuardDefinition>,
+    /// Language models.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub language_models: BTreeMap<String, ModelSetup>,
+    /// What must be true afterwards. Expectations are checked, and not stored.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub expectations: BTreeMap<String, Expectation>,
+}
+
+impl Setup {
+    /// The JSON Schema of a file, for editors and for the check of keys.
+    pub fn json_schema() -> Value {
+        let mut types = Vec::new();
+        <Self as ToSchema>::schemas(&mut types);
+        let types: BTreeMap<_, _> = types.into_iter().collect();
+        let text = serde_json::json!([<Self as utoipa::PartialSchema>::schema(), types]).to_string();
+        let (mut schema, mut types): (Map<String, Value>, Map<String, Value>) =
+            serde_json::from_str(&text.replace("#/components/schemas/", "#/$defs/")).unwrap_or_default();
+        // A manifest is a stranger's document, and may have further keys.
+        if let Some(manifest) = types.get_mut("ServerJson") {
+            *manifest = serde_json::json!({ "type": "object", "description": "A server.json document." });
+        }
+        let source = types.get_mut("OpenApiSource");
+        if let Some(kind) = source.and_then(|source| source.pointer_mut("/properties/document/type")) {
+            *kind = serde_json::json!(["string", "object"]);
+        }
+        let objects = types
+            .values_mut()
+            .filter_map(Value::as_object_mut)
+            .chain([&mut schema]);
+        for object in objects.filter(|object| object.contains_key("properties")) {
+            object.entry("additionalProperties").or_insert(false.into());
+        }
+        schema.insert(
+            "$schema".to_owned(),
+            "https://json-schema.org/draft/2020-12/schema".into(),
+        );
+        schema.insert("$defs".to_owned(), types.into());
+        schema.into()
+    }
+}
+
+/// Settings of all language models.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct AssistantSetup {
+    /// Name of the model that answers unless another model is chosen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub default_model: Option<String>,
+    /// Name of the model that answers when another model fails.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fallback_model: Option<String>,
+    /// Instructions for all conversations.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instructions: Option<String>,
+}
+
+/// A catalogue with a URL.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct CatalogSetup {
+    /// URL of an MCP registry, or of a file with entries.
+    pub url: String,
+    /// HTTP headers. Each value must refer to a secret.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, ClearText>,
+}
+
+/// A group of users.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct GroupSetup {
+    /// Accounts of the authorization server are members if their groups claim has one of these values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub claims: Vec<String>,
+    /// Servers whose settings, access rules and approvals the members manage.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub owns: Vec<String>,
+    /// Whether the members are auditors, who read the audit log, the call records and the access rules.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub audits: bool,
+}
+
+/// A person or program.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct UserSetup {
+    /// Type of the user. Default: person.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kind: Option<UserKind>,
+    /// Highest role of the user's keys. Default: user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<Role>,
+    /// Groups that list the user as a member.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<String>,
+    /// Whether the user's keys, accounts and sessions are refused. Default: unchanged, so that a user who has left stays out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub is_deactivated: Option<bool>,
+    /// For a user who signs in with an authorization server: the ID that Troupe derives from the account.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub account_id: Option<UserId>,
+}
+
+/// A language model.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct ModelSetup {
+    /// Base URL of the endpoint, or the short name of a provider.
+    pub url: String,
+    /// Name of the model at the endpoint. Default: the name of this table.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub model: Option<String>,
+    /// Name of the secret with the API key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub api_key_secret: Option<SecretName>,
+    /// API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub api: Option<ModelApi>,
+    /// Members that are added to each request.
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    #[schema(value_type = Object)]
+    pub extra: Map<String, Value>,
+    /// Prices of the model's tokens.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prices: Option<ModelPrices>,
+    /// Context length in tokens. Default: the length that the endpoint reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub context_override: Option<u32>,
+}
+
+/// A statement about access that a setup must satisfy.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Expectation {
+    /// `everyone`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. The statement is about each of these callers.
+    pub caller: RuleCaller,
+    /// Name of a server or virtual server.
+    pub server: String,
+    /// Name of a tool. Default: any tool, resource or prompt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tool: Option<String>,
+    /// `true`: some call is allowed. `false`: no call is allowed, not even through a virtual server.
+    pub allowed: bool,
+}
+
+/// A file of a setup.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SetupFile {
+    /// Name of the file in error messages.
+    pub name: String,
+    /// The file's text in TOML.
+    pub text: String,
+}
+
+/// Request to apply a setup.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ApplySetup {
+    /// Name that the objects remember, such as the name of the file.
+    pub source: String,
+    /// Files that together are the setup.
+    pub files: Vec<SetupFile>,
+    /// Report the changes, but make none.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Remove the objects of this source that the files do not have.
+    #[serde(default)]
+    pub prune: bool,
+}
+
+/// The setup of a cluster as text.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ExportedSetup {
+    /// The setup in TOML.
+    pub text: String,
+    /// What the text lacks, and what to check before it is published.
+    pub notes: Vec<String>,
+}
+
+/// What applying a setup changes.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct SetupReport {
+    /// Objects that are added, changed or removed.
+    pub changes: Vec<SetupChange>,
+    /// Callers who gain and lose access.
+    pub access: AccessImpact,
+    /// Expectations that do not hold, with their places. Only a dry run succeeds despite them.
+    pub failed_expectations: Vec<String>,
+    /// Secrets that the setup names, and that are not set.
+    pub missing_secrets: Vec<SecretName>,
+    /// Warnings and advice.
+    pub notes: Vec<String>,
+}
+
+/// A change of one object.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct SetupChange {
+    /// Table of the object, such as `servers`.
+    pub table: String,
+    /// Name of the object; empty for `access` and `assistant`.
+    pub name: String,
+    /// What happens to the object.
+    pub action: SetupAction,
+    /// Fields that differ.
+    pub fields: Vec<FieldChange>,
+}
+
+/// What happens to an object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum SetupAction {
+    /// The object is new.
+    Add,
+    /// Fields of the object change.
+    Change,
+    /// The object is pruned.
+    Remove,
+}
+
+/// A change of one field.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct FieldChange {
+    /// Path of the field, such as `env.TZ`.
+    pub field: String,
+    /// Former value in JSON, shortened; `null` if the field is new.
+    pub from: Option<String>,
+    /// New value in JSON, shortened; `null` if the field is removed.
+    pub to: Option<String>,
+}
+
+/// The source that manages an object.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[ts(export)]
+pub struct ManagedObject {
+    /// Table of the object, such as `servers`.
+    pub table: String,
+    /// Name of the object.
+    pub name: String,
+    /// Name of the source.
+    pub source: String,
+}

@@ -1,1 +1,0 @@
-import{jt as e}from"./session.svelte-Cby4qy1C.js";import{ft as t}from"./index-DZq2s26v.js";import{l as n}from"./Problem-Q3nstIHs.js";function r(r,i){let a=new n,o=()=>void a.load(i);return e(()=>{o();let e=typeof r==`number`?r:r();if(e!==null)return t(e,o,a)}),Object.assign(a,{read:o})}export{r as t};

@@ -1,0 +1,98 @@
+<script lang="ts">
+  // What the access rules add up to: for each group, or for the user or key in the address.
+  import { link, push, router } from "svelte-spa-router";
+  import { accessRules } from "$lib/access/api";
+  import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
+  import { callerNames } from "$lib/access/names";
+  import { withQuery } from "$lib/api";
+  import { Resource } from "$lib/resource.svelte";
+  import { scrollable } from "$lib/scrollable";
+  import type { AccessMatrix } from "$lib/types";
+  import Loading from "../../components/Loading.svelte";
+  import Problem from "../../components/Problem.svelte";
+
+  const CELLS_MAX = 4_000;
+  const COLUMNS_MAX = 40;
+  const id = $props.id();
+  const matrix = new Resource<AccessMatrix>();
+  const caller = $derived(new URLSearchParams(router.querystring).get("caller") ?? undefined);
+  let typed = $derived(caller ?? "");
+  let serverSearch = $state("");
+  let groupSearch = $state("");
+  let known = $state.raw(NOTHING_KNOWN);
+  const has = (text: string, search: string) => text.toLowerCase().includes(search.trim().toLowerCase());
+  const nameOf = (caller: string) => (caller === "everyone" ? "No group" : caller.replace(/^group:/, ""));
+  const callers = $derived((matrix.data?.rows ?? []).filter((row) => caller !== undefined || has(nameOf(row.caller), groupSearch)));
+  const servers = $derived((matrix.data?.servers ?? []).map((name, index) => ({ name, index })).filter(({ name }) => has(name, serverSearch)));
+  const columns = $derived(callers.slice(0, COLUMNS_MAX));
+  const rows = $derived(servers.slice(0, CELLS_MAX / Math.max(columns.length, 1)));
+
+  void readKnown().then((found) => (known = found));
+  $effect(() => {
+    caller;
+    matrix.clear();
+    read();
+  });
+
+  function read() {
+    void matrix.load((signal) => accessRules.matrix(caller, { signal }));
+  }
+  function show(event: SubmitEvent) {
+    event.preventDefault();
+    void push(withQuery("/access/matrix", { caller: typed.trim() || undefined }));
+  }
+</script>
+
+<section class="panel" aria-label="Who may use what" aria-busy={matrix.loading}>
+  <div class="panel-head">
+    <h2>{caller === undefined ? "Who may use what" : `What ${caller} may use`}</h2>
+    {#if caller === undefined}
+      <p class="text-muted text-xs">Each column is a user who is in this group only. Rules for single users, keys and roles can add exceptions.</p>
+    {:else}
+      <a class="link text-xs" href="/access/matrix" use:link>Show all groups</a>
+    {/if}
+  </div>
+  <div class="flex flex-wrap items-end gap-3 p-4">
+    <div class="grow basis-40 sm:grow-0"><label class="label" for="{id}-servers">Servers</label><input id="{id}-servers" class="field" type="search" placeholder="all" bind:value={serverSearch} /></div>
+    {#if caller === undefined}
+      <div class="grow basis-40 sm:grow-0"><label class="label" for="{id}-groups">Groups</label><input id="{id}-groups" class="field" type="search" placeholder="all" bind:value={groupSearch} /></div>
+    {/if}
+    <form class="flex items-end gap-2 sm:ml-auto" onsubmit={show}>
+      <div>
+        <label class="label" for="{id}-caller">User or key</label>
+        <input id="{id}-caller" class="field" list="{id}-callers" autocomplete="off" spellcheck="false" placeholder="ada" bind:value={typed} />
+        <datalist id="{id}-callers">{#each callerNames(known.users, known.keys) as name (name)}<option value={name}></option>{/each}</datalist>
+      </div>
+      <button type="submit" class="btn">Show rights</button>
+    </form>
+  </div>
+  {#if matrix.error}
+    <div class="p-4"><Problem error={matrix.error} what="The rights could not be loaded" again={read} /></div>
+  {:else if !matrix.data}
+    <Loading label="Loading rights" />
+  {:else}
+    {#each matrix.data.warnings as warning (warning)}<p class="text-warn px-4 pb-3 text-sm">{warning}</p>{/each}
+    {#if columns.length < callers.length || rows.length < servers.length}
+      <p class="text-muted px-4 pb-3 text-sm">The table shows {rows.length} of {servers.length} servers and {columns.length} of {callers.length} groups. Search for the others.</p>
+    {/if}
+    <div class="scroll-x" {@attach scrollable("Rights")}>
+      <table class="table">
+        <caption class="sr-only">Permitted calls by server and caller</caption>
+        <thead>
+          <tr><th scope="col">Server</th>{#each columns as column (column.caller)}<th scope="col">{nameOf(column.caller)}</th>{/each}</tr>
+        </thead>
+        <tbody>
+          {#each rows as { name, index } (name)}
+            <tr>
+              <td role="rowheader" class="bg-surface sticky left-0 font-medium">{name}</td>
+              {#each columns as column (column.caller)}
+                {@const calls = column.calls[index]}
+                <td class={calls === "all" ? "bg-ok-soft text-ok" : calls ? "bg-warn-soft min-w-40 text-xs" : "text-muted"}>{calls || "none"}</td>
+              {/each}
+            </tr>
+          {/each}
+        </tbody>
+      </table>
+    </div>
+  {/if}
+</section>
