@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //! - here: the steps that wait; `plan`: the report and the batch; `draft`: all drafts together
-//! - `files`: TOML, and the lines of errors; `names`: names that match nothing; `difference`: two setups compared
+//! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
 //!
 //! State: replicated (trees `setup_sources` and `setup_folder_error`).
 

@@ -7,12 +7,13 @@ use troupe_tests::registries::Registries;
 use troupe_tests::report::{figure, percentile};
 use troupe_tests::{Node, eventually, parts, process};
 
+use super::idle::runs;
 use super::{PATIENCE, REACHING, add_catalog, call};
 
 const PYTHON: &str = "/usr/bin/python3";
 const SEARCHES: [&str; 8] = [
     "",
-    "s",
+    "ser",
     "mcp+server",
     "postgres",
     "weather+forecast",
@@ -80,10 +81,7 @@ async fn the_sandbox() {
     let timed_call = async |name| timed(async { call(&node, name, "own", "user").await.unwrap() }).await;
     for _ in 0..40 {
         for (index, (name, _)) in servers.into_iter().enumerate() {
-            eventually("no process", PATIENCE, async || {
-                process::descendants(node.pid()).is_empty().then_some(())
-            })
-            .await;
+            eventually("no process", PATIENCE, async || (!runs(&node)).then_some(())).await;
             starts[index].push(timed_call(name).await);
             for _ in 0..200 {
                 calls[index].push(timed_call(name).await);
@@ -115,10 +113,7 @@ async fn idle_servers() {
             call(&node, &name, "own", "user").await.unwrap();
             node.wait_tools(&name).await;
         }
-        eventually("no process", PATIENCE, async || {
-            process::descendants(node.pid()).is_empty().then_some(())
-        })
-        .await;
+        eventually("no process", PATIENCE, async || (!runs(&node)).then_some(())).await;
         // The allocator returns free memory late.
         tokio::time::sleep(Duration::from_secs(20)).await;
         process::resident_bytes(node.pid()) as f64 / 1e6

@@ -7,7 +7,7 @@ use troupe_tests::{Node, NodeOptions, eventually, process};
 
 use super::{PATIENCE, assert_has, call, reaching, run};
 
-fn runs(node: &Node) -> bool {
+pub(super) fn runs(node: &Node) -> bool {
     let is_server = |id: u32| process::command_line(id).contains("reaching.py");
     process::descendants(node.pid()).into_iter().any(is_server)
 }
