@@ -188,7 +188,8 @@ impl ApprovalRecord {
         for Vote { rules, approver, .. } in &mut self.votes {
             rules.retain(|rule| {
                 let may = |approver: &Principal| {
-                    policy.is_known(approver) && policy.may_approve(approver, *rule, &self.identity)
+                    policy.is_known(approver)
+                        && policy.may_approve(approver, *rule, &self.identity, self.approval.server.as_str())
                 };
                 self.rules.contains(rule) && approver.as_ref().is_none_or(may)
             });
@@ -238,7 +239,7 @@ impl ApprovalRecord {
     pub fn shown(&self, policy: &Policy) -> CallApproval {
         let required = |rule: &AccessRule| ApprovalRequirement {
             rule: rule.id,
-            approvers: policy.approvers_of(&rule.definition, &self.identity),
+            approvers: policy.approvers_of(&rule.definition, &self.identity, self.approval.server.as_str()),
             in_person: rule.definition.in_person,
             approved_by: self.vote_for(rule.id).map(|vote| vote.by.clone()),
         };
@@ -257,7 +258,7 @@ impl ApprovalRecord {
     /// Whether the principal is an approver of one of the rules.
     pub fn has_approver(&self, policy: &Policy, principal: &Principal) -> bool {
         let mut rules = self.rules.iter();
-        rules.any(|rule| policy.may_approve(principal, *rule, &self.identity))
+        rules.any(|rule| policy.may_approve(principal, *rule, &self.identity, self.approval.server.as_str()))
     }
 
     /// The rules without an approval that an approval of this voter satisfies.
@@ -267,8 +268,12 @@ impl ApprovalRecord {
             Voter::Chat => rule.definition.lets_chat_approve(),
             Voter::Webhook => !rule.definition.in_person,
             Voter::Request(approver) => {
-                policy.may_approve(approver.principal, rule.id, &self.identity)
-                    && (!rule.definition.in_person || self.is_person(policy, approver))
+                policy.may_approve(
+                    approver.principal,
+                    rule.id,
+                    &self.identity,
+                    self.approval.server.as_str(),
+                ) && (!rule.definition.in_person || self.is_person(policy, approver))
             }
         };
         let open = self.open_rules(policy).filter(accepts);
@@ -339,7 +344,9 @@ impl ApprovalRecord {
     /// Why an approval satisfies no further rule.
     fn why_not(&self, policy: &Policy, approver: Option<&Principal>) -> ApprovalError {
         let is_theirs = |rule: &AccessRule| {
-            approver.is_none_or(|approver| policy.may_approve(approver, rule.id, &self.identity))
+            approver.is_none_or(|approver| {
+                policy.may_approve(approver, rule.id, &self.identity, self.approval.server.as_str())
+            })
         };
         match self.open_rules(policy).any(is_theirs) {
             true => ApprovalError::NotInPerson,

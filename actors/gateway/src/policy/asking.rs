@@ -2,7 +2,8 @@
 
 use serde_json::value::RawValue;
 use troupe_protocol::access::{
-    AccessRule, NewAccessRule, Principal, Role, RuleApprover, RuleCaller, RuleEffect, RuleId, User, UserKind,
+    AccessRule, Delegation, NewAccessRule, Principal, Role, RuleApprover, RuleCaller, RuleEffect, RuleId,
+    User, UserKind,
 };
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::method;
@@ -117,8 +118,8 @@ impl Policy {
         principal.has_identity(identity) || self.caller(principal).identity() == identity
     }
 
-    /// Whether the principal may decide on a call of this identity for which a rule asks.
-    pub fn may_approve(&self, principal: &Principal, rule: RuleId, identity: &str) -> bool {
+    /// Whether the principal may decide on a call of this identity to this server, for which a rule asks.
+    pub fn may_approve(&self, principal: &Principal, rule: RuleId, identity: &str, server: &str) -> bool {
         let approver = self.caller(principal);
         // A limited key must not open what it cannot use.
         if approver.key().is_some_and(|key| !key.scope.is_everything()) {
@@ -133,7 +134,8 @@ impl Policy {
         if self.is_same_caller(principal, identity) {
             return definition.lets_caller_approve();
         }
-        let manages_rule = || principal.may(Role::Admin) || approver.delegation().covers(&definition.servers);
+        let manages_rule =
+            || principal.may(Role::Admin) || owns_call(&approver.delegation(), definition, server);
         named_approvers(definition).any(|named| approver.is(named))
             || (manages_rule() && !self.has_approver(definition, Some(identity)))
     }
@@ -145,8 +147,8 @@ impl Policy {
         (!names.is_empty() && !self.has_approver(rule, identity)).then(|| names.join(", "))
     }
 
-    /// Who is asked to approve a call of this identity.
-    pub fn approvers_of(&self, rule: &NewAccessRule, identity: &str) -> Vec<RuleApprover> {
+    /// Who is asked to approve a call of this identity to this server.
+    pub fn approvers_of(&self, rule: &NewAccessRule, identity: &str, server: &str) -> Vec<RuleApprover> {
         if self.has_approver(rule, Some(identity)) || rule.approvers == [RuleApprover::Caller] {
             return rule.approvers.clone();
         }
@@ -154,7 +156,7 @@ impl Policy {
         let administrators = RuleApprover::Other(RuleCaller::Role(Role::Admin));
         let owners = self
             .groups()
-            .filter(|group| group.delegation.covers(&rule.servers));
+            .filter(|group| owns_call(&group.delegation, rule, server));
         let mut owners: Vec<_> = owners
             .map(|group| RuleApprover::Other(RuleCaller::Group(group.name.clone())))
             .collect();
@@ -199,6 +201,11 @@ impl Policy {
             && self.decide(&caller, server, action).reason == Reason::Asks
             && self.asking_rules(&caller, server, action).any(is_new)
     }
+}
+
+/// Whether owners manage the rule and own the called server. A virtual server with the name of theirs can lead to another.
+fn owns_call(delegation: &Delegation, rule: &NewAccessRule, server: &str) -> bool {
+    delegation.covers(&rule.servers) && delegation.owns.iter().any(|own| own == server)
 }
 
 /// Whether the user is active, and a person if the rule demands one.

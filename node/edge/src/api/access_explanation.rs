@@ -135,7 +135,8 @@ async fn explained(
             let asking = policy
                 .asking_rules(&caller, server.as_str(), &action)
                 .map(|rule| {
-                    let approvers = policy.approvers_of(&rule.definition, &caller.identity());
+                    let approvers =
+                        policy.approvers_of(&rule.definition, &caller.identity(), server.as_str());
                     let approvers: Vec<String> = approvers.iter().map(ToString::to_string).collect();
                     format!("{} (rule {})", approvers.join(" or "), rule.id)
                 });
