@@ -60,6 +60,7 @@ impl Catalogs {
         entry: &CatalogEntry,
         reason: String,
         by: &Principal,
+        requester: String,
     ) -> Result<InstallRequest, CatalogError> {
         let invalid = |text| Err(CatalogError::Invalid(text));
         if reason.chars().count() > REASON_CHARS_MAX {
@@ -103,7 +104,7 @@ impl Catalogs {
         let request = InstallRequest {
             catalog: entry.catalog.clone(),
             entry: entry.name.clone(),
-            requester: by.name.clone(),
+            requester,
             reason,
             at: now(),
             state: InstallRequestState::Pending,

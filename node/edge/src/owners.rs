@@ -21,7 +21,7 @@ pub fn name_users_of_collections<'a>(
     }
 }
 
-fn user_of(state: &EdgeState, identity: Option<String>) -> Option<String> {
+pub(crate) fn user_of(state: &EdgeState, identity: Option<String>) -> Option<String> {
     let policy = state.access.policy().load();
     policy.user_of(&identity?).map(|user| user.name.clone())
 }

@@ -202,9 +202,11 @@ async fn request_entry(
 ) -> ApiResult<(StatusCode, Json<InstallRequest>)> {
     let entry = state.catalogs.entry(&name, &query, Audience::Others)?.entry;
     let audited = state.auditing(&caller, "catalog.request", &entry.name);
+    let user = crate::owners::user_of(&state, Some(caller.principal.identity()));
+    let requester = user.unwrap_or_else(|| caller.principal.name.clone());
     let requested = state
         .catalogs
-        .request(&entry, new.reason, &caller.principal)
+        .request(&entry, new.reason, &caller.principal, requester)
         .await;
     audited.ended(&requested);
     Ok((StatusCode::CREATED, Json(requested?)))

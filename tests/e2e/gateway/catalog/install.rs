@@ -196,11 +196,12 @@ async fn a_user_requests_and_an_administrator_decides() {
         return;
     };
     let user = async |name: &str| {
-        let created = node
-            .api
-            .post("/api/v1/keys", &json!({ "name": name, "role": "user" }))
+        node.api
+            .post("/api/v1/users", &json!({ "name": name }))
             .await
             .ok();
+        let key = json!({ "name": format!("laptop-{}", name.len()), "role": "user", "user": name });
+        let created = node.api.post("/api/v1/keys", &key).await.ok();
         node.api.with_key(created["key"].as_str())
     };
     let (sales, support) = (user("sales").await, user("support").await);

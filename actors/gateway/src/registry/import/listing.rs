@@ -65,18 +65,16 @@ impl ListedVersion {
 pub fn entries_in(content: &str) -> Result<Vec<Value>, String> {
     let content = content.trim_start_matches('\u{feff}');
     let lines: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(content).into_iter().collect();
-    let documents = lines.or_else(|of_lines| match text::parse(content) {
-        Ok(value) => Ok(vec![value]),
-        Err(_)
-            if content
-                .lines()
-                .next()
-                .is_some_and(|line| serde_json::from_str::<Value>(line).is_ok()) =>
-        {
-            Err(format!("the file is not valid JSON ({of_lines})"))
+    let is_json = |line: &str| line.trim().is_empty() || serde_json::from_str::<Value>(line).is_ok();
+    let documents = lines.or_else(|_| text::parse(content).map(|value| vec![value]));
+    let documents = documents.map_err(|error| {
+        // A parser of the whole file notices a line that was cut off only in the next one.
+        let has_lines = content.trim_start().lines().next().is_some_and(is_json);
+        match (content.lines().position(|line| !is_json(line)), error) {
+            (Some(index), _) if has_lines => format!("line {} is not valid JSON", index + 1),
+            (_, RegistryError::Import { detail }) => detail,
+            (_, other) => other.to_string(),
         }
-        Err(RegistryError::Import { detail }) => Err(detail),
-        Err(other) => Err(other.to_string()),
     })?;
     let entries = documents.into_iter().flat_map(|mut document| {
         match document.get_mut("servers").map(Value::take).unwrap_or(document) {

@@ -205,3 +205,9 @@ fn a_large_manifest_keeps_what_decides_how_it_runs() {
     assert_eq!(stored.packages[0].environment_variables.len(), 100);
     assert!(serde_json::to_string(&**stored).unwrap().len() <= STORED_MANIFEST_BYTES_MAX);
 }
+
+#[test]
+fn the_error_for_json_lines_names_the_line_that_was_cut_off() {
+    let content = "\r\n{\"name\": \"a\"}\r\n{\"name\": \"b\"\r\n{\"name\": \"c\"}\r\n";
+    assert_eq!(entries_in(content).unwrap_err(), "line 3 is not valid JSON");
+}
