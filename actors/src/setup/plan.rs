@@ -118,7 +118,7 @@ impl Setups {
         if !faults.is_empty() {
             return Err(files.error(&faults));
         }
-        let doubts = tools.doubts();
+        let doubts = Vec::from_iter(tools.doubts().into_iter().chain(ended_rules(wanted)));
         report.notes.extend(
             doubts
                 .iter()
@@ -234,6 +234,17 @@ impl Setups {
             }
         }
     }
+}
+
+/// An ended rule is no error, because a file must stay valid as time passes.
+fn ended_rules(wanted: &Setup) -> impl Iterator<Item = Fault> {
+    wanted.rules.iter().filter_map(|(name, rule)| {
+        let end = rule
+            .expires_at
+            .filter(|end| end.as_jiff() <= jiff::Timestamp::now())?;
+        let text = format!("the rule ended at {}, and applies to no caller", end.as_jiff());
+        Some(Fault::at(&["rules", name, "expires_at"], text))
+    })
 }
 
 /// Says what a default name of a source may hide: two files with one name, or one file with two names.

@@ -123,3 +123,13 @@ async fn a_rule_is_edited_by_its_name_and_an_ended_allow_rule_opens_nothing() {
     node.cli(&["access", "remove", "sales-crm", "--yes"]).await.ok();
     assert!(may_call().await);
 }
+
+#[tokio::test]
+async fn a_rule_that_has_ended_gets_a_note() {
+    let node = Node::start().await;
+    let applied = apply(&node, &(company() + "expires_at = 2001-01-31"), &[]).await;
+    assert_has(
+        &applied.ok(),
+        &["company.toml:17: rules.sales-crm.expires_at: the rule ended at 2001-01-31"],
+    );
+}
