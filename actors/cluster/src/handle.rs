@@ -161,6 +161,11 @@ impl ClusterHandle {
         self.shared.lease.is_held()
     }
 
+    /// Whether this node is the leader and holds a lease, for work that only one node does.
+    pub fn leads(&self) -> bool {
+        self.holds_lease() && self.log().and_then(|log| log.status().leader) == Some(self.node_id())
+    }
+
     /// How often this node has begun to be without a lease, its start included.
     pub fn lapses(&self) -> u64 {
         self.shared.view.load().lapses

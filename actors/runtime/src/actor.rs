@@ -11,6 +11,13 @@ pub trait Message: Send + 'static {
     fn name(&self) -> &'static str;
 }
 
+/// For actors that only run tasks.
+impl Message for std::convert::Infallible {
+    fn name(&self) -> &'static str {
+        match *self {}
+    }
+}
+
 /// An actor: state that only its own handlers touch, one message after the other.
 ///
 /// The value itself is the state. Each start creates another one with the factory in its

@@ -1,6 +1,7 @@
 //! Follows the catalogues of the cluster, and refreshes them on the leader.
 
 use std::collections::HashMap;
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use tokio::time::Instant;
 use troupe_protocol::retry::Backoff;
 
 use super::{Catalogs, now};
-use crate::runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
+use crate::runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
 /// The official registry expects about one reading an hour.
 const REFRESH_EVERY: Duration = Duration::from_secs(3_600);
@@ -21,16 +22,8 @@ const BACKOFF: Backoff = Backoff {
 
 struct CatalogsActor(Arc<Catalogs>);
 
-enum NoMessage {}
-
-impl Message for NoMessage {
-    fn name(&self) -> &'static str {
-        match *self {}
-    }
-}
-
 impl Actor for CatalogsActor {
-    type Message = NoMessage;
+    type Message = Infallible;
     const KIND: &'static str = "catalogs";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
@@ -39,7 +32,7 @@ impl Actor for CatalogsActor {
         Ok(())
     }
 
-    async fn handle(&mut self, message: NoMessage, _: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: Infallible, _: &Context<Self>) -> Result<(), ActorError> {
         match message {}
     }
 
@@ -85,12 +78,10 @@ impl Catalogs {
             tokio::time::sleep(LOOK_EVERY).await;
             tried.retain(|_, at: &mut Instant| at.elapsed() < REFRESH_EVERY);
             for (name, record) in self.all().collect::<Vec<_>>() {
-                let leads = cluster.holds_lease()
-                    && cluster.log().and_then(|log| log.status().leader) == Some(cluster.node_id());
                 let is_old =
                     now().unix_ms() - record.refreshed_at.unix_ms() >= REFRESH_EVERY.as_millis() as i64;
                 let is_due = is_old || self.loaded(&record.copy).is_none();
-                if leads && is_due && record.source.is_some() && !tried.contains_key(&name) {
+                if cluster.leads() && is_due && record.source.is_some() && !tried.contains_key(&name) {
                     tried.insert(name.clone(), Instant::now());
                     if let Err(error) = self.refresh(&name).await {
                         tracing::warn!(catalog = %name, %error, "cannot refresh a catalogue");

@@ -100,8 +100,7 @@ impl EventsHandle {
     }
 
     fn leads(&self) -> bool {
-        self.may_write()
-            && self.cluster.log().and_then(|log| log.status().leader) == Some(self.cluster.node_id())
+        self.may_write() && self.cluster.leads()
     }
 
     /// Adds a new event or a later version of one. The webhook gets the final version.

@@ -178,9 +178,11 @@ impl Draft {
         for table in ["users", "groups"] {
             pruned_of(table).for_each(|name| note(table, name, self.remove(table, name)));
         }
-        let mut stored = Setup::default();
-        self.directory.export_into(&mut stored);
-        let mut access = wanted.access.clone().or(stored.access).unwrap_or_default();
+        let mut access = wanted
+            .access
+            .as_ref()
+            .unwrap_or(self.directory.access_default())
+            .clone();
         // A later server with the name of a removed one counts as new.
         access
             .open_servers

@@ -62,13 +62,6 @@ impl ApiError {
     }
 }
 
-impl ApiError {
-    /// What was wrong, and where.
-    pub fn detail(&self) -> &str {
-        &self.problem.detail
-    }
-}
-
 impl<E: Coded> From<E> for ApiError {
     fn from(error: E) -> Self {
         let mut answer = Self::new(error.code(), error.to_string());

@@ -215,7 +215,7 @@ impl Access {
         self.change(|access, batch| {
             let revocation = access.state.revocation(id)?;
             if let Some(remaining) = revocation.remaining_admin {
-                access.require_key(batch, remaining)?;
+                access.kept.keep_key(batch, remaining)?;
             }
             access.kept.remove_key(batch, &revocation.key);
             for hash in revocation.sessions {
@@ -251,7 +251,7 @@ impl Access {
         let token = Token::generate(TokenKind::LoginCode)?;
         self.change(|access, batch| {
             let (code, evicted) = access.state.new_login_code(principal, &token, now())?;
-            access.require_key(batch, code.key_id)?;
+            access.kept.keep_key(batch, code.key_id)?;
             access.kept.put_code(batch, &code)?;
             for hash in evicted {
                 access.kept.remove_code(batch, hash);
@@ -295,7 +295,7 @@ impl Access {
     ) -> Result<(), AccessError> {
         let (session, outdated) = self.state.new_session(principal, token, now())?;
         if let SessionOwner::Key { key_id } = session.owner {
-            self.require_key(batch, key_id)?;
+            self.kept.keep_key(batch, key_id)?;
         }
         self.kept.put_session(batch, &session)?;
         for hash in outdated {
@@ -347,13 +347,6 @@ impl Access {
             }
         }
         Err(last_conflict.map_or(AccessError::LoginCode, AccessError::Write))
-    }
-
-    fn require_key(&self, batch: &mut RecordBatch, id: KeyId) -> Result<(), AccessError> {
-        if self.kept.require_key(batch, id)? {
-            return Ok(());
-        }
-        Err(AccessError::NotFound { id }) // revoked meanwhile
     }
 
     /// Applies the changes of all nodes.

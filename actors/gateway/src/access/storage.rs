@@ -261,6 +261,13 @@ impl AccessTrees {
         Ok(self.read_key(batch, id)?.is_some())
     }
 
+    /// As [`Self::require_key`]; a key that was revoked meanwhile is an error.
+    pub fn keep_key(&self, batch: &mut RecordBatch, id: KeyId) -> Result<(), AccessError> {
+        self.require_key(batch, id)?
+            .then_some(())
+            .ok_or(AccessError::NotFound { id })
+    }
+
     /// The record of a key. The batch fails if the key is revoked, rotated or restored meanwhile.
     pub fn read_key(&self, batch: &mut RecordBatch, id: KeyId) -> Result<Option<KeyRecord>, StoreError> {
         let id = id.to_string();

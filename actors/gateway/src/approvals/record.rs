@@ -255,10 +255,14 @@ impl ApprovalRecord {
         self.rules.iter().filter_map(|rule| policy.rule(*rule))
     }
 
+    fn is_approver(&self, policy: &Policy, principal: &Principal, rule: RuleId) -> bool {
+        policy.may_approve(principal, rule, &self.identity, self.approval.server.as_str())
+    }
+
     /// Whether the principal is an approver of one of the rules.
     pub fn has_approver(&self, policy: &Policy, principal: &Principal) -> bool {
         let mut rules = self.rules.iter();
-        rules.any(|rule| policy.may_approve(principal, *rule, &self.identity, self.approval.server.as_str()))
+        rules.any(|rule| self.is_approver(policy, principal, *rule))
     }
 
     /// The rules without an approval that an approval of this voter satisfies.
@@ -268,12 +272,8 @@ impl ApprovalRecord {
             Voter::Chat => rule.definition.lets_chat_approve(),
             Voter::Webhook => !rule.definition.in_person,
             Voter::Request(approver) => {
-                policy.may_approve(
-                    approver.principal,
-                    rule.id,
-                    &self.identity,
-                    self.approval.server.as_str(),
-                ) && (!rule.definition.in_person || self.is_person(policy, approver))
+                self.is_approver(policy, approver.principal, rule.id)
+                    && (!rule.definition.in_person || self.is_person(policy, approver))
             }
         };
         let open = self.open_rules(policy).filter(accepts);
@@ -343,11 +343,8 @@ impl ApprovalRecord {
 
     /// Why an approval satisfies no further rule.
     fn why_not(&self, policy: &Policy, approver: Option<&Principal>) -> ApprovalError {
-        let is_theirs = |rule: &AccessRule| {
-            approver.is_none_or(|approver| {
-                policy.may_approve(approver, rule.id, &self.identity, self.approval.server.as_str())
-            })
-        };
+        let is_theirs =
+            |rule: &AccessRule| approver.is_none_or(|approver| self.is_approver(policy, approver, rule.id));
         match self.open_rules(policy).any(is_theirs) {
             true => ApprovalError::NotInPerson,
             false => ApprovalError::OthersNeeded(self.shown(policy).waits_for().unwrap_or_default()),

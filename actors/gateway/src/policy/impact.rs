@@ -265,19 +265,17 @@ impl<'a> Comparison<'a> {
         let needs_annotations = sides
             .iter()
             .any(|(policy, principal)| policy.needs_annotations(principal, example.server));
-        let reaches = all_annotations()
-            .take(if needs_annotations { usize::MAX } else { 1 })
-            .map(|annotations| {
-                let action = example.tool.map_or(Action::Read, |(name, _)| Action::Tool {
-                    name,
-                    annotations,
-                    arguments: Arguments::Any,
-                });
-                [0, 1].map(|side| match &sides[side] {
-                    _ if is_new && side == 0 => Reach::Nothing,
-                    (policy, principal) => policy.reach(principal, example.server, &action),
-                })
+        let reaches = annotations_to_try(needs_annotations).map(|annotations| {
+            let action = example.tool.map_or(Action::Read, |(name, _)| Action::Tool {
+                name,
+                annotations,
+                arguments: Arguments::Any,
             });
+            [0, 1].map(|side| match &sides[side] {
+                _ if is_new && side == 0 => Reach::Nothing,
+                (policy, principal) => policy.reach(principal, example.server, &action),
+            })
+        });
         let reaches: Vec<[Reach; 2]> = reaches.collect();
         self.decisions += reaches.len();
         [(1, 0), (0, 1)].map(|(more, less)| {
@@ -295,9 +293,10 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// Every combination of the four hints.
-pub(super) fn all_annotations() -> impl Iterator<Item = ToolAnnotations> {
-    (0..16_u8).map(|bits| ToolAnnotations::of_hints([1, 2, 4, 8].map(|bit| Some(bits & bit != 0))))
+/// Every combination of the four hints, or only one if they make no difference.
+pub(super) fn annotations_to_try(are_needed: bool) -> impl Iterator<Item = ToolAnnotations> {
+    (0..if are_needed { 16_u8 } else { 1 })
+        .map(|bits| ToolAnnotations::of_hints([1, 2, 4, 8].map(|bit| Some(bits & bit != 0))))
 }
 
 impl Policy {

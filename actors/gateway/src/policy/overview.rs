@@ -14,7 +14,7 @@ use ulid::Ulid;
 
 use super::action::{Action, Arguments};
 use super::decision::Policy;
-use super::impact::{Known, all_annotations, impact_of};
+use super::impact::{Known, annotations_to_try, impact_of};
 use crate::registry::VirtualServer;
 
 /// The words for all calls of a server, and of a virtual server that has only tools.
@@ -271,12 +271,7 @@ impl Way<'_> {
             via: self.via.clone(),
             ..principal.clone()
         };
-        let count = if policy.needs_annotations(&principal, self.server) {
-            usize::MAX
-        } else {
-            1
-        };
-        all_annotations().take(count).any(|annotations| {
+        annotations_to_try(policy.needs_annotations(&principal, self.server)).any(|annotations| {
             let action = match self.target {
                 Ok(name) => Action::Tool {
                     name,

@@ -91,10 +91,7 @@ impl Gateway {
     /// A resource: its exposed address says which server is meant.
     async fn by_uri(&self, request: ClientRequest) -> Result<Answer, Refusal> {
         let params = request.params.as_deref();
-        let exposed = params.and_then(|params| edit::string_member(params, "uri"));
-        let exposed = exposed.ok_or_else(|| {
-            Refusal::InvalidParams("params.uri is required and must be a string".to_owned())
-        })?;
+        let exposed = required_uri(params)?;
         let unknown = || {
             let unknown = Refusal::UnknownResource(exposed.to_string());
             self.unresolved(&request.client.principal, &exposed, unknown)
@@ -314,6 +311,12 @@ pub(super) fn listed(method: &str, page: Page, ttl: Option<Duration>, client: Er
     let ttl_ms = if page.is_incomplete { 0 } else { ttl.as_millis() };
     let timed = page.result.replacen('{', &format!("{{\"ttlMs\":{ttl_ms},"), 1);
     Answer::Result(bridge::completed(method, &timed).into())
+}
+
+/// The address of the resource that a request is about.
+pub(super) fn required_uri(params: Option<&RawValue>) -> Result<Cow<'_, str>, Refusal> {
+    let uri = params.and_then(|params| edit::string_member(params, "uri"));
+    uri.ok_or_else(|| Refusal::InvalidParams("params.uri is required and must be a string".to_owned()))
 }
 
 /// A completion does not say what it is for.

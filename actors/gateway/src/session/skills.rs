@@ -20,7 +20,7 @@ use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 
-use super::aggregate::{listed, start_of, with_member};
+use super::aggregate::{listed, required_uri, start_of, with_member};
 use super::exposed_list::{ExposedItem, ExposedList};
 use super::gateway::{Client, ClientRequest, Gateway};
 use super::merge::{self, Listing, Missing};
@@ -111,10 +111,7 @@ impl Gateway {
     ) -> Result<Answer, Refusal> {
         let params = request.params.as_deref();
         unambiguous(params, &["uri"])?;
-        let uri = params.and_then(|params| edit::string_member(params, "uri"));
-        let uri = uri.ok_or_else(|| {
-            Refusal::InvalidParams("params.uri is required and must be a string".to_owned())
-        })?;
+        let uri = required_uri(params)?;
         let item = at
             .find_resource(&uri)
             .ok_or_else(|| not_chosen(at, VirtualKind::Resource, &uri))?;

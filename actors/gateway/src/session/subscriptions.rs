@@ -6,12 +6,12 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::virtual_server::VirtualKind;
 
+use super::aggregate::required_uri;
 use super::endpoint::Endpoint;
 use super::gateway::{Client, ClientRequest, Gateway};
 use super::refusal::{Answer, Refusal};
@@ -45,11 +45,7 @@ impl Gateway {
             .as_ref()
             .filter(|_| request.client.era == Era::Legacy);
         let session = session.ok_or_else(|| Refusal::MethodNotFound(request.method.to_string()))?;
-        let params = request.params.as_deref();
-        let uri = params.and_then(|params| edit::string_member(params, "uri"));
-        let uri = uri.ok_or_else(|| {
-            Refusal::InvalidParams("params.uri is required and must be a string".to_owned())
-        })?;
+        let uri = required_uri(request.params.as_deref())?;
         if request.method == method::RESOURCES_UNSUBSCRIBE {
             session.unsubscribe(&uri);
         } else {

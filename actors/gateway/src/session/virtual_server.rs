@@ -18,7 +18,7 @@ use troupe_protocol::virtual_server::{
     VirtualDefinition, VirtualDetail, VirtualItem, VirtualKind, VirtualWarning,
 };
 
-use super::aggregate::{listed, no_reference, start_of, with_member};
+use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::client_lists::ListClient;
 use super::exposed_list::{ExposedItem, ExposedList};
 use super::gateway::{ClientRequest, Gateway, note_log_level};
@@ -221,10 +221,7 @@ impl Gateway {
     async fn read_chosen(&self, server: &VirtualServer, request: ClientRequest) -> Result<Answer, Refusal> {
         let params = request.params.as_deref();
         unambiguous(params, &["uri"])?;
-        let uri = params.and_then(|params| edit::string_member(params, "uri"));
-        let uri = uri.ok_or_else(|| {
-            Refusal::InvalidParams("params.uri is required and must be a string".to_owned())
-        })?;
+        let uri = required_uri(params)?;
         let Some(item) = server.find_resource(&uri) else {
             if let Some((behind, own)) = kept_result(server, &uri) {
                 let changed = with_member(params, "uri", json_string(&own));

@@ -242,7 +242,8 @@ async fn put_group(
     if let Some(audits) = new.audits {
         subject = format!("{subject}, audits: {audits}");
     }
-    if subject != new.name && state.cluster.membership().format() < ClusterFormat::V3 {
+    if (new.owns.is_some() || new.audits.is_some()) && state.cluster.membership().format() < ClusterFormat::V3
+    {
         return Err(access_changes::needs_upgrade("owners and auditors"));
     }
     let audited = state.auditing(&caller, "group.put", &subject);

@@ -238,10 +238,9 @@ impl AccessTrees {
         batch: &mut RecordBatch,
         without: &User,
     ) -> Result<(), AccessError> {
-        match state.admin_without(without.id)? {
-            Some(id) if !self.require_key(batch, id)? => Err(AccessError::NotFound { id }), // revoked meanwhile
-            _ => Ok(()),
-        }
+        state
+            .admin_without(without.id)?
+            .map_or(Ok(()), |id| self.keep_key(batch, id))
     }
 
     fn replace_user(

@@ -95,6 +95,10 @@ impl DirectoryDraft {
         setup.rules = self.rule_ids.iter().filter_map(rule_of).collect();
     }
 
+    pub fn access_default(&self) -> &AccessDefault {
+        &self.state.directory().default
+    }
+
     pub fn policy(&mut self) -> Policy {
         self.state.directory_mut();
         Policy::new(self.state.take_policy().unwrap_or_default())

@@ -1,11 +1,12 @@
 //! Applies the folder in `node.setup_folder` at the start and when its files change. Only the leader does so.
 
+use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::time::Instant;
 use troupe_actors::{
-    runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message},
+    runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox},
     setup::read_files,
 };
 use troupe_protocol::{
@@ -26,16 +27,8 @@ const ERROR_CHARS_MAX: usize = 2_000;
 
 struct SetupFolder(WeakEdgeState);
 
-enum NoMessage {}
-
-impl Message for NoMessage {
-    fn name(&self) -> &'static str {
-        match *self {}
-    }
-}
-
 impl Actor for SetupFolder {
-    type Message = NoMessage;
+    type Message = Infallible;
     const KIND: &'static str = "setup_folder";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
@@ -43,7 +36,7 @@ impl Actor for SetupFolder {
         Ok(())
     }
 
-    async fn handle(&mut self, message: NoMessage, _: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: Infallible, _: &Context<Self>) -> Result<(), ActorError> {
         match message {}
     }
 
@@ -83,9 +76,7 @@ async fn follow(weak: WeakEdgeState) {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(state) = weak.upgrade() else { return };
         let cluster = &state.cluster;
-        let leads = cluster.holds_lease()
-            && cluster.log().and_then(|log| log.status().leader) == Some(cluster.node_id());
-        if !leads || cluster.membership().format() < ClusterFormat::V3 {
+        if !cluster.leads() || cluster.membership().format() < ClusterFormat::V3 {
             continue;
         }
         let folder = PathBuf::from(&state.config.node.setup_folder);

@@ -96,7 +96,7 @@ async fn apply_once(
     let describe = |mut server: NewServer| async move {
         descriptions::prepare(state, &mut server)
             .await
-            .map_err(|error| error.detail().to_owned())?;
+            .map_err(|error| error.problem().detail.clone())?;
         Ok(server)
     };
     state.vault.refresh().await;
@@ -122,7 +122,7 @@ async fn apply_once(
     if let Err(error) = forget_removed(state, &plan).await {
         plan.report.notes.push(format!(
             "the setup is applied, but accounts of removed users or servers remain: {}",
-            error.detail()
+            error.problem().detail
         ));
     }
     Ok(plan.report)
