@@ -17,7 +17,7 @@ FUZZ_SECONDS ?= 600
 # Damaged files that the readers of documents are given.
 FUZZ_FILES ?= 50000
 # The release from which test-upgrade upgrades, and its program; TROUPE_RELEASED may name one that is built already.
-RELEASED_COMMIT = 6beeb69
+RELEASED_COMMIT = ee2426ca
 RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RELEASED_COMMIT))
 # Asked when it is used: the setup just before may have put it there.
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)

@@ -9,7 +9,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -25,7 +25,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -34,7 +34,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 data:
   cluster.toml: ""
 ---
@@ -45,7 +45,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - apiGroups: [apps]
     resources: [statefulsets]
@@ -59,7 +59,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -77,7 +77,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   type: ClusterIP
   selector:
@@ -96,7 +96,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -115,7 +115,7 @@ metadata:
   labels:
     app.kubernetes.io/name: troupe
     app.kubernetes.io/instance: troupe
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   replicas: 3
   serviceName: troupe-nodes
@@ -136,7 +136,7 @@ spec:
       labels:
         app.kubernetes.io/name: troupe
         app.kubernetes.io/instance: troupe
-        app.kubernetes.io/version: "0.3.0"
+        app.kubernetes.io/version: "0.4.0"
       annotations:
         checksum/settings: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855
     spec:
@@ -166,7 +166,7 @@ spec:
               app.kubernetes.io/instance: troupe
       containers:
         - name: troupe
-          image: "troupe:0.3.0"
+          image: "troupe:0.4.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: TROUPE_NODE_NAME

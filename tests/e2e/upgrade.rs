@@ -15,7 +15,9 @@ use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{ClusterOptions, eventually};
 
 const JOURNAL_SERVER: &str = env!("CARGO_BIN_EXE_journal-server");
-const RELEASED_FORMAT: u64 = 2;
+const RELEASED_VERSION: &str = "0.3.0";
+/// The format of both releases.
+const FORMAT: u64 = 3;
 /// A node hands over what it runs before it ends.
 const STOPPED_WITHIN: Duration = Duration::from_secs(60);
 /// Longer than a question takes on a machine with other work.
@@ -50,20 +52,18 @@ async fn replace_program(scene: &mut Scene, node: usize, program: Option<PathBuf
     scene.cluster.wait_voters(3).await;
 }
 
-/// The cluster's format as this node sees it, and the names of the members to upgrade.
-async fn format(scene: &Scene, node: usize) -> (u64, Vec<String>) {
-    let status = scene.cluster.nodes[node].api.get("/api/v1/cluster").await.ok();
-    let outdated = status["outdated_members"].as_array().expect("a list").iter();
-    let names = outdated.filter_map(|member| member["name"].as_str().map(str::to_owned));
-    (status["format"].as_u64().expect("a number"), names.collect())
-}
-
-/// Waits until a node sees the cluster at this format, held back by these members.
-async fn wait_format(scene: &Scene, node: usize, expected: u64, outdated: &[&str]) {
-    let what = format!("format {expected} at node-{node}, held back by {outdated:?}");
+/// Waits until a node sees the released version on just these members. No member holds the format back.
+async fn wait_released(scene: &Scene, node: usize, expected: &[&str]) {
+    let what = format!("node-{node} sees the released version on {expected:?}");
     eventually(&what, SETTLED_WITHIN, async || {
-        let (format, names) = format(scene, node).await;
-        (format == expected && names == outdated).then_some(())
+        let status = scene.cluster.nodes[node].api.get("/api/v1/cluster").await.ok();
+        assert_eq!(status["format"], FORMAT, "{status:#}");
+        assert_eq!(status["outdated_members"], json!([]), "{status:#}");
+        let members = status["members"].as_array().expect("a list").iter();
+        let released = members.filter(|member| member["version"] == RELEASED_VERSION);
+        let mut names: Vec<&str> = released.filter_map(|member| member["name"].as_str()).collect();
+        names.sort_unstable();
+        (names == expected).then_some(())
     })
     .await;
 }
@@ -169,27 +169,25 @@ async fn a_rolling_upgrade_loses_nothing() {
     let questions = questions(&apis, &first["status"]);
 
     replace_program(&mut scene, 0, None).await;
-    wait_format(&scene, 0, RELEASED_FORMAT, &["node-1", "node-2"]).await;
+    wait_released(&scene, 0, &["node-1", "node-2"]).await;
     let said = scene.cluster.nodes[0].cli(&["status"]).await.ok();
-    assert!(
-        said.contains("2; format 3 after the upgrade of node-1 (0.2.0), node-2 (0.2.0)"),
-        "{said}"
-    );
+    let skew = format!("nodes run different versions ({RELEASED_VERSION}, ");
+    assert!(said.contains(&skew), "{said}");
     let by_upgraded = write_records(&apis[0], "by-upgraded").await;
     wait_records(&scene, "by-upgraded", &by_upgraded).await;
     let by_released = write_records(&apis[2], "by-released").await;
     wait_records(&scene, "by-released", &by_released).await;
     replace_program(&mut scene, 1, None).await;
-    wait_format(&scene, 1, RELEASED_FORMAT, &["node-2"]).await;
-    // As long as one member is of the earlier release, the others can go back to it.
+    wait_released(&scene, 1, &["node-2"]).await;
+    // The format has not changed, so a node can go back to the earlier release.
     replace_program(&mut scene, 1, Some(released())).await;
-    wait_format(&scene, 0, RELEASED_FORMAT, &["node-1", "node-2"]).await;
+    wait_released(&scene, 0, &["node-1", "node-2"]).await;
     wait_records(&scene, "by-upgraded", &by_upgraded).await;
     replace_program(&mut scene, 1, None).await;
-    wait_format(&scene, 0, RELEASED_FORMAT, &["node-2"]).await;
+    wait_released(&scene, 0, &["node-2"]).await;
     replace_program(&mut scene, 2, None).await;
     for node in 0..3 {
-        wait_format(&scene, node, RELEASED_FORMAT + 1, &[]).await;
+        wait_released(&scene, node, &[]).await;
     }
     let by_all = write_records(&apis[0], "by-all").await;
     for (name, key) in [

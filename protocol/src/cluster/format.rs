@@ -27,7 +27,7 @@ impl ClusterFormat {
     pub const V1: Self = Self(1);
     /// The format of release 0.2.
     pub const V2: Self = Self(2);
-    /// The format of release 0.3.
+    /// The format of releases 0.3 and 0.4.
     pub const V3: Self = Self(3);
     /// The newest format that this program understands.
     pub const CURRENT: Self = Self::V3;
@@ -92,6 +92,7 @@ mod tests {
             ("0.2.0", ClusterFormat::V2),
             ("0.2.0-rc.1", ClusterFormat::V2),
             ("0.3.0", ClusterFormat::V3),
+            ("0.4.0", ClusterFormat::V3),
             ("0.10.3", ClusterFormat::V3),
             ("1.0.0", ClusterFormat::V3),
             ("", ClusterFormat::V1),

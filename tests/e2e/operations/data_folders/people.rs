@@ -1,6 +1,8 @@
 //! What data folders hold since release 0.2: users, rules, limits, guards, accounts, approvals and the language model.
 
-use axum::extract::Path;
+use std::sync::{Arc, Mutex};
+
+use axum::extract::{Path, State};
 use axum::http::HeaderMap;
 use axum::routing::{get, post};
 use axum::{Json, Router};
@@ -13,7 +15,7 @@ use troupe_tests::{Api, Node, eventually};
 use super::{SOON, texts};
 
 pub async fn are_as_expected(node: &Node, expected: &Value) {
-    serve_stand_ins(expected["stand_in_port"].as_u64().expect("a port")).await;
+    let model_got = serve_stand_ins(expected["stand_in_port"].as_u64().expect("a port")).await;
     let api = |entry: &Value| match entry["as"].as_str() {
         Some(name) => node.api.with_key(expected["other_keys"][name].as_str()),
         None => node.api.clone(),
@@ -41,6 +43,15 @@ pub async fn are_as_expected(node: &Node, expected: &Value) {
         let path = format!("/api/v1/servers/{server}/tools/{tool}/call");
         let body = json!({ "arguments": call["arguments"] });
         assert_says(call, &api(call).post(&path, &body).await.text);
+    }
+    for turn in expected["continued"].as_array().into_iter().flatten() {
+        model_got.lock().expect("no panic").clear();
+        let body = json!({ "text": turn["text"], "conversation_id": turn["conversation_id"] });
+        assert_says(turn, &api(turn).post("/api/v1/ask", &body).await.text);
+        let got = model_got.lock().expect("no panic");
+        for words in texts(&turn["model_gets"]) {
+            assert!(got.contains(&words), "{turn}\nthe model got: {got}");
+        }
     }
     for question in entries("questions") {
         if question["without_language_model"] == true {
@@ -81,10 +92,12 @@ fn has(found: &Value, expected: &Value) -> bool {
     }
 }
 
-/// The language model and the OpenAPI service, at the port that the data folder names.
-async fn serve_stand_ins(port: u64) {
+/// The language model and the OpenAPI service, at the port that the data folder names. Returns the requests to the model.
+async fn serve_stand_ins(port: u64) -> Arc<Mutex<String>> {
+    let requests = Arc::new(Mutex::new(String::new()));
     let order = async |Path(id): Path<String>| Json(json!({ "id": id }));
-    let chat = async |headers: HeaderMap| {
+    let chat = async |State(requests): State<Arc<Mutex<String>>>, headers: HeaderMap, body: String| {
+        requests.lock().expect("no panic").push_str(&body);
         let key = headers["authorization"].to_str().expect("a key");
         let choice = json!({ "index": 0, "delta": { "content": key }, "finish_reason": "stop" });
         let events = format!("data: {}\n\ndata: [DONE]\n\n", json!({ "choices": [choice] }));
@@ -93,7 +106,9 @@ async fn serve_stand_ins(port: u64) {
     let app = Router::new()
         .route("/", get(async || ()))
         .route("/orders/{id}", get(order))
-        .route("/v1/chat/completions", post(chat));
+        .route("/v1/chat/completions", post(chat))
+        .with_state(Arc::clone(&requests));
     let listener = TcpListener::bind(format!("127.0.0.1:{port}")).await;
     tokio::spawn(axum::serve(listener.expect("the port is free"), app).into_future());
+    requests
 }
