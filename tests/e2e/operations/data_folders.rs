@@ -82,6 +82,7 @@ async fn is_as_expected(node: &Node, expected: &Value) {
             "title",
             "description",
             "version",
+            "versions",
             "manifest",
             "operation",
             "labels",
@@ -107,9 +108,14 @@ async fn is_as_expected(node: &Node, expected: &Value) {
         .collect();
     roles.sort_by_key(Value::to_string);
     assert_eq!(Value::from(roles), expected["keys"]);
+    api.with_key(expected["user_key"].as_str())
+        .get("/api/v1/me")
+        .await
+        .ok();
     conversations(api, expected).await;
     documents(api, expected).await;
     let audited = api.get("/api/v1/audit?limit=500").await.ok();
+    assert!(items(&audited).len() as u64 >= expected["audit_count"].as_u64().expect("a count"));
     let actions = names(&audited, "action");
     for action in texts(&expected["audit_actions"]) {
         assert!(actions.contains(&action), "no audit event {action}");
@@ -144,6 +150,14 @@ async fn conversations(api: &Api, expected: &Value) {
 }
 
 async fn documents(api: &Api, expected: &Value) {
+    let listed = api.get("/api/v1/collections").await.ok();
+    for (name, shared) in expected["collections"].as_object().expect("collections") {
+        let mut collections = listed["collections"].as_array().expect("a list").iter();
+        assert!(
+            collections.any(|found| found["name"] == *name && found["shared"] == *shared),
+            "{listed:#}"
+        );
+    }
     for document in expected["documents"].as_array().expect("documents") {
         let id = document["id"].as_str().expect("an id");
         let shown = api.get(&format!("/api/v1/documents/{id}")).await.ok();
