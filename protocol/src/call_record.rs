@@ -142,7 +142,6 @@ pub struct CallRecordQuery {
     pub tool: Option<String>,
     /// Only this outcome.
     pub outcome: Option<CallRecordOutcome>,
-    // Nodes of release 0.2 refuse a query that names one of the next three fields.
     /// Only this MCP method, such as `tools/call`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub method: Option<String>,

@@ -356,25 +356,4 @@ mod tests {
         let text = progress.at(Timestamp::from_unix_ms(41_900)).text;
         assert_eq!(text.as_deref(), Some("installing packages, 40 s"));
     }
-
-    /// Nodes of release 0.1 send and expect a state without fields.
-    #[test]
-    fn release_0_1_reads_connecting_servers() {
-        #[derive(Debug, PartialEq, Deserialize)]
-        #[serde(tag = "state", rename_all = "snake_case")]
-        enum Released {
-            Connecting,
-        }
-        let progress = StartProgress::new(StartStep::Starting, Timestamp::from_unix_ms(0));
-        let state = UpstreamState::Connecting {
-            progress: Some(progress),
-        };
-        let text = serde_json::to_string(&state).unwrap();
-        assert_eq!(
-            serde_json::from_str::<Released>(&text).unwrap(),
-            Released::Connecting
-        );
-        let state: UpstreamState = serde_json::from_str(r#"{"state":"connecting"}"#).unwrap();
-        assert_eq!(state, UpstreamState::Connecting { progress: None });
-    }
 }

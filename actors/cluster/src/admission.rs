@@ -206,17 +206,17 @@ impl Admission {
             .await
             .map_err(|error| refused(&error))?;
         let found = self.look_up(token, applicant.node, &key)?;
-        self.compare_timing(&applicant)?;
         let membership = Arc::clone(&self.log.membership().borrow());
-        if ClusterFormat::of_release(&applicant.version) < membership.format() {
+        let format = membership.format().max(ClusterFormat::OLDEST_PEER);
+        if ClusterFormat::of_release(&applicant.version) < format {
             let detail = format!(
-                "the new node runs Troupe {}, which cannot read the data of this cluster (format {}). \
+                "the new node runs Troupe {}, which cannot read the data of this cluster (format {format}). \
                  Upgrade the new node",
-                applicant.version,
-                membership.format()
+                applicant.version
             );
             return Err(refusal(Code::JoinRefused, detail));
         }
+        self.compare_timing(&applicant)?;
         let holder = membership
             .members
             .values()
@@ -244,7 +244,7 @@ impl Admission {
     /// Refuses a node with other times: no member would accept a link to it.
     fn compare_timing(&self, applicant: &Applicant) -> Result<(), Refusal> {
         match applicant.timing {
-            Some(theirs) if !theirs.agrees_with(self.timing) => {
+            Some(theirs) if theirs != self.timing => {
                 let detail = format!(
                     "the new node has {theirs}, but the cluster has {}. Set the same values under \
                      [cluster] in cluster.toml",

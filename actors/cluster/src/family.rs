@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERSION_MIN};
-use troupe_protocol::cluster::{ClusterFormat, EntityKind, Epoch, Member, MemberState, Role};
+use troupe_protocol::cluster::{Epoch, Member, MemberState, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
 
@@ -320,12 +320,9 @@ fn serve(
 
 fn observe_placed(handle: &ClusterHandle) {
     let shared = handle.shared.downgrade();
-    let answer = move |_, context: EntityContext| -> futures::future::BoxFuture<'static, _> {
+    let answer = move |_, _: EntityContext| -> futures::future::BoxFuture<'static, _> {
         let counts = shared.upgrade().map(|shared| shared.hosts.counts());
-        let mut counts = counts.unwrap_or_default();
-        if context.format < ClusterFormat::V2 {
-            counts.0.remove(&EntityKind::Limit); // such nodes cannot read the word
-        }
+        let counts = counts.unwrap_or_default();
         Box::pin(async move { encode(&counts) })
     };
     handle.observe(ObserveTopic::PLACED, Arc::new(answer));

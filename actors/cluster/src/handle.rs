@@ -366,7 +366,6 @@ impl ClusterContext {
             from: self.node_id,
             deadline,
             trace: trace::current(),
-            format: self.view.load().format(),
             parts,
         }
     }

@@ -23,7 +23,7 @@ use secrecy::{SecretSlice, SecretString};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::task::AbortHandle;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::time::Timestamp;
 
 use crate::cluster::{ActorLocation, ClusterHandle};
@@ -197,12 +197,10 @@ impl Acme {
         self.parts.settings.hosts.join(", ")
     }
 
-    /// Whether this node orders for the cluster. Nodes of earlier releases cannot take over, so they must be gone.
+    /// Whether this node orders for the cluster.
     fn is_owner(&self) -> bool {
         let address = Address::new(EntityKind::Certificate, "port");
-        let cluster = &self.parts.cluster;
-        cluster.membership().format() >= ClusterFormat::V2
-            && matches!(cluster.locate(&address), ActorLocation::Here(_))
+        matches!(self.parts.cluster.locate(&address), ActorLocation::Here(_))
     }
 
     fn order_if_due(&mut self, ctx: &Context<Self>) {

@@ -18,8 +18,6 @@ pub enum CatalogError {
     Invalid(String),
     #[error("server {0} is being installed or upgraded; retry later")]
     Busy(ServerName),
-    #[error("some nodes run a release without catalogues and sandboxes; upgrade all nodes first")]
-    OlderNodes,
     #[error(transparent)]
     Registry(#[from] RegistryError),
     #[error(transparent)]
@@ -36,7 +34,6 @@ impl Coded for CatalogError {
             Self::EntryNotFound(_) => Code::CatalogEntryNotFound,
             Self::Invalid(_) => Code::InvalidField,
             Self::Busy(_) => Code::WriteConflict,
-            Self::OlderNodes => Code::WireVersionUnsupported,
             Self::Registry(error) => error.code(),
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),

@@ -37,7 +37,6 @@ fn not_installable(reason: String) -> CatalogError {
 
 impl Catalogs {
     fn claim(&self, name: &ServerName) -> Result<Claim<'_>, CatalogError> {
-        self.check_format()?;
         let mut installing = self.installing.lock();
         match installing
             .first()

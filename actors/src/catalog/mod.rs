@@ -31,7 +31,6 @@ use arc_swap::ArcSwap;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::SecretName;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::{Catalog, NewCatalog};
 use troupe_protocol::time::Timestamp;
@@ -119,15 +118,6 @@ impl Catalogs {
         self.carrier.get_or_init(|| carrier);
     }
 
-    /// Fails while a node runs a release that would ignore a sandbox.
-    ///
-    /// # Errors
-    /// [`CatalogError::OlderNodes`].
-    pub fn check_format(&self) -> Result<(), CatalogError> {
-        let is_current = self.parts.cluster.membership().format() >= ClusterFormat::V3;
-        is_current.then_some(()).ok_or(CatalogError::OlderNodes)
-    }
-
     fn all(&self) -> impl Iterator<Item = (ServerName, CatalogRecord)> + use<> {
         let records = self.records.scan_prefix("").flatten();
         records.filter_map(|(name, record)| Some((ServerName::new(&name).ok()?, record)))
@@ -167,7 +157,6 @@ impl Catalogs {
     /// # Errors
     /// When the source cannot be read; nothing is changed then.
     pub async fn add(&self, name: &ServerName, new: NewCatalog) -> Result<Catalog, CatalogError> {
-        self.check_format()?;
         if self.all().filter(|(other, _)| other != name).count() >= CATALOGS_MAX {
             return Err(CatalogError::Invalid(format!(
                 "the limit of {CATALOGS_MAX} catalogues is reached; remove one"

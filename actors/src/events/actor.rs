@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::json;
 use tokio::sync::broadcast::error::RecvError;
 use troupe_protocol::api::{Severity, Warning};
-use troupe_protocol::cluster::{ClusterFormat, Generation, Member, MemberState, Membership};
+use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind};
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::id::NodeId;
@@ -157,7 +157,6 @@ impl EventsHandle {
             if changes
                 .try_for_each(|event| self.put_into(&mut batch, event))
                 .is_ok()
-                && self.cluster.membership().format() >= ClusterFormat::V3
                 && let Err(error) = self.write(batch).await
             {
                 tracing::debug!(%error, "changes are missing in the events");
@@ -365,7 +364,7 @@ impl Actor for Events {
             match due {
                 Due::MembersChanged | Due::CheckMembers => self.check_members().await,
                 Due::CheckServers if self.events.leads() => self.check_servers().await,
-                Due::CheckWarnings if self.events.may_write() => self.check_warnings().await,
+                Due::CheckWarnings if self.events.cluster.holds_lease() => self.check_warnings().await,
                 Due::Prune if self.events.leads() => self.events.prune().await,
                 _ => Ok(()),
             }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rustix::process::{Signal, getpid, kill_process};
-use troupe_protocol::cluster::{ClusterFormat, Generation, Member, MemberState, Role};
+use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
@@ -88,10 +88,6 @@ impl EventsHandle {
             (
                 voters_in_log != voters().count(),
                 "the voters are changing; retry in a moment",
-            ),
-            (
-                membership.format() < ClusterFormat::V3,
-                "some nodes run an earlier release; upgrade all nodes",
             ),
             (
                 membership.eligible().any(|member| self.is_drilled(member)),

@@ -22,7 +22,6 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::api::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::console::{ClusterEvent, ClusterEventPage, ClusterEventQuery};
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::WRITE_WITHIN;
@@ -95,12 +94,8 @@ impl EventsHandle {
         Ok(page)
     }
 
-    fn may_write(&self) -> bool {
-        self.cluster.holds_lease() && self.cluster.membership().format() >= ClusterFormat::V3
-    }
-
     fn leads(&self) -> bool {
-        self.may_write() && self.cluster.leads()
+        self.cluster.holds_lease() && self.cluster.leads()
     }
 
     /// Adds a new event or a later version of one. The webhook gets the final version.

@@ -71,10 +71,6 @@ pub enum LanguageModelError {
         "the configuration file of this node sets the language model; change router.planner_url in this file"
     )]
     SetInFile,
-    #[error(
-        "some nodes run a release that cannot use this setting of language models; upgrade all nodes first"
-    )]
-    EarlierRelease,
     #[error("{0}")]
     Invalid(String),
     #[error(transparent)]
@@ -138,7 +134,6 @@ impl Coded for LanguageModelError {
             Self::Invalid(_) | Self::NotConnected(_) => Code::InvalidField,
             Self::Replaced => Code::CallCancelled,
             Self::SetInFile => Code::InvalidSetting,
-            Self::EarlierRelease => Code::WireVersionUnsupported,
             Self::Vault(error) => error.code(),
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),

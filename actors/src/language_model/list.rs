@@ -122,17 +122,10 @@ impl ModelList {
         Ok(())
     }
 
-    /// The first model needs no setting, so that a single model is stored as release 0.2 stores it.
+    /// The first model needs no setting to be the default.
     fn set_default(&mut self, name: Option<String>) {
         let first = self.records.values().next().map(LanguageModelRecord::name);
         self.settings.default = name.filter(|name| Some(name.as_str()) != first);
-    }
-
-    /// Whether release 0.2 would ignore a part of the list.
-    pub fn needs_format_3(&self) -> bool {
-        let mut records = self.records.iter();
-        self.settings != ModelSettings::default()
-            || records.any(|(key, record)| key != FIRST_KEY || record.needs_format_3())
     }
 }
 
@@ -208,14 +201,13 @@ mod tests {
         let mut list = ModelList::default();
         for model in ["one", "other", "other"] {
             assert_eq!(put(&mut list, model, true), FIRST_KEY);
-            assert!(!list.needs_format_3());
+            assert_eq!(list.settings, ModelSettings::default());
         }
         assert_eq!(
             (names(&list), list.records[FIRST_KEY].revision),
             (vec!["other"], 3)
         );
-        put(&mut list, "second", false);
-        assert!(list.needs_format_3());
+        assert_ne!(put(&mut list, "second", false), FIRST_KEY);
     }
 
     #[test]

@@ -30,7 +30,6 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use secrecy::SecretString;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::language_model::{
     ConnectLanguageModel, LanguageModelPatch, LanguageModelTrial, LocalModelServer, ModelPrices,
@@ -256,9 +255,6 @@ impl LanguageModelHandle {
         replaces_default: bool,
         deadline: Deadline,
     ) -> Result<(), LanguageModelError> {
-        if self.parts.cluster.membership().format() < ClusterFormat::V2 {
-            return Err(LanguageModelError::EarlierRelease);
-        }
         let given = |text: Option<String>| {
             let text = text.map(|text| text.trim().to_owned());
             text.filter(|text| !text.is_empty())

@@ -9,7 +9,7 @@ pub(super) const TREES: &[&str] = &[TREE, SETTINGS_TREE];
 const TREE: &str = "language_model";
 const SETTINGS_TREE: &str = "language_model_settings";
 const SCHEMA: u16 = 1;
-/// The key of the first model, which is the only one that release 0.2 reads.
+/// The key of the first model, under which release 0.2 stored its only one.
 pub(super) const FIRST_KEY: &str = "model";
 /// The only record of its tree.
 pub(super) const SETTINGS_KEY: &str = "settings";
@@ -94,17 +94,6 @@ impl LanguageModelRecord {
     /// The secret with the API key of this model, which is stored under this key.
     pub fn secret(&self, key: &str) -> String {
         self.key_secret.clone().unwrap_or_else(|| secret_of(key))
-    }
-
-    /// Whether release 0.2 would ignore a part of the record.
-    pub fn needs_format_3(&self) -> bool {
-        // Release 0.2 refuses a URL with a query.
-        self.url.contains('?')
-            || self.api.is_some()
-            || !self.extra.is_empty()
-            || self.name.is_some()
-            || self.prices.is_some()
-            || self.context_override.is_some()
     }
 }
 

@@ -13,7 +13,7 @@ use url::Url;
 use super::LanguageModelError;
 use crate::chat::{ChatClient, Outage, Service};
 
-/// Name, title and base URL of services. Each URL has Chat Completions, which nodes of 0.2 use.
+/// Name, title and base URL of services. Each URL has Chat Completions.
 const PROVIDERS: [(&str, &str, &str); 9] = [
     ("anthropic", "Anthropic", "https://api.anthropic.com/v1"),
     ("deepseek", "DeepSeek", "https://api.deepseek.com/v1"),

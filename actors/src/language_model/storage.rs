@@ -2,7 +2,6 @@
 
 use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate};
-use troupe_protocol::cluster::ClusterFormat;
 
 use super::list::ModelList;
 use super::record::{LanguageModelRecord, SETTINGS_KEY, secret_of, settings_tree, tree};
@@ -34,19 +33,10 @@ impl LanguageModelHandle {
             list.records.insert(key, record.value);
         }
         let stored = settings.get_versioned(SETTINGS_KEY)?;
-        if self.has_format_3() {
-            settings.guard_into(
-                &mut batch,
-                SETTINGS_KEY,
-                stored.as_ref().map(|stored| stored.version),
-            );
-        }
+        let version = stored.as_ref().map(|stored| stored.version);
+        settings.guard_into(&mut batch, SETTINGS_KEY, version);
         list.settings = stored.map(|stored| stored.value).unwrap_or_default();
         Ok((list, batch))
-    }
-
-    fn has_format_3(&self) -> bool {
-        self.parts.cluster.membership().format() >= ClusterFormat::V3
     }
 
     /// Changes the list for all nodes. Models that are gone or have no key any more lose their secrets.
@@ -62,9 +52,6 @@ impl LanguageModelHandle {
             let new_key = change(&mut after)?;
             if after == before {
                 return Ok(());
-            }
-            if after.needs_format_3() && !self.has_format_3() {
-                return Err(LanguageModelError::EarlierRelease);
             }
             self.changes_into(&mut batch, &before, &after)?;
             if let Some((key, api_key)) = new_key {

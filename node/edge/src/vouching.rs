@@ -1,12 +1,9 @@
 //! What authorization servers state about accounts, and what follows for the keys of their users.
 
-use std::time::Duration;
-
 use troupe_actors::access::{Noted, ProofTerms, Statement, issuer::TokenError};
 use troupe_protocol::{
     access::Principal,
     api::{Severity, Warning},
-    cluster::ClusterFormat,
 };
 
 use crate::{ApiResult, EdgeState};
@@ -26,8 +23,7 @@ impl EdgeState {
             Err(TokenError::NoRole { name, account, .. }) => Some((name, &**account, None)),
             Err(_) => None,
         };
-        let format = self.cluster.membership().format();
-        if let Some((name, account, role)) = stated.filter(|_| format >= ClusterFormat::V2) {
+        if let Some((name, account, role)) = stated {
             let statement = Statement {
                 name,
                 account,
@@ -35,7 +31,6 @@ impl EdgeState {
                 is_sign_in,
             };
             let terms = ProofTerms {
-                are_stored: format >= ClusterFormat::V3,
                 age_max: self.config.oauth.sign_in_age_max(),
             };
             if let Noted::NewRole(user, role) = self.access.meet(statement, terms).await? {
@@ -53,31 +48,23 @@ impl EdgeState {
 
     /// Refuses the keys and invitations of a user for whom no authorization server vouches any more.
     pub(crate) fn check_vouched(&self, principal: &Principal) -> ApiResult<()> {
-        Ok(self.access.check_vouched(principal, || self.proof_age_max())?)
+        Ok(self
+            .access
+            .check_vouched(principal, || self.config.oauth.sign_in_age_max())?)
     }
 
     /// Advice on `oauth.sign_in_age_ms_max`, where people have accounts and their keys have no end.
     pub(crate) fn lasting_keys_warning(&self) -> Option<Warning> {
-        if self.issuers.is_empty() || self.proof_age_max().is_some() {
+        if self.issuers.is_empty() || self.config.oauth.sign_in_age_max().is_some() {
             return None;
         }
-        let advice = match self.config.oauth.sign_in_age_max() {
-            Some(_) => "oauth.sign_in_age_ms_max takes effect when all nodes run release 0.3 or later",
-            None => "set oauth.sign_in_age_ms_max, such as 1209600000 (14 days), to end these keys",
-        };
         Some(Warning {
             code: "keys_outlive_accounts".to_owned(),
             severity: Severity::Info,
-            text: format!(
-                "API keys keep working after the authorization server deletes their owner; {advice}"
-            ),
+            text: "API keys keep working after the authorization server deletes their owner; set \
+                   oauth.sign_in_age_ms_max, such as 1209600000 (14 days), to end these keys"
+                .to_owned(),
             subject: String::new(),
         })
-    }
-
-    /// `None` while the cluster stores no proofs, because no sign-in could renew a key.
-    fn proof_age_max(&self) -> Option<Duration> {
-        let age_max = self.config.oauth.sign_in_age_max();
-        age_max.filter(|_| self.cluster.membership().format() >= ClusterFormat::V3)
     }
 }

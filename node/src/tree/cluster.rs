@@ -17,7 +17,7 @@ use troupe_actors::{
     trees::{NODE_ID_TREE, NODE_SCHEMA},
 };
 use troupe_protocol::{
-    cluster::{Epoch, LinkState, MemberState, Membership, NodeName},
+    cluster::{ClusterFormat, Epoch, LinkState, MemberState, Membership, NodeName},
     id::NodeId,
 };
 
@@ -157,7 +157,9 @@ fn refuse_other_cluster(
 pub async fn catch_up(log: &LogHandle, links: &LinksHandle, own: NodeId) -> Result<(), StartError> {
     let memberships = log.membership();
     if memberships.borrow().epoch > Epoch(0) {
-        let Err(error) = log.linearize(Deadline::within(COME_BACK_TIMEOUT)).await else {
+        let caught_up = log.linearize(Deadline::within(COME_BACK_TIMEOUT)).await;
+        refuse_old_members(log, links).await?;
+        let Err(error) = caught_up else {
             return Ok(());
         };
         if was_removed(&memberships.borrow(), links, own) {
@@ -174,11 +176,22 @@ pub async fn catch_up(log: &LogHandle, links: &LinksHandle, own: NodeId) -> Resu
     };
     let is_removed = || was_removed(&memberships.borrow(), links, own);
     let is_linked = || links.status().iter().any(|link| link.state == LinkState::Up);
-    match wait_for_copy(attempt, || is_linked() && log.check().is_ok() && !is_removed()).await {
+    let copied = wait_for_copy(attempt, || is_linked() && log.check().is_ok() && !is_removed()).await;
+    refuse_old_members(log, links).await?;
+    match copied {
         Ok(_) => Ok(()),
         Err(_) if is_removed() => Err(StartError::Removed),
         Err(error) => Err(StartError::CatchUp(error)),
     }
+}
+
+/// Fails while a member runs a release before 0.3. It has no link to this node, but a node of 0.3 would pass this node's writes on.
+async fn refuse_old_members(log: &LogHandle, links: &LinksHandle) -> Result<(), StartError> {
+    if log.membership().borrow().format() >= ClusterFormat::OLDEST_PEER {
+        return Ok(());
+    }
+    let refusal = links.incompatible_peer(Deadline::within(COME_BACK_TIMEOUT)).await;
+    refusal.map_or(Ok(()), |reason| Err(StartError::OldMember(reason)))
 }
 
 /// Repeats an attempt that runs out of time, for as long as the data of the cluster can still arrive.

@@ -40,6 +40,9 @@ pub enum StartError {
     /// The cluster has removed this node.
     #[error("{}: {REMOVED}", Code::JoinRefused)]
     Removed,
+    /// A member runs a release that cannot work beside this one.
+    #[error("{0}")]
+    OldMember(String),
     #[error(transparent)]
     Vault(#[from] VaultError),
     #[error(transparent)]

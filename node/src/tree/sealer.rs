@@ -3,21 +3,15 @@
 use futures::future::BoxFuture;
 use secrecy::SecretString;
 use troupe_actors::{
-    cluster::ClusterHandle,
     registry::{RegistryError, SecretSealer},
     store::RecordBatch,
     vault::{VaultError, VaultHandle},
 };
-use troupe_protocol::{
-    access::SecretName,
-    cluster::ClusterFormat,
-    error::{Code, Coded},
-};
+use troupe_protocol::{access::SecretName, error::Coded};
 
 /// Seals the registry's secrets in the vault.
 pub struct VaultSealer {
     pub vault: VaultHandle,
-    pub cluster: ClusterHandle,
 }
 
 impl SecretSealer for VaultSealer {
@@ -43,14 +37,6 @@ impl SecretSealer for VaultSealer {
     }
 
     fn check_reference(&self, name: &SecretName) -> Result<(), RegistryError> {
-        if self.cluster.membership().format() < ClusterFormat::V2 {
-            return Err(RegistryError::SecretReference {
-                code: Code::WireVersionUnsupported,
-                detail: format!(
-                    "some nodes run a release that cannot read `{name}`; upgrade all nodes first"
-                ),
-            });
-        }
         let checked = self.vault.sources().check(name);
         checked.map_err(|error| RegistryError::SecretReference {
             code: error.code(),

@@ -112,10 +112,7 @@ pub async fn build(
         vault::actor(system, top.child("vault"), store, vault_key, capacity.secrets_max)?;
     let secret_sources = SecretSources::new(config.secret_sources()).map_err(ConfigError::Conflict)?;
     let vault = vault.with_sources(secret_sources.clone());
-    let sealer = Arc::new(VaultSealer {
-        vault: vault.clone(),
-        cluster: cluster.clone(),
-    });
+    let sealer = Arc::new(VaultSealer { vault: vault.clone() });
     let (registry_child, registry) = registry::child(system, store, sealer.clone(), capacity)?;
     let (virtual_servers_child, virtual_servers) =
         virtual_servers::child(system, top.child("virtual_servers"), store);

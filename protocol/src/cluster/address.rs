@@ -25,7 +25,7 @@ pub enum EntityKind {
     Document,
     /// The renewal of a certificate. Its address only determines the responsible node; the address is never sent.
     Certificate,
-    /// The counter of a limit on calls. Only for nodes of [`V2`](super::ClusterFormat::V2).
+    /// The counter of a limit on calls.
     Limit,
 }
 

@@ -53,18 +53,9 @@ pub struct ClusterTiming {
     pub lease_ms: u64,
     /// Minimum time without a heartbeat before the nodes elect another leader.
     pub election_timeout_ms: u64,
-    /// The tolerated stall. Releases before 0.3 have none: while one of them is a member, the tolerance extends no lease.
+    /// The tolerated stall. Releases before 0.3 send none, and are refused for that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall_tolerance_ms: Option<u64>,
-}
-
-impl ClusterTiming {
-    /// Whether two nodes with these settings may be in one cluster.
-    pub fn agrees_with(self, other: Self) -> bool {
-        let tolerances = self.stall_tolerance_ms.zip(other.stall_tolerance_ms);
-        (self.lease_ms, self.election_timeout_ms) == (other.lease_ms, other.election_timeout_ms)
-            && tolerances.is_none_or(|(ours, theirs)| ours == theirs)
-    }
 }
 
 impl std::fmt::Display for ClusterTiming {

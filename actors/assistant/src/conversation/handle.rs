@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::sync::broadcast;
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::conversation::{Conversation, ConversationSummary, Scope, UserInput};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::event::FlowEvent;
@@ -180,41 +179,12 @@ impl ConversationsHandle {
         let correlation_id = correlation_id();
         let text = input.text.trim().to_owned();
         let principal = AsJson(principal.clone());
-        let format = self.shared.services.cluster.membership().format();
-        let said = match details {
-            details if format >= ClusterFormat::V2 => ConversationRequest::SayDetailed {
-                turn_id,
-                correlation_id,
-                text,
-                principal,
-                details: AsJson(details),
-            },
-            // Nodes of release 0.1 know neither instructions nor turns that replace others: there the message follows them.
-            MessageDetails {
-                scope, attachments, ..
-            } if !attachments.is_empty() => ConversationRequest::SayAbout {
-                turn_id,
-                correlation_id,
-                text,
-                principal,
-                scope: AsJson(scope),
-                attachments: AsJson(attachments),
-            },
-            MessageDetails {
-                scope: Scope::All, ..
-            } => ConversationRequest::Say {
-                turn_id,
-                correlation_id,
-                text,
-                principal,
-            },
-            MessageDetails { scope, .. } => ConversationRequest::SayWithin {
-                turn_id,
-                correlation_id,
-                text,
-                principal,
-                scope: AsJson(scope),
-            },
+        let said = ConversationRequest::SayDetailed {
+            turn_id,
+            correlation_id,
+            text,
+            principal,
+            details: AsJson(details),
         };
         match self.question(id, said).await? {
             Answer::Said(turn_id) => Ok(turn_id),

@@ -38,7 +38,7 @@ pub(super) const CONVERSATION_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Requests to the node of a conversation.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) enum ConversationRequest {
-    /// A person's message: [`Answer::Said`]. A repeated request sends it once.
+    /// No longer sent; keeps the numbers of the later variants.
     Say {
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -58,7 +58,7 @@ pub(super) enum ConversationRequest {
     Remove,
     /// Its events as parts, until it moves to another node.
     Watch,
-    /// As [`ConversationRequest::Say`], choosing among some tools only.
+    /// No longer sent; keeps the numbers of the later variants.
     SayWithin {
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -74,7 +74,7 @@ pub(super) enum ConversationRequest {
         is_approved: bool,
         principal: AsJson<Principal>,
     },
-    /// As [`ConversationRequest::SayWithin`], with documents.
+    /// No longer sent; keeps the numbers of the later variants.
     SayAbout {
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -83,8 +83,7 @@ pub(super) enum ConversationRequest {
         scope: AsJson<Scope>,
         attachments: AsJson<Vec<Attachment>>,
     },
-    /// As [`ConversationRequest::Say`], with all that may belong to a message. Only for nodes of
-    /// [`V2`](troupe_protocol::cluster::ClusterFormat::V2).
+    /// A person's message: [`Answer::Said`]. A repeated request sends it once.
     SayDetailed {
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -204,46 +203,9 @@ impl ConversationsHandle {
         question: ConversationRequest,
     ) -> Result<Answer, ConversationError> {
         match question {
-            ConversationRequest::Say {
-                turn_id,
-                correlation_id,
-                text,
-                principal,
-            } => {
-                let ids = (turn_id, correlation_id);
-                self.say_here(id, ids, text, principal.0, MessageDetails::default())
-                    .await
-            }
-            ConversationRequest::SayWithin {
-                turn_id,
-                correlation_id,
-                text,
-                principal,
-                scope,
-            } => {
-                let details = MessageDetails {
-                    scope: scope.0,
-                    ..MessageDetails::default()
-                };
-                let ids = (turn_id, correlation_id);
-                self.say_here(id, ids, text, principal.0, details).await
-            }
-            ConversationRequest::SayAbout {
-                turn_id,
-                correlation_id,
-                text,
-                principal,
-                scope,
-                attachments,
-            } => {
-                let details = MessageDetails {
-                    scope: scope.0,
-                    attachments: attachments.0,
-                    ..MessageDetails::default()
-                };
-                let ids = (turn_id, correlation_id);
-                self.say_here(id, ids, text, principal.0, details).await
-            }
+            ConversationRequest::Say { .. }
+            | ConversationRequest::SayWithin { .. }
+            | ConversationRequest::SayAbout { .. } => Err(ConversationError::unexpected()),
             ConversationRequest::SayDetailed {
                 turn_id,
                 correlation_id,
@@ -385,7 +347,7 @@ impl EntityHost for ConversationsHost {
                     Ok(text) => Ok(send_ahead(text, &context.parts, Part::Piece).await),
                     Err(error) => Err((Code::Internal, error.to_string())),
                 },
-                Err(error) => Err((context.format.code(error.code()), error.to_string())),
+                Err(error) => Err((error.code(), error.to_string())),
             };
             encode(&answered)
         })

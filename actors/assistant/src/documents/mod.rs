@@ -50,7 +50,7 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use serde_json::json;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::document::DocumentId;
 use troupe_protocol::time::Timestamp;
 
@@ -225,8 +225,6 @@ impl Documents {
             return;
         }
         let view = self.shared.view.load_full();
-        // Members of an earlier release could not compute with the new texts.
-        let is_upgraded = self.shared.cluster.membership().format() >= ClusterFormat::V3;
         let first = first_of_files(&view);
         let embedder = &self.shared.tools.embedder;
         let kind = embedder.is_ready().then(|| &**embedder.kind());
@@ -234,7 +232,7 @@ impl Documents {
             .documents
             .values()
             .map(|entry| &entry.record)
-            .filter(|record| is_unfinished(record, kind) || (is_upgraded && record.is_outdated()))
+            .filter(|record| is_unfinished(record, kind) || record.is_outdated())
             .filter(|record| !self.at_work.contains(&record.id))
             .filter(|record| is_here(&self.shared.cluster, record.id) || (record.is_awaited() && self.stood_in.contains(&record.id)))
             // The same file is read once; later documents take what was made of it.

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::mpsc;
-use troupe_protocol::cluster::{ClusterFormat, Epoch};
+use troupe_protocol::cluster::Epoch;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::trace::TraceContext;
@@ -55,8 +55,6 @@ pub struct EntityContext {
     pub deadline: Deadline,
     /// The step that asked. The task that answers is within it already.
     pub trace: Option<TraceContext>,
-    /// What the nodes of the cluster can all read.
-    pub format: ClusterFormat,
     /// Takes the parts that come before the answer.
     pub parts: Parts,
 }

@@ -70,7 +70,7 @@ impl LinkService for ObserveService {
             let (topic, question): (String, Bytes) =
                 wire::without_head(request).map_err(|reason| misunderstood(from, &reason))?;
             let trace = context.trace;
-            let context = entity_context(&answerer.shared, from, context);
+            let context = entity_context(from, context);
             let title = topic.clone();
             let topic = ObserveTopic::from_wire(topic);
             let answer = answerer.shared.observe_here(&topic, question, context);
@@ -92,12 +92,11 @@ fn misunderstood(from: NodeId, reason: &str) -> ServiceError {
     )
 }
 
-fn entity_context(shared: &ClusterContext, from: NodeId, context: LinkContext) -> EntityContext {
+fn entity_context(from: NodeId, context: LinkContext) -> EntityContext {
     EntityContext {
         from,
         deadline: context.deadline,
         trace: context.trace,
-        format: shared.view.load().format(),
         parts: Parts::over_link(context.parts),
     }
 }
@@ -145,7 +144,7 @@ async fn serve(
             ActorLocation::Here(_) => match shared.hosts.get(address.kind) {
                 Some(host) => {
                     let answer = host
-                        .ask(address.key, question, entity_context(shared, from, context))
+                        .ask(address.key, question, entity_context(from, context))
                         .await?;
                     return Ok(wire::answered(&answer));
                 }

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 use troupe_protocol::cluster::{Generation, LinkStatus};
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire::MESSAGE_BYTES_MAX;
 
@@ -15,6 +16,7 @@ use super::connection::Connection;
 use super::error::{LinkError, ServiceError};
 use super::handshake;
 use super::service::{LinkContext, LinkService, Service};
+use super::settings::REDIAL_MS_MIN;
 use super::shared::LinkManagerState;
 use super::stream::{LinkStream, PartSender, remote_error};
 use crate::identity::{EnrolDesk, Protocol};
@@ -146,6 +148,20 @@ impl LinksHandle {
     /// What another node said when it refused this one because it was removed from the cluster; nothing when none did.
     pub fn dismissed(&self) -> watch::Receiver<Option<String>> {
         self.shared.dismissed.subscribe()
+    }
+
+    /// Why a running peer has no link because of its release, if there is such a peer. Waits until each peer has been dialled.
+    pub async fn incompatible_peer(&self, deadline: Deadline) -> Option<String> {
+        let code = Code::WireVersionUnsupported.to_string();
+        loop {
+            let closed = self.status().into_iter().filter(|link| !self.is_up(link.node));
+            let errors: Vec<Option<String>> = closed.map(|link| link.last_error).collect();
+            let refusal = errors.iter().flatten().find(|error| error.contains(&code));
+            if refusal.is_some() || errors.iter().all(Option::is_some) || deadline.is_over() {
+                return refusal.cloned();
+            }
+            tokio::time::sleep(Duration::from_millis(REDIAL_MS_MIN)).await;
+        }
     }
 
     /// Ends the connection to a node that is known to be gone, so that open requests fail at once. A new connection is tried.

@@ -237,13 +237,24 @@ pub(super) fn negotiate(ours: (u16, u16), hello: &Hello) -> Result<u16, ServiceE
     })
 }
 
-/// Refuses a peer whose times differ: neither could tell when a lease that the other gave is over.
+/// Refuses a peer whose times differ: neither could tell when a lease that the other gave is over. Also refuses a
+/// release before 0.3, whose hello has no stall tolerance: it would ignore restrictions that this node stores.
 ///
 /// # Errors
 /// When they differ.
 pub(super) fn compare_timing(ours: Option<ClusterTiming>, hello: &Hello) -> Result<(), ServiceError> {
+    let tolerance = |timing: Option<ClusterTiming>| timing?.stall_tolerance_ms;
     match (ours, hello.timing) {
-        (Some(ours), Some(theirs)) if !ours.agrees_with(theirs) => {
+        (ours, theirs) if tolerance(ours).is_some() && tolerance(theirs).is_none() => {
+            let detail = format!(
+                "node {} runs a release before 0.3, which cannot work beside release {}. Upgrade all nodes to \
+                 0.3 first",
+                hello.node,
+                env!("CARGO_PKG_VERSION")
+            );
+            Err(ServiceError::new(Code::WireVersionUnsupported, detail))
+        }
+        (Some(ours), Some(theirs)) if ours != theirs => {
             let detail = format!(
                 "node {} has {theirs}, but its peer has {ours}. Stop all nodes, then set the same values \
                  under [cluster] in cluster.toml",

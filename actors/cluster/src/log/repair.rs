@@ -9,8 +9,6 @@
 //! the disk does it take the place of the former state and log, in one step that a crash cannot interrupt
 //! ([`Machine::finish_replacing`](super::machine::Machine::finish_replacing)). So no vote is ever based on a log that was
 //! discarded and not yet replaced.
-//!
-//! A leader of release 0.1 cannot send its state. Below [`ClusterFormat::V2`] the node only warns.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -22,7 +20,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::{RwLock, watch};
 use tokio::time::Instant;
-use troupe_protocol::cluster::{ClusterFormat, ClusterWarning};
+use troupe_protocol::cluster::ClusterWarning;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
 
@@ -61,8 +59,6 @@ pub(super) struct Repair {
     is_replacing: AtomicBool,
     /// The entry that differed last, and when the state was replaced.
     replaced: Mutex<Option<(u64, Instant)>>,
-    /// An entry that differs, while there are nodes of release 0.1.
-    waits_for_upgrade: Mutex<Option<u64>>,
     /// Held by a leader while it sends its state: to one node at a time.
     sending: tokio::sync::Mutex<()>,
 }
@@ -86,7 +82,6 @@ impl Default for Repair {
             expected: Mutex::default(),
             is_replacing: AtomicBool::new(false),
             replaced: Mutex::default(),
-            waits_for_upgrade: Mutex::default(),
             sending: tokio::sync::Mutex::default(),
         }
     }
@@ -118,8 +113,7 @@ impl Repair {
 
     /// What the status says about it.
     pub(super) fn warning(&self) -> Option<ClusterWarning> {
-        let differs_at = *self.differs_at.borrow();
-        if let Some(entry) = differs_at.or(*self.waits_for_upgrade.lock()) {
+        if let Some(entry) = *self.differs_at.borrow() {
             return Some(ClusterWarning::StateDiffers { entry });
         }
         let (entry, at) = (*self.replaced.lock())?;
@@ -172,17 +166,6 @@ pub(super) async fn take(
         return Ok(heard);
     }
     if let Some(index) = seen {
-        if !can_repair(core) {
-            let entry = index + 1;
-            if core.repair.waits_for_upgrade.lock().replace(entry).is_none() {
-                tracing::error!(
-                    entry,
-                    "the replicated state of this node differs from the leader's. Upgrade all nodes to \
-                     release 0.2 or later; this node then replaces its state"
-                );
-            }
-            return append(core, sent).await;
-        }
         core.repair.differs(core, index + 1);
     }
     let entry = core.repair.differs_at.borrow().unwrap_or_default();
@@ -206,15 +189,10 @@ pub(super) fn refuses(core: &Core, meta: &SnapshotMeta) -> Result<bool, LogError
         core.entries.log_id(index)
     });
     let seen = seen.map_err(|error| core.fatal(error))?;
-    let seen = seen.filter(|_| can_repair(core));
     if let Some(index) = seen {
         core.repair.differs(core, index + 1);
     }
     Ok(seen.is_some())
-}
-
-fn can_repair(core: &Core) -> bool {
-    core.membership().format() >= ClusterFormat::V2
 }
 
 /// Compares this node with the leader, and repairs it, until cancelled.
@@ -232,13 +210,8 @@ async fn compare(core: &Core) {
     let mut compared = None;
     loop {
         tokio::time::sleep(COMPARE_EVERY).await;
-        if can_repair(core)
-            && let Some(entry) = core.repair.waits_for_upgrade.lock().take()
-        {
-            core.repair.differs(core, entry);
-        }
         let digest = core.machine.digest();
-        let is_due = digest != compared && !core.repair.is_under_way() && can_repair(core);
+        let is_due = digest != compared && !core.repair.is_under_way();
         let (Some(own), Some(leader)) = (digest.filter(|_| is_due), other_leader(core)) else {
             continue;
         };

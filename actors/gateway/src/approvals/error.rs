@@ -31,12 +31,6 @@ pub enum ApprovalError {
          Approvals of the web UI after signing in with your account or an invitation (`troupe user invite NAME`)"
     )]
     NotInPerson,
-    /// Nodes of 0.2 would take the first approval for all.
-    #[error(
-        "several access rules require approval of this call, but some nodes run a release before 0.3, which supports \
-         only one; upgrade all nodes"
-    )]
-    OutdatedNodes,
     /// Too many calls wait.
     #[error("the limit of {0} pending approvals is reached; retry after some calls are approved or rejected")]
     Full(usize),
@@ -56,7 +50,6 @@ impl Coded for ApprovalError {
             Self::NotFound(_) => Code::ApprovalNotFound,
             Self::Decided(_) | Self::OthersNeeded(_) => Code::ApprovalNotPending,
             Self::NotApprover | Self::NotInPerson => Code::AccessDenied,
-            Self::OutdatedNodes => Code::WireVersionUnsupported,
             Self::Full(_) => Code::TooManyApprovals,
             Self::Unclear(_) => Code::ArgumentsInvalid,
             Self::Store(error) => error.code(),

@@ -6,7 +6,6 @@ use std::time::Duration;
 use futures::FutureExt;
 use troupe_protocol::access::{AccessRule, Principal};
 use troupe_protocol::call_approval::{CallApproval, CallApprovalDecision, CallApprovalState};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
@@ -116,9 +115,6 @@ impl ApprovalsHandle {
         needed: &ApprovalNeeded,
         context: &CallContext<'_>,
     ) -> Result<Option<Question>, ApprovalError> {
-        if needed.rules.len() > 1 && self.context.cluster.membership().format() < ClusterFormat::V3 {
-            return Err(ApprovalError::OutdatedNodes);
-        }
         let call = AskedCall::new(&needed.identity, context)?;
         let (records, policy) = (&self.context.records, self.context.policy.load_full());
         if needed.rules.iter().any(|rule| policy.rule(*rule).is_none()) {

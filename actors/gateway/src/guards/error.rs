@@ -27,9 +27,6 @@ pub enum GuardError {
         "the maximum of {GUARDS_MAX} guards is reached; first remove a guard with `troupe guard remove NAME`"
     )]
     Full,
-    /// A node of an earlier release would not check calls.
-    #[error("some nodes run a release that does not support guards; upgrade these nodes first")]
-    OutdatedNodes,
     /// The tool has no changed definition, or has changed again.
     #[error(
         "the change of the tool {tool} at server {server} is no longer current; list the current changes with \
@@ -74,7 +71,6 @@ impl Coded for GuardError {
             Self::NotFound(_) => Code::GuardNotFound,
             Self::Invalid { .. } => Code::InvalidGuard,
             Self::Full => Code::TooManyGuards,
-            Self::OutdatedNodes => Code::WireVersionUnsupported,
             Self::NoSuchChange { .. } => Code::ToolChangeNotFound,
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use serde_json::value::RawValue;
 use troupe_protocol::access::{Principal, SecretName};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::guard::{Guard, GuardDefinition, ToolChange};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, Era};
@@ -95,9 +94,6 @@ impl GuardsHandle {
         definition: GuardDefinition,
     ) -> Result<CheckedGuard, GuardError> {
         definition::check(name, &definition)?;
-        if self.context.cluster.membership().format() < ClusterFormat::V2 {
-            return Err(GuardError::OutdatedNodes);
-        }
         let view = self.context.view.load_full();
         if view.guards.len() >= GUARDS_MAX && !view.guards.contains_key(name) {
             return Err(GuardError::Full);

@@ -174,7 +174,7 @@ impl EntityHost for ProbersHost {
             let ProbeRequest::Probe = decode(&question)?;
             let answered: Answered = match probe_here(&keeper, name, context.deadline).await {
                 Ok(report) => Ok(AsJson(HealthReport::clone(&report))),
-                Err(error) => Err((context.format.code(error.code()), error.to_string())),
+                Err(error) => Err((error.code(), error.to_string())),
             };
             encode(&answered)
         })

@@ -26,9 +26,6 @@ pub enum LimitError {
         "the maximum of {LIMITS_MAX} limits is reached; first remove a limit with `troupe limit remove NAME`"
     )]
     Full,
-    /// A node of an earlier release would not know of the limit.
-    #[error("some nodes run a release that does not support this limit; upgrade these nodes first")]
-    OutdatedNodes,
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The write was not taken.
@@ -55,7 +52,6 @@ impl Coded for LimitError {
             Self::NotFound(_) => Code::LimitNotFound,
             Self::Invalid { .. } => Code::InvalidLimit,
             Self::Full => Code::TooManyLimits,
-            Self::OutdatedNodes => Code::WireVersionUnsupported,
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),
             Self::Ask(error) => error.code(),

@@ -207,19 +207,6 @@ impl Ledger {
         self.loans.insert((borrower, number), receipt);
     }
 
-    /// Counts these loans as spent at their end, whatever is reported under their numbers. For borrowers of release 0.2, which
-    /// number their loans from 0 again after an idle minute.
-    pub fn write_off(&mut self, is_doubtful: impl Fn(Borrower, u64) -> bool) {
-        let spent = &mut self.spent;
-        self.loans.retain(|(borrower, number), loan| {
-            let is_written_off = is_doubtful(*borrower, *number);
-            if is_written_off {
-                *spent.entry(loan.forgotten_at).or_default() += loan.units;
-            }
-            !is_written_off
-        });
-    }
-
     fn forget(&mut self, now: u64) {
         self.spent = self.spent.split_off(&(now + 1));
         self.loans.retain(|_, loan| loan.forgotten_at > now);

@@ -4,7 +4,6 @@ use std::fmt;
 use std::sync::Arc;
 
 use troupe_protocol::access::Principal;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::limits::{Limit, LimitDefinition};
 
 use super::account::Account;
@@ -67,13 +66,6 @@ impl LimitsHandle {
         by: &Principal,
     ) -> Result<Limit, LimitError> {
         definition::check(name, &definition)?;
-        let format_min = match definition.is_for_models() {
-            true => ClusterFormat::V3,
-            false => ClusterFormat::V2,
-        };
-        if self.context.cluster.membership().format() < format_min {
-            return Err(LimitError::OutdatedNodes);
-        }
         let rules = self.context.rules.load_full();
         if rules.len() >= LIMITS_MAX && rules.get(name).is_none() {
             return Err(LimitError::Full);

@@ -5,7 +5,7 @@
 //! and places for running calls, are in memory only. A new owner does not know of them, and waits until they have ended.
 
 use troupe_cluster::ActorLocation;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_runtime::store::replicated::RecordVersion;
@@ -87,10 +87,6 @@ impl Owner<'_> {
             (Question::Hold(hold), Quantity::AtOnce { max }) => {
                 Ok(self.if_owner(self.give_places(count, max, hold).await))
             }
-            (Question::Usage, quantity) => Ok(match self.in_use(count, quantity).await? {
-                Answer::Renewal { units, .. } => Answer::InUse { units },
-                answer => answer,
-            }),
             (Question::Renewal, quantity) => self.in_use(count, quantity).await,
             // The definition of the limit has changed, and not all nodes apply the new one yet.
             _ => Ok(Answer::UnknownLimit),
@@ -119,7 +115,6 @@ impl Owner<'_> {
             // `count.kept` changes only after the write, because the request may be cancelled at any moment.
             let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
             ledger.terms = terms; // the limit may have been raised
-            self.write_off_repeated(&mut ledger, request);
             let mut answer = ledger.borrow(now_ms(), request);
             if is_short(answer, request.units) && may_recall(&mut count.recalled_at, terms.period_ms) {
                 let others = ledger.other_borrowers(request.borrower.node);
@@ -176,7 +171,6 @@ impl Owner<'_> {
             return Answer::UnknownLimit;
         };
         ledger.terms = terms;
-        self.write_off_repeated(ledger, request);
         let answer = ledger.borrow(now_ms(), request);
         if !is_short(answer, request.units) || !may_recall(recalled_at, terms.period_ms) {
             return answer;
@@ -184,13 +178,6 @@ impl Owner<'_> {
         let others = ledger.other_borrowers(request.borrower.node);
         self.recall_units(ledger, others).await;
         ledger.borrow(now_ms(), request)
-    }
-
-    /// Keeps a borrower that has begun its numbers again from getting an earlier loan a second time.
-    fn write_off_repeated(&self, ledger: &mut Ledger, request: &Borrow) {
-        if self.limits.repeats_numbers(request.borrower.node) {
-            ledger.write_off(|borrower, number| borrower == request.borrower && number >= request.number);
-        }
     }
 
     async fn recall_units(&self, ledger: &mut Ledger, nodes: Vec<NodeId>) {
@@ -254,9 +241,7 @@ impl Owner<'_> {
         };
         let record = found.value;
         let age_ms = self.limits.age_ms(self.key, &record, self.deadline).await;
-        let mut ledger = Ledger::restore(terms, &record, age_ms, now_ms());
-        // An owner of release 0.2 has not written all reports, so the numbers of these loans may be in use again.
-        ledger.write_off(|borrower, _| self.limits.repeats_numbers(borrower.node));
+        let ledger = Ledger::restore(terms, &record, age_ms, now_ms());
         Ok((ledger, Some(found.version)))
     }
 
@@ -278,10 +263,7 @@ impl Owner<'_> {
     ) -> Result<RecordVersion, WriteError> {
         let loans = &self.limits.trees.loans;
         let at = jiff::Timestamp::now().into();
-        let mut record = ledger.record(now_ms(), fastrand::u64(..), at);
-        if self.limits.cluster.membership().format() < ClusterFormat::V3 {
-            record.unit = None;
-        }
+        let record = ledger.record(now_ms(), fastrand::u64(..), at);
         let mut batch = RecordBatch::default();
         loans.guard_into(&mut batch, self.key, version);
         loans.put_into(&mut batch, self.key, &record)?;

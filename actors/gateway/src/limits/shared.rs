@@ -7,7 +7,7 @@ use arc_swap::ArcSwap;
 use futures::StreamExt;
 use futures::future::join_all;
 use troupe_cluster::ClusterHandle;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 
@@ -65,13 +65,6 @@ impl LimitsContext {
         let own = self.cluster.node_id();
         let others = membership.members.keys().filter(|member| **member != own);
         others.copied().collect()
-    }
-
-    /// Whether a node runs a release that uses the numbers of its loans again.
-    pub fn repeats_numbers(&self, node: NodeId) -> bool {
-        let membership = self.cluster.membership();
-        let member = membership.members.get(&node);
-        member.is_some_and(|member| member.format() < ClusterFormat::V3)
     }
 
     /// Tells the owners of these counts what this node has used.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind};
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::limits::{
     CallerLimit, Limit, LimitDefinition, LimitPeriod, LimitShare, LimitUsage, ListedLimit,
 };
@@ -126,13 +126,11 @@ impl LimitsHandle {
             return None; // the period is over before the answer is read
         }
         let cluster = &self.context.cluster;
-        let question = match cluster.membership().format() >= ClusterFormat::V3 {
-            true => Question::Renewal,
-            false => Question::Usage,
-        };
         let address = Address::new(EntityKind::Limit, key);
         let deadline = Deadline::within(cluster.with_stall(ANSWERED_WITHIN));
-        let answer = cluster.ask::<_, Answer>(&address, &question, deadline).await;
+        let answer = cluster
+            .ask::<_, Answer>(&address, &Question::Renewal, deadline)
+            .await;
         let (units, renewed_in_ms) = match answer.ok()? {
             Answer::Renewal { units, renewed_in_ms } => (units, (units > 0).then_some(renewed_in_ms)),
             Answer::InUse { units } => (units, None),

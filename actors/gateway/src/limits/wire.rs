@@ -16,11 +16,11 @@ pub struct Borrower {
 pub enum Question {
     Borrow(Borrow),
     Hold(Hold),
-    /// How much counts at the moment.
+    /// No longer sent; keeps the numbers of the later variants.
     Usage,
-    /// As `Usage`, and when the next unit is free. Needs cluster format 3.
+    /// How much counts at the moment, and when the next unit is free.
     Renewal,
-    /// Answered as `Renewal`. Needs cluster format 3.
+    /// Answered as `Renewal`.
     Spend(Spend),
 }
 

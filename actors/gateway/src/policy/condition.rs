@@ -40,7 +40,7 @@ pub(super) struct Condition {
     /// Whether it looks at the caller.
     pub is_about_callers: bool,
     /// Whether it calls the function for paths.
-    pub uses_paths: bool,
+    uses_paths: bool,
 }
 
 impl fmt::Debug for Condition {

@@ -13,11 +13,6 @@ use super::condition::{Condition, calls_in};
 
 pub(super) const IS_WITHIN: &str = "isWithin";
 
-/// Whether a condition calls `isWithin`.
-pub fn uses_paths(condition: &str) -> bool {
-    Condition::compile(condition).is_ok_and(|condition| condition.uses_paths)
-}
-
 /// Whether a condition calls `startsWith` on what looks like a path.
 pub fn compares_paths_as_text(condition: &str) -> bool {
     let is_of_path = |call: &&CallExpr| {

@@ -57,7 +57,7 @@ pub use call_recorder::{CallOutcome, CallRecorder, CallSource, FinishedCall};
 pub use caller::{Caller, KeyFacts};
 pub use condition::check_condition;
 pub use condition_arguments::{ReadArgument, arguments_read_by, may_have_argument};
-pub use condition_paths::{compares_paths_as_text, uses_paths};
+pub use condition_paths::compares_paths_as_text;
 pub use decision::{Decision, Policy, PolicyRecords, Reason};
 pub use gate::{CallContext, CallGate, CallRefused, Denial};
 pub use handle::PolicyHandle;

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
 
@@ -270,56 +269,6 @@ impl UpstreamError {
         }
         self
     }
-
-    /// The error in a form that nodes with this cluster format can decode.
-    pub(super) fn for_format(mut self, format: ClusterFormat) -> Self {
-        if format < ClusterFormat::V3
-            && let Self::Throttled {
-                server,
-                method,
-                reason,
-                ..
-            } = self
-        {
-            self = Self::Rejected {
-                server,
-                method,
-                reason,
-                code: Code::UpstreamUnreachable,
-            };
-        }
-        if format < ClusterFormat::V2 {
-            self = self.for_first_release();
-        }
-        if let Self::Secret { code, .. } | Self::NoOwner { code, .. } = &mut self {
-            *code = format.code(*code);
-        }
-        self
-    }
-
-    /// The error with a variant that release 0.1 has, and the same code.
-    fn for_first_release(self) -> Self {
-        match self {
-            Self::Starting { server, output } => Self::Unreachable {
-                server,
-                reason: format!("the server is still starting{}", in_parentheses(&output)),
-            },
-            Self::Rejected {
-                server,
-                method,
-                reason,
-                code,
-            } => {
-                let reason = format!("the server rejected {method}: {reason}");
-                match code {
-                    Code::UpstreamUnreachable => Self::Unreachable { server, reason },
-                    _ => Self::Protocol { server, reason },
-                }
-            }
-            Self::InvalidNodeMessage { server, reason } => Self::Protocol { server, reason },
-            other => other,
-        }
-    }
 }
 
 impl Coded for UpstreamError {
@@ -540,13 +489,6 @@ mod tests {
         );
         assert_eq!(error.code(), Code::UpstreamUnreachable);
         assert!(error.is_retryable() && error.is_certainly_not_executed());
-    }
-
-    #[test]
-    fn release_0_1_gets_errors_that_it_can_decode() {
-        let error = rejected(429).for_format(ClusterFormat::V1);
-        assert!(matches!(error, UpstreamError::Unreachable { .. }), "{error}");
-        assert_eq!(rejected(429).for_format(ClusterFormat::V2), rejected(429));
     }
 
     #[test]

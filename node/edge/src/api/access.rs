@@ -14,7 +14,6 @@ use troupe_protocol::{
         SecretName, User, UserId, UserInvitation, UserPatch,
     },
     api::{Page, PageQuery},
-    cluster::ClusterFormat,
     error::Code,
     known_fields::KnownFields,
     limits::LimitDefinition,
@@ -36,16 +35,6 @@ pub fn routes() -> OpenApiRouter<EdgeState> {
         .routes(routes!(remove_group))
         .routes(routes!(list_rules, add_rule))
         .routes(routes!(remove_rule))
-}
-
-/// Nodes of release 0.1 do not enforce users and rules: they would admit everyone.
-pub fn check_release(state: &EdgeState) -> ApiResult<()> {
-    if state.cluster.membership().format() >= ClusterFormat::V2 {
-        return Ok(());
-    }
-    let detail = "some nodes run release 0.1, which does not support users, groups, access rules and limited \
-                  keys; upgrade all nodes";
-    Err(ApiError::new(Code::WireVersionUnsupported, detail))
 }
 
 fn page<T>(mut items: Vec<T>, name: impl Fn(&T) -> &str, query: &PageQuery) -> Json<Page<T>> {
@@ -78,7 +67,6 @@ async fn create_user(
     caller: Caller,
     ApiJson(new): ApiJson<NewUser>,
 ) -> ApiResult<impl IntoResponse> {
-    check_release(&state)?;
     let audited = state.auditing(&caller, "user.create", &format!("{} ({})", new.name, new.role));
     let created = state.access.create_user(new, &caller.principal).await;
     audited.ended(&created);
@@ -107,7 +95,6 @@ async fn change_user(
     ApiPath(name): ApiPath<String>,
     ApiJson(patch): ApiJson<UserPatch>,
 ) -> ApiResult<Json<User>> {
-    check_release(&state)?;
     let action = match patch.is_deactivated {
         Some(true) => "user.deactivate",
         Some(false) => "user.activate",
@@ -160,7 +147,6 @@ async fn invite_user(
     headers: HeaderMap,
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<UserInvitation>> {
-    check_release(&state)?;
     let audited = state.auditing(&caller, "user.invite", &name);
     let code = state.access.invite(&name).await;
     audited.ended(&code);
@@ -182,7 +168,6 @@ async fn link_account(
     ApiPath(name): ApiPath<String>,
     ApiJson(NewLinkedAccount { account }): ApiJson<NewLinkedAccount>,
 ) -> ApiResult<Json<User>> {
-    check_release(&state)?;
     let audited = state.auditing(&caller, "user.link", &format!("{name} ({account})"));
     let limits = limits_with(&state, |limit| limit.user.as_ref() == Some(&account));
     let linked = match limits.is_empty() {
@@ -230,7 +215,6 @@ async fn put_group(
     caller: Caller,
     ApiJson(new): ApiJson<NewGroup>,
 ) -> ApiResult<Json<Group>> {
-    check_release(&state)?;
     let mut subject = new.name.clone();
     if let Some(owns) = &new.owns {
         for name in owns {
@@ -241,10 +225,6 @@ async fn put_group(
     }
     if let Some(audits) = new.audits {
         subject = format!("{subject}, audits: {audits}");
-    }
-    if (new.owns.is_some() || new.audits.is_some()) && state.cluster.membership().format() < ClusterFormat::V3
-    {
-        return Err(access_changes::needs_upgrade("owners and auditors"));
     }
     let audited = state.auditing(&caller, "group.put", &subject);
     let put = state.access.put_group(new, &caller.principal).await;
@@ -316,7 +296,7 @@ async fn add_rule(
     ApiJson(KnownFields(new)): ApiJson<KnownFields<NewAccessRule>>,
 ) -> ApiResult<impl IntoResponse> {
     state.check_manages(&caller.principal, &new)?;
-    let opens = access_changes::virtual_names(&state, &new)?;
+    let opens = access_changes::virtual_names(&state, &new);
     let audited = state.auditing(&caller, "access.add", &new.in_words());
     let added = state.access.add_rule(new, opens, false, &caller.principal).await;
     audited.ended(&added);

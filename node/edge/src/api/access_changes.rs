@@ -6,14 +6,13 @@ use axum::{Json, extract::State};
 use serde::Deserialize;
 use troupe_actors::{
     access::AccessError,
-    policy::{Known, Policy, compares_paths_as_text, impact_of, matches, uses_paths, without_server},
+    policy::{Known, Policy, compares_paths_as_text, impact_of, matches},
 };
 use troupe_protocol::{
     access::{
         AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRule, NewAccessDefault, NewAccessRule,
         Principal, Role, RuleEffect,
     },
-    cluster::ClusterFormat,
     error::Code,
     known_fields::KnownFields,
     server::name::BUILTIN_SERVER,
@@ -22,7 +21,6 @@ use troupe_protocol::{
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::access::check_release;
 use crate::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, EdgeState};
 
 pub fn routes() -> OpenApiRouter<EdgeState> {
@@ -48,7 +46,7 @@ async fn preview_access(
     match change {
         AccessChange::Add(new) => {
             state.check_manages(&caller.principal, &new)?;
-            let opens = virtual_names(&state, &new)?;
+            let opens = virtual_names(&state, &new);
             let rule = state.access.add_rule(new, opens, true, &caller.principal).await?;
             (warnings, named) = (warnings_of(&state, &rule), rule.definition.servers.clone());
             existing_rule = before.rule(rule.id).map(|known| known.id);
@@ -67,7 +65,7 @@ async fn preview_access(
                 "only administrators change the default for new servers",
             ));
         }
-        AccessChange::Default(new) => records.default = default_after(&state, &before, new)?,
+        AccessChange::Default(new) => records.default = default_after(&state, &before, new),
     }
     let known = known(&state, &caller.principal, &before, named);
     let compared = tokio::task::spawn_blocking(move || impact_of(&before, &Policy::new(records), &known));
@@ -135,11 +133,7 @@ fn known(state: &EdgeState, reader: &Principal, policy: &Policy, mut named: Vec<
 }
 
 /// Those servers of a new rule that can only mean virtual servers, because they match no registered server.
-///
-/// # Errors
-/// While some nodes would misread the rule.
-pub fn virtual_names(state: &EdgeState, rule: &NewAccessRule) -> ApiResult<Vec<String>> {
-    check_release(state)?;
+pub fn virtual_names(state: &EdgeState, rule: &NewAccessRule) -> Vec<String> {
     let registry = state.registry.view();
     let servers = || {
         registry
@@ -149,31 +143,7 @@ pub fn virtual_names(state: &EdgeState, rule: &NewAccessRule) -> ApiResult<Vec<S
     };
     let mut names = rule.servers.clone();
     names.retain(|pattern| !servers().any(|server| matches(pattern, server)));
-    if state.cluster.membership().format() >= ClusterFormat::V3 {
-        return Ok(names);
-    }
-    let virtual_servers = state.virtual_servers.view();
-    let is_virtual = |pattern: &String| virtual_servers.keys().any(|name| matches(pattern, name.as_str()));
-    let is_full_name = |tool: &String| servers().any(|server| without_server(tool, server).is_some());
-    if names.iter().any(is_virtual) {
-        Err(needs_upgrade("virtual servers in access rules"))
-    } else if rule.tools.iter().any(is_full_name) {
-        Err(needs_upgrade("SERVER__TOOL in access rules"))
-    } else if rule.condition.as_deref().is_some_and(uses_paths) {
-        Err(needs_upgrade("`isWithin` in conditions"))
-    } else if rule.name.is_some() || rule.expires_at.is_some() {
-        Err(needs_upgrade("names and ends of access rules"))
-    } else if rule.in_person {
-        Err(needs_upgrade("approvals in person"))
-    } else {
-        Ok(Vec::new())
-    }
-}
-
-pub(super) fn needs_upgrade(feature: &str) -> ApiError {
-    let detail =
-        format!("some nodes run an earlier release, which does not support {feature}; upgrade all nodes");
-    ApiError::new(Code::WireVersionUnsupported, detail)
+    names
 }
 
 /// Probable mistakes in a new rule.
@@ -249,12 +219,9 @@ async fn set_access_default(
     Ok(Json(set?))
 }
 
-fn default_after(state: &EdgeState, policy: &Policy, new: NewAccessDefault) -> ApiResult<AccessDefault> {
+fn default_after(state: &EdgeState, policy: &Policy, new: NewAccessDefault) -> AccessDefault {
     if !new.closed {
-        return Ok(AccessDefault::default());
-    }
-    if state.cluster.membership().format() < ClusterFormat::V3 {
-        return Err(needs_upgrade("servers that are closed by default"));
+        return AccessDefault::default();
     }
     let registry = state.registry.view();
     // An entry of a catalogue is not a server yet.
@@ -262,11 +229,11 @@ fn default_after(state: &EdgeState, policy: &Policy, new: NewAccessDefault) -> A
         .entries()
         .filter(|entry| entry.operation.transport.is_some());
     let open = servers.map(|entry| entry.name.to_string());
-    Ok(match policy.access_default() {
+    match policy.access_default() {
         current if current.closed => current.clone(),
         _ => AccessDefault {
             closed: true,
             open_servers: open.filter(|name| !policy.is_closed(name)).collect(),
         },
-    })
+    }
 }

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use troupe_actors::audit::NewAuditEvent;
 use troupe_protocol::{
     api::{ClusterCounts, Invitation, MemberCommand, MemberCommandRequest, Severity, Warning},
-    cluster::{ClusterFormat, ClusterStatus, ClusterWarning, Member, MemberState, Role},
+    cluster::{ClusterStatus, ClusterWarning, Member, MemberState, Role},
     error::Code,
     id::NodeId,
 };
@@ -318,20 +318,14 @@ fn version_skew_in_words(versions: &[String], status: &ClusterStatus) -> String 
     if outdated.is_empty() {
         return text;
     }
-    let ignored = match status.format < ClusterFormat::V2 {
-        true => {
-            ". Nodes with release 0.1 do not enforce access rules, limits, deactivated users and restrictions of keys"
-        }
-        false => "",
-    };
-    format!("{text}; upgrade these nodes: {}{ignored}", outdated.join(", "))
+    format!("{text}; upgrade these nodes: {}", outdated.join(", "))
 }
 
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use troupe_protocol::{
-        cluster::{Epoch, Generation, LogStatus, MemberStatus},
+        cluster::{ClusterFormat, Epoch, Generation, LogStatus, MemberStatus},
         time::Timestamp,
     };
 

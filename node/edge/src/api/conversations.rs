@@ -13,7 +13,6 @@ use troupe_protocol::{
         ApprovalDecision, AskRequest, ConversationPatch, NewConversation, Page, PageQuery, SayAccepted,
         SayRequest,
     },
-    cluster::ClusterFormat,
     conversation::{AskAnswer, Conversation, ConversationSummary, FoundConversation, UserInput},
     document::{ATTACHMENTS_MAX, Attachment, DocumentId},
     error::Code,
@@ -113,16 +112,6 @@ async fn list_conversations(
     )))
 }
 
-/// Nodes of release 0.1 drop the virtual server when they write the conversation: it would use all tools from then on.
-fn check_release(state: &EdgeState) -> ApiResult<()> {
-    if state.cluster.membership().format() >= ClusterFormat::V2 {
-        return Ok(());
-    }
-    let detail = "some nodes run release 0.1, which does not support virtual servers in conversations; \
-                  upgrade all nodes";
-    Err(ApiError::new(Code::WireVersionUnsupported, detail))
-}
-
 /// Creates a conversation that does not expire.
 #[utoipa::path(
     post, path = "/api/v1/conversations", tag = "conversations", request_body = Option<NewConversation>,
@@ -133,9 +122,6 @@ async fn open_conversation(
     caller: Caller,
     OptionalJson(new): OptionalJson<NewConversation>,
 ) -> ApiResult<impl IntoResponse> {
-    if new.virtual_server.is_some() {
-        check_release(&state)?;
-    }
     let opened = state.conversations.open_with(
         new.title.as_deref(),
         new.virtual_server,
@@ -176,9 +162,6 @@ async fn change_conversation(
     ApiJson(patch): ApiJson<ConversationPatch>,
 ) -> ApiResult<Json<ConversationSummary>> {
     let id = conversation(&id)?;
-    if let Some(Some(_)) = patch.virtual_server {
-        check_release(&state)?;
-    }
     let audited = state.auditing(&caller, "conversation.change", &id.to_string());
     let changed = change(&state, id, patch, &caller).await;
     audited.ended(&changed);

@@ -7,7 +7,6 @@ use troupe_actors::access::AccessError;
 use troupe_protocol::{
     access::{KeyId, KeyInfo, KeyRotation, Principal, Role},
     api::CreatedKey,
-    cluster::ClusterFormat,
     error::Code,
     time::Timestamp,
 };
@@ -33,7 +32,7 @@ async fn rotate_key(
     ApiPath(id): ApiPath<String>,
     ApiJson(rotation): ApiJson<KeyRotation>,
 ) -> ApiResult<Json<CreatedKey>> {
-    check_overlap(&state, &rotation)?;
+    check_overlap(&rotation)?;
     let key: KeyId = id.parse().map_err(|_| {
         let detail = format!("key {id:?} does not exist; see `troupe key list`");
         ApiError::new(Code::KeyNotFound, detail)
@@ -79,8 +78,7 @@ fn why_refused(state: &EdgeState, caller: &Principal, known: &KeyInfo) -> Option
     }
 }
 
-/// Nodes of release 0.1 accept one secret for each key.
-fn check_overlap(state: &EdgeState, rotation: &KeyRotation) -> ApiResult<()> {
+fn check_overlap(rotation: &KeyRotation) -> ApiResult<()> {
     let overlap = rotation.overlap();
     if overlap > KeyRotation::OVERLAP_MAX {
         let max_ms = KeyRotation::OVERLAP_MAX.as_millis();
@@ -89,11 +87,6 @@ fn check_overlap(state: &EdgeState, rotation: &KeyRotation) -> ApiResult<()> {
             overlap.as_millis()
         );
         return Err(ApiError::new(Code::InvalidField, detail));
-    }
-    if !overlap.is_zero() && state.cluster.membership().format() < ClusterFormat::V2 {
-        let detail = "some nodes run release 0.1, which does not accept the old secret of a rotated key; upgrade all \
-                      nodes, or rotate the key with `overlap_ms` 0 (--overlap 0)";
-        return Err(ApiError::new(Code::WireVersionUnsupported, detail));
     }
     Ok(())
 }

@@ -56,9 +56,6 @@ async fn create_key(
     ApiJson(new): ApiJson<NewKey>,
 ) -> ApiResult<impl IntoResponse> {
     let is_own = !caller.principal.may(Role::Admin);
-    if is_own || new.user.is_some() || new.expires_at.is_some() || !new.scope.is_everything() {
-        super::access::check_release(&state)?;
-    }
     let audited = state.auditing(&caller, "key.create", &format!("{} ({})", new.name, new.role));
     let made = match is_own.then(|| check_own_key(&state, &caller, &new)) {
         Some(Err(refused)) => Err(refused),

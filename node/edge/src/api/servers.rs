@@ -18,7 +18,6 @@ use troupe_actors::{
 };
 use troupe_protocol::{
     access::Role,
-    cluster::ClusterFormat,
     error::Code,
     health::{HealthHistory, HealthReport, HealthStatus, TestReport},
     server::{
@@ -96,9 +95,6 @@ async fn register_server(
     headers: HeaderMap,
     DocumentJson(mut new): DocumentJson<NewServer>,
 ) -> ApiResult<Response> {
-    if new.sandbox.is_some() || new.idle_stop_ms.is_some() {
-        state.catalogs.check_format()?;
-    }
     prepare(&state, &mut new).await?;
     let subject = new.name.clone().unwrap_or_default();
     let audited = state.auditing(&caller, "server.register", &subject);
@@ -219,9 +215,6 @@ async fn change_server(
 ) -> ApiResult<Json<ServerDetail>> {
     let name = named(&name)?;
     delegation::check_settings(&caller.principal, &patch)?;
-    if patch.sandbox.is_some() || patch.idle_stop_ms.is_some() {
-        state.catalogs.check_format()?;
-    }
     prepare_change(&state, &name, &mut patch).await?;
     let action = match patch.enabled {
         Some(true) => "server.enable",
@@ -412,11 +405,6 @@ async fn restart_server(
 
 async fn restart(state: &EdgeState, name: &ServerName) -> Result<(), RegistryError> {
     let entry = state.registry.restart(name).await?;
-    if state.cluster.membership().format() < ClusterFormat::V2 {
-        // Nodes of release 0.1 restart a server only when it is enabled again.
-        state.registry.set_enabled(name, false).await?;
-        state.registry.set_enabled(name, true).await?;
-    }
     state.upstreams.restart(name, entry.operation.restarted_at).await;
     Ok(())
 }

@@ -17,7 +17,6 @@ use troupe_actors::{
 use troupe_protocol::{
     access::{Principal, Role},
     call_record::CallRecord,
-    cluster::ClusterFormat,
     event::FlowEvent,
     live::{LiveEvent, LiveTopic},
     mcp::{Descriptor, ListKind},
@@ -92,15 +91,13 @@ impl Viewer<'_> {
         is_shown.then_some(Cow::Borrowed(event))
     }
 
-    /// Another node decides for each of its own clients, unless it may run release 0.2.
+    /// Another node decides for each of its own clients.
     fn reads_turn(self, event: &FlowEvent) -> bool {
-        match *self.principal == Principal::node() {
-            true => self.state.cluster.membership().format() >= ClusterFormat::V3,
-            false => self
+        *self.principal == Principal::node()
+            || self
                 .state
                 .conversations
-                .belongs_to(event.conversation_id, self.principal),
-        }
+                .belongs_to(event.conversation_id, self.principal)
     }
 
     /// A step of a trace. A trace has no owner, because a client can choose its ID: all viewers see the same.

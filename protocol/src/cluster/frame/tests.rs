@@ -194,16 +194,3 @@ fn hellos_are_pinned() {
     let later = text.replace("\"key\"", "\"new\":[1],\"key\"");
     assert_eq!(serde_json::from_str::<Hello>(&later).unwrap(), hello);
 }
-
-#[test]
-fn tolerances_must_agree_unless_a_release_has_none() {
-    let timing = |lease_ms, stall_tolerance_ms| ClusterTiming {
-        lease_ms,
-        election_timeout_ms: 300,
-        stall_tolerance_ms,
-    };
-    let own = timing(1_100, Some(4_000));
-    assert!(own.agrees_with(own) && own.agrees_with(timing(1_100, None)));
-    assert!(!own.agrees_with(timing(1_100, Some(0))));
-    assert!(!own.agrees_with(timing(900, None)));
-}

@@ -99,7 +99,7 @@ impl ConversationRecord {
 /// A conversation that is in no list and expires some time after its last turn.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EphemeralConversation {
-    /// Whether a single question opened it; otherwise it is found by its thread. Release 0.1 ignores this.
+    /// Whether a single question opened it; otherwise it is found by its thread.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub single_question: bool,
     /// The hash by which the next question finds it; nothing before the first answer.

@@ -61,7 +61,7 @@ pub enum Stage {
     Indexing {
         /// From 0 to 1.
         progress: f32,
-        /// The text, which can be read meanwhile. Release 0.2 ignores it.
+        /// The text, which can be read meanwhile.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         text: Option<BlobId>,
     },

@@ -175,6 +175,38 @@ async fn nodes_with_different_lease_times_refuse_the_link_with_a_reason() {
 }
 
 #[tokio::test]
+async fn releases_before_0_3_are_refused_whichever_node_dials() {
+    let bed = Bed::new();
+    let with = |stall_tolerance_ms| LinkSettings {
+        timing: Some(ClusterTiming {
+            stall_tolerance_ms,
+            ..ClusterTiming::default()
+        }),
+        ..unhurried()
+    };
+    let old = bed.start(1, 1, "127.0.0.1:0", with(None)).await;
+    let new = bed.start(2, 1, "127.0.0.1:0", with(Some(0))).await;
+    let other = bed.start(3, 1, "127.0.0.1:0", with(Some(0))).await;
+    let incompatible = || new.links.incompatible_peer(within_s(30));
+    new.knows(&[(3, &other.address)]);
+    new.is_linked_to(3).await;
+    assert_eq!(incompatible().await, None);
+
+    old.knows(&[(2, &new.address)]);
+    old.complains(2, "Upgrade all nodes to 0.3 first (T8012)").await;
+    // An old node accepts the hello of a new one.
+    let dialled = bed.node(4).await;
+    new.knows(&[(3, &other.address), (4, &dialled.address)]);
+    new.complains(4, "Upgrade all nodes to 0.3 first (T8012)").await;
+    assert!(
+        incompatible()
+            .await
+            .is_some_and(|reason| reason.contains("before 0.3"))
+    );
+    assert!(!new.links.is_up(id(1)) && !new.links.is_up(id(4)));
+}
+
+#[tokio::test]
 async fn adjacent_versions_of_the_wire_run_together() {
     let bed = Bed::new();
     let later = LinkSettings {

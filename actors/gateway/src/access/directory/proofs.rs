@@ -32,8 +32,6 @@ pub struct Statement<'a> {
 /// How a cluster keeps proofs.
 #[derive(Debug, Clone, Copy)]
 pub struct ProofTerms {
-    /// Whether all nodes understand proofs.
-    pub are_stored: bool,
     /// How long keys work after the last proof; `None`: without end.
     pub age_max: Option<Duration>,
 }
@@ -62,7 +60,7 @@ pub(in crate::access) enum Standing {
 pub(in crate::access) struct Met {
     /// The account's user, changed or not.
     pub user: User,
-    pub proof: Option<ProofRecord>,
+    pub proof: ProofRecord,
 }
 
 impl Statement<'_> {
@@ -78,13 +76,8 @@ impl Statement<'_> {
         proof: Option<&ProofRecord>,
         terms: ProofTerms,
     ) -> bool {
-        let Some(user) = user else {
+        if user.is_none() {
             return self.role.is_some();
-        };
-        if !terms.are_stored {
-            // Linked accounts may have different groups, and would overwrite each other with each request.
-            let differs = user.claims != self.account.groups || self.role.unwrap_or(Role::User) < user.role;
-            return differs && (self.is_sign_in || user.accounts.is_empty());
         }
         let Some(proof) = proof.filter(|_| !self.is_sign_in) else {
             return true;
@@ -122,8 +115,7 @@ impl Directory {
         user.role = match before.map(|before| before.role) {
             Some(before) if statement.role < before => user.role.min(role),
             Some(before) if statement.role > before => user.role.max(role),
-            None if user.id == id && terms.are_stored => role,
-            None if user.id == id => user.role.min(role),
+            None if user.id == id => role,
             _ => user.role,
         };
         let stated_at = match statement.is_sign_in {
@@ -138,7 +130,6 @@ impl Directory {
         };
         let others = self.proofs_of(&user).filter(|other| other.account != id);
         user.claims = groups_of(std::iter::once(&proof).chain(others));
-        let proof = terms.are_stored.then_some(proof);
         Some(Met { user, proof })
     }
 

@@ -134,13 +134,11 @@ impl DirectoryTrees {
             Some(before) if *before == met.user => self.require_user(batch, before.id)?,
             Some(_) => self.replace_user(batch, &met.user)?,
         }
-        if let Some(proof) = &met.proof {
-            let key = proof.account.to_string();
-            let known = self.proofs.get_versioned(&key)?;
-            self.proofs
-                .guard_into(batch, &key, known.map(|known| known.version));
-            self.proofs.put_into(batch, &key, proof)?;
-        }
+        let key = met.proof.account.to_string();
+        let known = self.proofs.get_versioned(&key)?;
+        self.proofs
+            .guard_into(batch, &key, known.map(|known| known.version));
+        self.proofs.put_into(batch, &key, &met.proof)?;
         Ok(())
     }
 

@@ -59,10 +59,6 @@ struct World {
     writes: u64,
     /// The most that was spent within a period.
     most: u64,
-    /// Borrowers act as in release 0.2: each purse numbers its loans from 0, and reports only with a request.
-    has_old_borrowers: bool,
-    /// The owner acts as in release 0.2: it writes only when it lends, and trusts all numbers.
-    has_old_owner: bool,
 }
 
 /// What happens to a node.
@@ -131,8 +127,6 @@ impl World {
             total: 0,
             writes: 0,
             most: 0,
-            has_old_borrowers: false,
-            has_old_owner: false,
         }
     }
 
@@ -203,16 +197,13 @@ impl World {
 
     fn drop_purse(&mut self, number: usize) {
         let node = &mut self.nodes[number];
-        if self.has_old_borrowers {
-            node.identity = Identity::new(node.identity.borrower.node, node.identity.borrower.start);
-        }
         node.purse = Purse::new(node.identity.clone(), self.terms.period_ms);
         node.question = None;
     }
 
     fn report(&mut self, number: usize) {
         let clock = self.clock(number);
-        if !self.has_old_borrowers && self.nodes[number].purse.has_reports(clock) {
+        if self.nodes[number].purse.has_reports(clock) {
             self.ask_and_wait(number, 0);
         }
     }
@@ -326,19 +317,13 @@ impl World {
     /// What the owner does, as in `owner`: recall from others before a refusal, write before answering.
     fn answer(&mut self, request: &Borrow) -> Answer {
         let clock = self.now + self.nodes[self.owner].ahead_ms;
-        let distrusts = self.has_old_borrowers && !self.has_old_owner;
         let mut ledger = self.ledger.take().unwrap_or_else(|| match &self.written {
             None => Ledger::new(self.terms),
             Some(written) => {
                 // The next owner has applied the record some time after it was written.
                 let age_ms = (self.now - written.at).saturating_sub(self.rng.u64(0..300));
-                let mut ledger = Ledger::restore(self.terms, &written.record, age_ms, clock);
-                ledger.write_off(|_, _| distrusts);
-                ledger
+                Ledger::restore(self.terms, &written.record, age_ms, clock)
             }
-        });
-        ledger.write_off(|borrower, number| {
-            distrusts && borrower == request.borrower && number >= request.number
         });
         let mut answer = ledger.borrow(clock, request);
         if request.units > 0 && matches!(answer, Answer::Refused { .. }) {
@@ -356,11 +341,7 @@ impl World {
             }
             answer = ledger.borrow(clock, request);
         }
-        let is_written = match self.has_old_owner {
-            true => matches!(answer, Answer::Lent { .. }),
-            false => request.must_be_recorded(answer),
-        };
-        if is_written {
+        if request.must_be_recorded(answer) {
             self.writes += 1;
             self.written = Some(Written {
                 record: ledger.record(clock, self.writes, Timestamp::default()),
@@ -451,7 +432,7 @@ fn light_use_costs_few_writes() {
 
 /// The calls that each of eight users gets of one a day. All see the same events, and call at different nodes. `releases` says
 /// which nodes are old.
-fn daily_calls(seed: u64, releases: impl Fn(&mut World)) -> Vec<u64> {
+fn daily_calls(seed: u64) -> Vec<u64> {
     let mut rng = Rng::with_seed(seed);
     let mut events = [EVENTS, EVENTS, [Event::Idle; 6]].concat();
     rng.shuffle(&mut events);
@@ -459,7 +440,6 @@ fn daily_calls(seed: u64, releases: impl Fn(&mut World)) -> Vec<u64> {
     let calls_of = |user: usize| {
         let mut world = World::new(rng.u64(..), per_day(1), &[0.0; 3]);
         world.owner = user % 3;
-        releases(&mut world);
         for (event, number) in &events {
             world.disturb(*event, *number);
             for _ in 0..rng.u8(0..4) {
@@ -478,36 +458,7 @@ fn daily_calls(seed: u64, releases: impl Fn(&mut World)) -> Vec<u64> {
 #[test]
 fn eight_users_with_one_call_a_day_get_eight_calls() {
     for seed in 0..200 {
-        assert_eq!(daily_calls(seed, |_| {}), [1; 8], "seed {seed}");
-    }
-}
-
-#[test]
-fn a_daily_limit_is_exact_if_either_the_owner_or_the_borrowers_are_upgraded() {
-    for seed in 0..200 {
-        let old_owner = daily_calls(seed, |world| world.has_old_owner = true);
-        let old_borrowers = daily_calls(seed, |world| world.has_old_borrowers = true);
-        assert_eq!([old_owner, old_borrowers], [[1; 8]; 2], "seed {seed}");
-    }
-}
-
-#[test]
-fn a_loan_of_an_old_owner_is_not_lent_again_by_an_upgraded_one() {
-    // Without the upgrade, the model shows the fault of release 0.2.
-    for (is_upgraded, is_request_lost, calls) in [(false, false, 2), (true, false, 1), (true, true, 1)] {
-        let mut world = World::new(0, per_day(1), &[0.0; 3]);
-        (world.has_old_owner, world.has_old_borrowers) = (true, true);
-        world.call_and_wait(2, 1);
-        world.call_and_wait(2, 1);
-        world.disturb(Event::Idle, 0);
-        world.disturb(Event::Drain, 0);
-        world.has_old_owner = !is_upgraded;
-        if is_request_lost {
-            world.call_and_wait(2, 1);
-        }
-        world.now += 5_000;
-        world.call_and_wait(2, 1);
-        assert_eq!(world.total, calls);
+        assert_eq!(daily_calls(seed), [1; 8], "seed {seed}");
     }
 }
 

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_protocol::cluster::{Address, ClusterFormat, EntityKind, Epoch};
+use troupe_protocol::cluster::{EntityKind, Epoch};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Profile};
@@ -101,8 +101,8 @@ impl EntityHost for UpstreamsHost {
         let (uploads, asked) = (Arc::clone(&self.uploads), Arc::clone(&self.asked));
         Box::pin(async move {
             let connection_pool = connection_pool.ok_or_else(ServiceError::stopping)?;
-            // In format 2, the key is the name of the server alone.
-            let server = ServerName::new(Address::new(EntityKind::Upstream, key).key_in(ClusterFormat::V2))
+            // The key of a person's connection is `SERVER/PERSON`.
+            let server = ServerName::new(key.split_once('/').map_or(&*key, |(server, _)| server))
                 .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
             let question = decode(&question)?;
             let host_state = HostState {
@@ -110,7 +110,7 @@ impl EntityHost for UpstreamsHost {
                 asked: &asked,
             };
             let answered = answer(&connection_pool, &host_state, &server, question, &context).await;
-            encode(&answered.map_err(|error| error.for_format(context.format)))
+            encode(&answered)
         })
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio::time::Instant;
-use troupe_protocol::cluster::{Address, ClusterFormat, MemberState, Membership};
+use troupe_protocol::cluster::{Address, MemberState, Membership};
 use troupe_protocol::id::NodeId;
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
@@ -79,10 +79,7 @@ pub(in crate::upstream) async fn keep_processes(connection_pool: &UpstreamConnec
         let membership = cluster.membership();
         let kept = membership.kept.get(&keeper.own).cloned().unwrap_or_default();
         let is_complete = keeper.expected(&membership).len() == membership.eligible().count();
-        if (is_complete && kept.is_empty())
-            || membership.format() < ClusterFormat::V3
-            || !cluster.holds_lease()
-        {
+        if (is_complete && kept.is_empty()) || !cluster.holds_lease() {
             continue;
         }
         let keys = keeper.keys(&membership, &running(connection_pool), Instant::now());

@@ -10,7 +10,6 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
 use tokio::time::Instant;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::server::ServerName;
@@ -39,7 +38,7 @@ pub(in crate::upstream) enum UpstreamNews {
     ListChanged(ListKind),
     /// A resource has changed.
     ResourceUpdated(String),
-    /// The last lines of the server's log. Nodes of release 0.1 ignore them.
+    /// The last lines of the server's log.
     Log(Vec<LogLine>),
 }
 
@@ -206,7 +205,7 @@ pub(in crate::upstream) async fn share_logs(connection_pool: &UpstreamConnection
     loop {
         tokio::time::sleep(LOGS_SHARED_EVERY).await;
         let membership = connection_pool.cluster.membership();
-        if membership.members.len() < 2 || membership.format() < ClusterFormat::V2 {
+        if membership.members.len() < 2 {
             continue;
         }
         for (server, lines) in connection_pool.logs.news(&mut sizes) {
@@ -260,10 +259,6 @@ impl Reader for NewsReader {
                     UpstreamNews::State(state, info) => {
                         events.extend(RemoteStatuses::take(known, node, &server, state, info));
                     }
-                    // Release 0.2 writes the lines of personal accounts into the shared log.
-                    UpstreamNews::Log(_)
-                        if connection_pool.cluster.membership().format() < ClusterFormat::V3
-                            && connection_pool.is_personal(&server) => {}
                     UpstreamNews::Log(lines) => connection_pool.logs.copy(&server, node, lines),
                     // This node has cached nothing from before it began to read.
                     _ if page.is_beginning => {}

@@ -69,8 +69,7 @@ pub(super) enum Question {
     /// A change of a session that may have its own process: [`Answer::Done`].
     Session { identity: Identity, news: SessionNews },
     /// Connects for these clients if necessary, and returns the information that the server gave them:
-    /// [`Answer::Text`] with an `UpstreamInfo`. Only for nodes of
-    /// [`V2`](troupe_protocol::cluster::ClusterFormat::V2).
+    /// [`Answer::Text`] with an `UpstreamInfo`.
     ReadyFor {
         connection_key: ConnectionKey,
         /// The capabilities of the clients, an object.
@@ -78,8 +77,7 @@ pub(super) enum Question {
     },
 }
 
-/// The id that a node gives a request: the first half identifies the caller, the rest is random. Release 0.1 sends
-/// random numbers, so that each of its requests appears to be from another caller.
+/// The id that a node gives a request: the first half identifies the caller, the rest is random.
 pub(super) fn request_id(caller: Option<CallerId>) -> u128 {
     let caller = caller.map_or_else(|| fastrand::u64(..), |caller| caller.0);
     u128::from(caller) << 64 | u128::from(fastrand::u64(..))

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
-use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
@@ -129,8 +128,7 @@ impl PlacedServer {
             server: self.name.clone(),
             reason: "the server does not use protocol version 2025-11-25".to_owned(),
         };
-        let format = self.connection_pool.cluster.membership().format();
-        if !connection_key.profile.can_be_asked() || format < ClusterFormat::V2 {
+        if !connection_key.profile.can_be_asked() {
             return Err(none());
         }
         let info = info_for(&self.connection_pool, &self.name, &connection_key, deadline).await?;

@@ -5,7 +5,6 @@ use http::StatusCode;
 use troupe_actors::call_records::CallRecordError;
 use troupe_protocol::{
     call_record::{CallRecordPage, CallRecordQuery},
-    cluster::ClusterFormat,
     console::{CallHistory, CallHistoryQuery, ClusterEventPage, ClusterEventQuery, ExpectedDuration},
     error::Code,
     mcp::method,
@@ -86,12 +85,6 @@ async fn expect_duration(
     if !state.is_in_service(&server) {
         let detail = format!("server {server:?} is not registered, or is disabled; see `troupe server list`");
         return Err(ApiError::new(Code::ServerNotFound, detail));
-    }
-    if state.cluster.membership().format() < ClusterFormat::V3 {
-        return Err(ApiError::new(
-            Code::WireVersionUnsupported,
-            "some nodes run an earlier release; upgrade all nodes",
-        ));
     }
     let audited = state.auditing(&caller, "tool.expect", &format!("{server}/{tool}"));
     let set = state.history.expect(&server, &tool, expected.duration_ms).await;

@@ -12,7 +12,6 @@ use troupe_actors::{
 use troupe_protocol::{
     access::Principal,
     api::{Severity, Warning},
-    cluster::ClusterFormat,
     setup::{ApplySetup, SetupFile},
     text::shortened,
 };
@@ -76,7 +75,7 @@ async fn follow(weak: WeakEdgeState) {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(state) = weak.upgrade() else { return };
         let cluster = &state.cluster;
-        if !cluster.leads() || cluster.membership().format() < ClusterFormat::V3 {
+        if !cluster.leads() {
             continue;
         }
         let folder = PathBuf::from(&state.config.node.setup_folder);

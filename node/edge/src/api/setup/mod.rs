@@ -13,7 +13,6 @@ use troupe_actors::{
 };
 use troupe_protocol::{
     access::Principal,
-    cluster::ClusterFormat,
     server::{NewServer, ServerName},
     setup::{ApplySetup, ExportedSetup, ManagedObject, SetupAction, SetupReport},
 };
@@ -21,7 +20,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub use folder::{folder_child, folder_warning};
 
-use super::{access, access_changes, guards, server_accounts, servers::descriptions};
+use super::{access, guards, server_accounts, servers::descriptions};
 use crate::{ApiResult, Caller, EdgeState, extract::DocumentJson};
 
 /// This route has no timeout: a setup is not interrupted between its write and its audit entries.
@@ -50,9 +49,6 @@ async fn apply_setup(
     caller: Caller,
     DocumentJson(request): DocumentJson<ApplySetup>,
 ) -> ApiResult<Json<SetupReport>> {
-    if state.cluster.membership().format() < ClusterFormat::V3 {
-        return Err(access_changes::needs_upgrade("setup files"));
-    }
     let audited = (!request.dry_run).then(|| state.auditing(&caller, "setup.apply", &request.source));
     let applied = Box::pin(apply(&state, &request, &caller.principal)).await;
     if let Some(audited) = audited {

@@ -15,7 +15,6 @@ use axum::{
 use serde::Deserialize;
 use troupe_actors::conversation::{ConversationError, TurnPosition};
 use troupe_protocol::{
-    cluster::ClusterFormat,
     conversation::{ConversationEvent, Turn, TurnStatus},
     error::Code,
     id::{ConversationId, TurnId},
@@ -95,13 +94,8 @@ async fn previous(
     }
     match stated {
         Some(id) => {
-            // Nodes of release 0.1 do not keep in a conversation's record that its responses are stored.
-            let lost = match state.cluster.membership().format() < ClusterFormat::V2 {
-                true => " or was lost, because some nodes run release 0.1",
-                false => "",
-            };
             let reason = format!(
-                "is {id:?}, but this response does not exist{lost}; send the earlier messages in `input` \
+                "is {id:?}, but this response does not exist; send the earlier messages in `input` \
                  instead"
             );
             Err(Refusal::at("previous_response_id", reason).coded("previous_response_not_found"))

@@ -10,10 +10,7 @@ use super::*;
 
 const ADA: &str = "800102030405060708090a0b0c0d0e0f";
 const OTHER: &str = "900102030405060708090a0b0c0d0e0f";
-const TERMS: ProofTerms = ProofTerms {
-    are_stored: true,
-    age_max: None,
-};
+const TERMS: ProofTerms = ProofTerms { age_max: None };
 const ADMIN: Option<Role> = Some(Role::Admin);
 const USER: Option<Role> = Some(Role::User);
 
@@ -40,9 +37,7 @@ fn show(directory: &mut Directory, terms: ProofTerms, account: Account, role: Op
         return false;
     };
     directory.take_user(met.user);
-    directory
-        .proofs
-        .extend(met.proof.map(|proof| (proof.account, proof)));
+    directory.proofs.insert(met.proof.account, met.proof);
     true
 }
 
@@ -96,7 +91,7 @@ fn the_role_follows_the_newest_token() {
 #[test]
 fn tokens_that_change_nothing_are_rarely_written() {
     for (age_max, expected) in [(None, 24), (Some(Duration::from_secs(6_000)), 144)] {
-        let (mut directory, terms) = (directory(), ProofTerms { age_max, ..TERMS });
+        let (mut directory, terms) = (directory(), ProofTerms { age_max });
         let seconds = 0..24 * 3_600;
         let written = seconds.filter(|s| show(&mut directory, terms, account(ADA, s * 1_000, &["x"]), USER));
         assert_eq!(written.count(), expected);
@@ -124,18 +119,10 @@ fn a_user_with_linked_accounts_has_the_groups_of_all_and_follows_changes_of_the_
 }
 
 #[test]
-fn during_an_upgrade_roles_only_fall_and_users_count_from_their_creation() {
+fn users_without_a_stored_proof_count_from_their_creation() {
     let mut directory = directory();
-    let upgrading = ProofTerms {
-        are_stored: false,
-        ..TERMS
-    };
-    for (role, is_written) in [(ADMIN, true), (USER, true), (ADMIN, false)] {
-        assert_eq!(
-            show(&mut directory, upgrading, account(ADA, 5, &[]), role),
-            is_written
-        );
-    }
+    show(&mut directory, TERMS, account(ADA, 5, &[]), USER);
+    directory.proofs.clear();
     assert_eq!(state(&directory), (Role::User, vouched_at(0)));
     let mut invited = directory
         .new_user(&new_user("bob", &[]), "oauth:ada", then())
