@@ -1,7 +1,8 @@
 //! Who may do what, and who did it: roles, principals, API keys, secrets and their templates, audit events.
 //!
 //! Here are the wire types only. Keys are checked in `actors::access`, secrets are sealed and resolved in
-//! `actors::vault`, audit events are kept by `actors::audit`. No type here ever holds a key or a secret in clear.
+//! `actors::vault`, audit events are kept by `actors::audit`. Only [`ClearText`], which a user enters,
+//! holds a secret in clear.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +16,7 @@ use ulid::Ulid;
 use utoipa::ToSchema;
 
 use crate::id::{InvalidId, travels_as_string, ulid_id};
-use crate::server::ServerName;
+use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
 mod audit;
@@ -34,7 +35,7 @@ pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
     RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,
 };
-pub use secret::{SecretInfo, SecretName, SecretTemplate, TemplateError, TemplatePart};
+pub use secret::{ClearText, SecretInfo, SecretName, SecretTemplate, TemplateError, TemplatePart};
 pub use secret_source::{
     SecretSourceInfo, SecretSourceKind, SourceReference, is_source_name, is_source_path,
 };

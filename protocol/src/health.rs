@@ -7,7 +7,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::mcp::Era;
-use crate::server::ServerName;
+use crate::server_name::ServerName;
 use crate::time::Timestamp;
 use crate::upstream::StartProgress;
 

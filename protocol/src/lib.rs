@@ -3,10 +3,11 @@
 //! Nothing here does I/O and nothing here knows an actor library: these are the words, not the speakers.
 //!
 //! # Layout
-//! - [`id`], [`time`]: newtypes that everything else is made of
+//! - [`id`], [`time`], [`server_name`], [`raw_json`]: newtypes that everything else is made of
 //! - [`error`]: the stable error codes and the problem document (RFC 9457)
 //! - [`jsonrpc`], [`mcp`], [`upstream`]: the Model Context Protocol as the gateway sees it
-//! - [`server`], [`health`]: the registry's entries and how the servers behind them fare
+//! - [`server`], [`health`]: the registry's entries and how the servers behind them fare; [`sandbox`]: the isolation of their
+//!   processes
 //! - [`event`], [`conversation`], [`routing`]: the seven steps from a question to its answer; [`approval`]: which calls need
 //!   a yes
 //! - [`document`]: files that people give, and their passages
@@ -59,11 +60,14 @@ pub mod model;
 pub mod observe;
 pub mod openai;
 pub mod pattern;
+pub mod raw_json;
 pub mod record;
 pub mod retry;
 pub mod routing;
+pub mod sandbox;
 pub mod screen;
 pub mod server;
+pub mod server_name;
 pub mod setup;
 pub mod text;
 pub mod time;

@@ -23,11 +23,9 @@ pub mod grpc;
 mod hidden_args;
 pub mod list;
 pub mod manifest;
-pub mod name;
 pub mod official;
 pub mod operation;
 pub mod register;
-pub mod sandbox;
 pub mod validate;
 
 use std::sync::Arc;
@@ -56,6 +54,7 @@ pub use sandbox::{Restriction, Sandbox, SandboxChange, SandboxSupport};
 pub use validate::{Fault, FieldError};
 
 use crate::time::Timestamp;
+pub use crate::{sandbox, server_name as name};
 
 /// A registered server, with its latest manifest and its settings.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]

@@ -7,9 +7,11 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 
+use crate::access::ClearText;
 use crate::id::{CorrelationId, InvalidId, NodeId};
 use crate::mcp::{Era, ListKind};
-use crate::server::{ClearText, SandboxSupport, ServerName};
+use crate::sandbox::SandboxSupport;
+use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
 /// The ID of a running call to a server, unique on its node until the node restarts.

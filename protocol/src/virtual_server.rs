@@ -11,7 +11,8 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::mcp::ListKind;
-use crate::server::{RawJson, ServerName};
+use crate::raw_json::RawJson;
+use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
 /// The definition of a virtual server: the body of a `PUT` and the content of a file for `troupe virtual add`.

@@ -11,7 +11,7 @@ use troupe_protocol::cluster::{Member, Membership};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{ActorPath, NodeId};
 
-use super::handle::ClusterContext;
+use super::context::ClusterContext;
 use super::link::{Gate, LinksHandle, Peer, ServiceError};
 use super::log::{LogHandle, MemberCommand};
 use super::trust::Trust;

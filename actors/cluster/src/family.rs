@@ -15,9 +15,10 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
 
 use super::admission::Admission;
+use super::context::{ClusterContext, Reach};
 use super::dispatcher::{Answerer, EntityContext, EntityService, ObserveService, ObserveTopic, encode};
 use super::entrance::{self, EntranceParts, MembersOnly};
-use super::handle::{ClusterContext, ClusterHandle, Reach};
+use super::handle::ClusterHandle;
 use super::identity::{
     Applicant, ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, NodeRecord,
 };

@@ -5,13 +5,14 @@
 //! # Layout
 //! - `handle`: [`ClusterHandle`], what the rest of the node uses; `status`: what people see; `operate`: what they do
 //! - `family`: [`start`] puts the parts together; `entrance`: this node is and stays a member; `admission`: newcomers
+//! - `context`: what the parts share on this node
 //! - [`formation`]: nodes that find or create their cluster without a join string; `reception`: how members let them in
 //! - [`identity`]: who a node is: its certificate, the cluster's authority and key, how a node joins
 //! - [`link`]: how nodes talk: one session to every other node, asks, tells and streams with deadlines
 //! - [`log`]: what all nodes agree on: records and the membership, in one order
-//! - [`dispatcher`]: a question finds the placed actor it is for, on whatever node
-//! - [`placement`]: which addresses this node may act for, and telling the hosts of placed actors
-//! - [`lease`]: who may act at all, and when a former owner surely does no more
+//! - [`dispatcher`]: a question finds the placed actor it is for, on whatever node; `host`: what answers there
+//! - `view`: which addresses this node may act for; [`placement`]: tells the hosts when that changes
+//! - [`lease`]: who may act at all, and when a former owner surely does no more; `lease_clock`: until when this node may
 //! - `propagation`: a change is answered once all nodes show it
 //! - `trust`: how long a node without a majority trusts its keys and rules
 //! - [`pieces`]: texts that are too long for one message
@@ -26,14 +27,17 @@
 //! lease has given up what it does not own at that epoch. So an address changes hands without ever having two.
 
 mod admission;
+mod context;
 pub mod dispatcher;
 mod entrance;
 mod error;
 mod family;
 pub mod formation;
 mod handle;
+mod host;
 pub mod identity;
 pub mod lease;
+mod lease_clock;
 pub mod link;
 pub mod log;
 pub mod membership;
@@ -53,16 +57,19 @@ pub mod testkit;
 mod tests;
 mod timing;
 mod trust;
+mod view;
 
 pub use admission::Invited;
-pub use dispatcher::{EntityContext, EntityHost, EntityStream, ObserveHost, ObserveTopic, Parts, Streamed};
+pub use context::{BeforeRemoval, RefreshView};
+pub use dispatcher::{EntityStream, Streamed};
 pub use error::ClusterError;
 pub use family::{ClusterParts, ClusterSettings, ClusterStartError, StartedCluster, start};
-pub use handle::{BeforeRemoval, ClusterHandle};
+pub use handle::ClusterHandle;
+pub use host::{EntityContext, EntityHost, ObserveHost, ObserveTopic, Parts};
 pub use link::ServiceError;
-pub use placement::{ActorLocation, Nowhere};
-pub use propagation::{RefreshView, with_unconfirmed_nodes};
+pub use propagation::with_unconfirmed_nodes;
 pub use timing::Timing;
+pub use view::{ActorLocation, Nowhere};
 
 use troupe_runtime::store::{Store, StoreError};
 

@@ -8,9 +8,10 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
 use super::admission::Invited;
+use super::context::Reach;
 use super::dispatcher::ObserveTopic;
 use super::error::ClusterError;
-use super::handle::{ClusterHandle, Reach};
+use super::handle::ClusterHandle;
 use super::link::{LinksHandle, ServiceError};
 use super::log::{LogError, LogHandle, MemberCommand};
 use super::placement::PlacedCounts;

@@ -19,8 +19,9 @@ use futures::future::{BoxFuture, join_all};
 use troupe_protocol::cluster::{MemberState, NodeName};
 use troupe_protocol::error::Code;
 
-use super::dispatcher::{EntityContext, ObserveTopic, decode, encode};
-use super::handle::{ClusterContext, ClusterHandle};
+use super::context::{ClusterContext, RefreshView};
+use super::handle::ClusterHandle;
+use super::host::{EntityContext, ObserveTopic, decode, encode};
 use super::link::ServiceError;
 use super::log::LogHandle;
 use troupe_runtime::Deadline;
@@ -29,9 +30,6 @@ use troupe_runtime::store::{RecordBatch, WriteError};
 
 /// Longest wait for a node that does not answer. It is declared down soon after, and then no longer asked.
 const SHOWN_WITHIN: Duration = Duration::from_millis(500);
-
-/// Brings what a family of actors shows up to date with the records that this node has applied.
-pub type RefreshView = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
 
 tokio::task_local! {
     /// The members that do not show the latest change of the current task.

@@ -12,7 +12,8 @@ use troupe_protocol::cluster::MemberState;
 use troupe_protocol::error::{Code, Coded};
 
 use super::admission::Admission;
-use super::handle::{ClusterContext, ClusterHandle};
+use super::context::ClusterContext;
+use super::handle::ClusterHandle;
 use super::identity::{
     Applicant, EnrolDesk, EnrolGrant, JoinSecretSource, JoinSecrets, JoinString, KeyFingerprint, NewNode,
     Refusal, TokenHash,

@@ -179,7 +179,7 @@ fn warnings(membership: &Membership, links: &[LinkStatus], voters_max: usize) ->
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::handle::lone_member;
+    use crate::testkit::lone_member;
     use troupe_protocol::cluster::Epoch;
 
     fn id(node: u128) -> NodeId {

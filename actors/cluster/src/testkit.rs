@@ -9,14 +9,17 @@ use bytes::Bytes;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
-use troupe_protocol::cluster::{Address, EntityKind, Epoch, MemberState, Membership};
+use troupe_protocol::cluster::{
+    Address, EntityKind, Epoch, Generation, Member, MemberState, Membership, NodeName, Role,
+};
 use troupe_protocol::id::NodeId;
+use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
 
-use super::handle::{ClusterContext, lone_member};
-use super::placement::{ActorLocation, Owners, View};
+use super::context::ClusterContext;
+use super::view::{ActorLocation, Owners, View};
 use super::{ClusterError, ClusterHandle, ObserveTopic, Parts};
-use troupe_runtime::Deadline;
+use troupe_runtime::{Deadline, OpaqueArc};
 
 /// The way to a node.
 struct Wire {
@@ -191,4 +194,51 @@ pub(super) async fn carry_to(
         answer = answer => answer.map_err(ClusterError::Refused),
         () = cut.cancelled() => Err(ClusterError::Lost { node }),
     })
+}
+
+impl ClusterHandle {
+    /// A cluster of this node alone, without actors, network or disk: everything is here.
+    pub fn alone(node_id: NodeId) -> Self {
+        let membership = Arc::new(Membership {
+            epoch: Epoch(1),
+            members: BTreeMap::from([(node_id, lone_member(node_id))]),
+            ..Membership::default()
+        });
+        let view = View {
+            node_id,
+            owners: vec![Arc::new(Owners::of(&membership))],
+            membership,
+            cleared: Epoch(1),
+            lapses: 0,
+        };
+        let shared = ClusterContext::new(view);
+        shared.lease.hold_for_ever();
+        shared.epochs.send_replace((Epoch(1), true));
+        Self {
+            shared: OpaqueArc::new(shared),
+        }
+    }
+
+    /// Has all hosts settle for what this node owns now. The cluster's actors do this at each change; this is for tests
+    /// of hosts [`alone`](Self::alone).
+    pub async fn settle(&self) {
+        let view = self.shared.view.load_full();
+        self.shared.hosts.settle(&view, self.holds_lease()).await;
+    }
+}
+
+pub(super) fn lone_member(id: NodeId) -> Member {
+    let name: Result<NodeName, _> = "alone".parse();
+    Member {
+        id,
+        #[expect(clippy::expect_used, reason = "a constant that is well formed")]
+        name: name.expect("a name"),
+        generation: Generation(1),
+        role: Role::Voter,
+        state: MemberState::Up,
+        cluster_address: String::new(),
+        edge_address: String::new(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+        joined_at: Timestamp::from_unix_ms(0),
+    }
 }

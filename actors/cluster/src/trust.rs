@@ -14,7 +14,8 @@ use troupe_runtime::Deadline;
 use troupe_runtime::store::{RecordBatch, Store, StoreError, TypedTree};
 
 use super::handle::ClusterHandle;
-use super::lease::{is_sole_voter, running_ns};
+use super::lease::is_sole_voter;
+use super::lease_clock::running_ns;
 use super::log::{Command, LogError};
 
 const TREE: &str = "cluster_trust";

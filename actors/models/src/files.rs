@@ -5,7 +5,13 @@ use std::path::{Path, PathBuf};
 
 use troupe_protocol::routing::{ModelState, ModelStatus};
 
-use super::network::published;
+pub(crate) const WEIGHTS: &str = "model.safetensors";
+pub(crate) const CONFIG: &str = "config.json";
+pub(crate) const TOKENIZER: &str = "tokenizer.json";
+/// The files of a model as its publisher has it.
+const PUBLISHED: [&str; 2] = [WEIGHTS, CONFIG];
+/// The files of one that knows texts.
+const PUBLISHED_FOR_TEXTS: [&str; 3] = [WEIGHTS, CONFIG, TOKENIZER];
 
 /// A model as a folder within a model folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,7 +44,7 @@ pub const MINILM: ModelRequirement = ModelRequirement {
 pub const MULTILINGUAL_MINILM: ModelRequirement = ModelRequirement {
     job: "semantic search in many languages",
     folder: "multilingual-minilm-l12-v2",
-    files: &published::FILES_OF_TEXTS,
+    files: &PUBLISHED_FOR_TEXTS,
     on_request: true,
 };
 /// Speech to text, English: Moonshine tiny, as its publisher names the files.
@@ -52,7 +58,7 @@ pub const MOONSHINE: ModelRequirement = ModelRequirement {
 pub const WHISPER: ModelRequirement = ModelRequirement {
     job: "speech to text in languages other than English",
     folder: "whisper-base",
-    files: &published::FILES_OF_TEXTS,
+    files: &PUBLISHED_FOR_TEXTS,
     on_request: true,
 };
 /// What is speech in a sound: Silero.
@@ -98,7 +104,7 @@ pub const PP_OCR: ModelRequirement = ModelRequirement {
 pub const VIT: ModelRequirement = ModelRequirement {
     job: "describing photos",
     folder: "vit-base",
-    files: &published::FILES,
+    files: &PUBLISHED,
     on_request: false,
 };
 
@@ -106,7 +112,7 @@ pub const VIT: ModelRequirement = ModelRequirement {
 pub const RERANKER: ModelRequirement = ModelRequirement {
     job: "answering questions about documents",
     folder: "ms-marco-minilm-l6-v2",
-    files: &published::FILES_OF_TEXTS,
+    files: &PUBLISHED_FOR_TEXTS,
     on_request: false,
 };
 

@@ -5,7 +5,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::mem::take;
 
-use crate::office::blocks::{self, Block, Writer};
+use crate::blocks::{self, Block, Writer};
 use crate::seen::{self, Font};
 use crate::{Part, ReadError, Sink, TEXT_BYTES_MAX};
 

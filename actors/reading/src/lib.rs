@@ -4,18 +4,19 @@
 //! reader, affects nothing else.
 //!
 //! # Layout
-//! - [`kind`]: what kind of file it is; `container`: what archives and old Office files hold; `charset`: text in any encoding
+//! - [`kind`]: what kind of file it is; `charset`: text in any encoding
 //! - `pdf`, `office` (Word, PowerPoint), `workbook` (Excel, ODS), `opendocument`, `rtf`, `page`, `delimited`, `mail`, `picture`: reading each
 //! - [`seen`]: raised, struck and hidden text; `flow`: running text; `numbering`: numbers of clauses; `equation`: equations
+//! - `blocks`: paragraphs, lists and tables, and their Markdown
 //! - `archive`: XML in archives; `comments`: comments of Office files
 //! - [`tables`]: cells, rows and totals; [`sql`]: the tables of a text as a database
 //! - [`frames`]: what was read, on its way between processes
 //! - here: the parts of a document, and the choice of the reader
 
 mod archive;
+mod blocks;
 mod charset;
 mod comments;
-mod container;
 mod delimited;
 mod equation;
 mod flow;

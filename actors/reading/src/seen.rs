@@ -5,13 +5,13 @@
 
 use std::borrow::Cow;
 
-use crate::tables::cell_value::RAISED_DIGITS;
-
 /// How a document names hidden text among the parts that were not read.
 pub const HIDDEN_TEXT: &str = "hidden text";
 /// Stands for a tab until [`close_gaps`] knows what is on both sides.
 pub const GAP: &str = "\u{2003}";
 const STRUCK: &str = "~~";
+/// In their order, from 0.
+pub const RAISED_DIGITS: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
 
 /// How a run of text is set.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -1,7 +1,5 @@
 //! What is counted of an actor. Writing costs a few atomic additions a message and takes no lock that is contended.
 
-pub(super) mod record;
-
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 

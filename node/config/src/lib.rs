@@ -50,7 +50,7 @@ pub use capacity::CapacityConfig;
 pub use cluster::{CLUSTER_LISTEN_DEFAULT, ClusterConfig, ListenChoice};
 pub use console::ConsoleConfig;
 pub use documents::DocumentsConfig;
-pub use error::{ConfigError, line_and_column, nearest};
+pub use error::{ConfigError, line_and_column};
 pub use glazyr::{GlazyrConfig, ScreenSource};
 pub use load::{Flags, data_dir_default, environment, load, read_key_file, read_secret_file, settings_file};
 pub use media::{EmbeddingConfig, SpeechConfig, VisionConfig};
@@ -60,6 +60,7 @@ pub use secrets::{SecretSourceConfig, VaultLoginMethod};
 pub use telemetry::{Ratio, TelemetryConfig};
 pub use text::{ApiChoice, HttpUrl, JsonObject, LogFilter, NameChoice, SpokenLanguage};
 pub use tls::{AcmeConfig, TlsConfig};
+pub use wording::nearest;
 
 const KIB: u64 = 1024;
 const MIB: u64 = 1024 * KIB;

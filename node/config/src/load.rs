@@ -12,7 +12,8 @@ use toml::{Table, Value};
 
 use super::{
     ClusterConfig, Config, ConfigError, EdgeConfig, ListenChoice, LogFilter, LogFormat, NameChoice, address,
-    error::nearest, paths, secrets, wording::in_words,
+    paths, secrets,
+    wording::{in_words, nearest},
 };
 
 /// The default settings file, used if it exists.

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, path::Path};
 
 use troupe_actors::pipeline::embedding::OwnModel;
 
-use super::{Config, ConfigError, Flags, error::nearest, load, load::parse, read_secret_file};
+use super::{Config, ConfigError, Flags, load, load::parse, nearest, read_secret_file};
 
 const SHIPPED: &str = include_str!("../../../cluster.toml");
 const SIGN_IN_PAGE: &str = include_str!("../../../docs/sign-in.md");

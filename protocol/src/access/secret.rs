@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 
 use super::secret_source::SourceReference;
 use crate::id::travels_as_string;
-use crate::server::ServerName;
+use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
 const SECRET_NAME_BYTES_MAX: usize = 200;
@@ -304,6 +304,44 @@ pub struct SecretInfo {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<ServerName>>")]
     pub restarted: Vec<ServerName>,
+}
+
+/// The value of a header or variable as entered by a user: a literal, which is stored encrypted, or a template that
+/// refers to secrets (`Bearer ${secret:NAME}`).
+///
+/// `Debug` hides the value. Nodes never return it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[serde(transparent)]
+pub struct ClearText(String);
+
+impl ClearText {
+    /// The value in clear text.
+    pub fn expose(&self) -> &str {
+        &self.0
+    }
+
+    /// Whether the value refers to secrets. Such a value is stored as written.
+    pub fn is_template(&self) -> bool {
+        SecretTemplate::is_meant_by(&self.0)
+    }
+}
+
+impl From<String> for ClearText {
+    fn from(text: String) -> Self {
+        Self(text)
+    }
+}
+
+impl From<&str> for ClearText {
+    fn from(text: &str) -> Self {
+        Self(text.to_owned())
+    }
+}
+
+impl fmt::Debug for ClearText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("[hidden]")
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The virtual server through which a request comes.
 
-use crate::server::ServerName;
+use crate::server_name::ServerName;
 use crate::virtual_server::{VirtualItem, VirtualKind};
 
 /// A virtual server, and those of its items that a request is about. Known only to the node that serves the request.

@@ -1,7 +1,6 @@
 //! What a user sends to register, change or import servers.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -13,45 +12,8 @@ use super::manifest::{ServerJson, TransportKind};
 use super::name::ServerName;
 use super::operation::{Accounts, Sharing};
 use super::sandbox::SandboxChange;
+pub use crate::access::ClearText;
 use crate::access::{SecretName, SecretTemplate};
-
-/// The value of a header or variable as entered by a user: a literal, which is stored encrypted, or a template that
-/// refers to secrets (`Bearer ${secret:NAME}`).
-///
-/// `Debug` hides the value. Nodes never return it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[serde(transparent)]
-pub struct ClearText(String);
-
-impl ClearText {
-    /// The value in clear text.
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-
-    /// Whether the value refers to secrets. Such a value is stored as written.
-    pub fn is_template(&self) -> bool {
-        SecretTemplate::is_meant_by(&self.0)
-    }
-}
-
-impl From<String> for ClearText {
-    fn from(text: String) -> Self {
-        Self(text)
-    }
-}
-
-impl From<&str> for ClearText {
-    fn from(text: &str) -> Self {
-        Self(text.to_owned())
-    }
-}
-
-impl fmt::Debug for ClearText {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("[hidden]")
-    }
-}
 
 /// Request to register a server. Set `url`, `command`, `openapi`, `grpc` or `manifest`. With only a manifest, Troupe
 /// uses its remotes and packages.

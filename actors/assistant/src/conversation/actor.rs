@@ -10,13 +10,13 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
 
-use super::awake::Activity;
+use super::eviction::Activity;
 use super::messages::{Answer, ConversationMessage};
 use super::now;
 use super::shared::{ConversationContext, EventSender};
 use super::state::{ConversationState, Effect};
-use super::telling::holding::Held;
-use super::unwritten::UnwrittenEnd;
+use super::steps::holding::Held;
+use super::write_failures::UnwrittenEnd;
 use troupe_runtime::store::WriteError;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 

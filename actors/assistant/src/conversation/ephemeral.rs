@@ -24,7 +24,7 @@ use super::messages::MessageDetails;
 use super::placed::ConversationRequest;
 use super::shared::EventReceiver;
 use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner, ThreadKey};
-use super::stored::TurnPosition;
+use super::turns_by_id::TurnPosition;
 
 /// How long conversations of a kind stay, and how many.
 #[derive(Debug, Clone, Copy)]

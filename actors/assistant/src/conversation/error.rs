@@ -4,7 +4,7 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::server::ServerName;
 
-use super::awake::AWAKE_MAX;
+use super::eviction::AWAKE_MAX;
 use crate::chat::models::NotConnected;
 use troupe_runtime::store::{StoreError, WriteError};
 use troupe_runtime::{AskError, StartChildError};

@@ -8,8 +8,8 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::ConversationId;
 
 use super::actor::ConversationActor;
-use super::awake::{Activity, AwakeActor, RequestInFlight, idle_time};
 use super::error::ConversationError;
+use super::eviction::{Activity, AwakeActor, RequestInFlight, idle_time};
 use super::handle::{ANSWER_WITHIN, ConversationsHandle};
 use super::keeper::KeeperMessage;
 use super::messages::ConversationMessage;

@@ -8,49 +8,50 @@
 //! - [`handle`]: the API for the rest of the node; `asking`: a question and its answer in one call; `choosing`: a conversation's tools
 //!   and model
 //! - [`state`]: the state machine. Pure
-//! - `actor`: the actor of one conversation; `receiving`: its messages; `telling`: its steps, stored and published; `unwritten`: turns
-//!   whose steps cannot be stored
+//! - `actor`: the actor of one conversation; `receiving`: its messages; `steps`: its steps, stored and published
+//! - `write_failures`: turns whose steps cannot be stored
 //! - `responding`: asking a language model or the phrasebook for the next step; `work`: calls and the screen
-//! - `thinking`: a language model as a responder; `history`: messages that a client brings; `kept`: results that a model reads by range
+//! - `thinking`: a language model as a responder; `history`: messages that a client brings
+//! - `result_ranges`: results that a model reads by range
 //! - `calling`: tools, approvals and forms
 //! - [`storage`]: the stored records
 //! - `replacing`: edited and repeated questions; `searching`: full-text search
-//! - `saving`: how many conversations an owner may save; [`ephemeral`]: conversations that expire; `stored`: turns that clients
-//!   name by id
-//! - `live`: the actors on this node; `awake`: when they stop; `shared`: what they share
+//! - `saving`: how many conversations an owner may save; [`ephemeral`]: conversations that expire
+//! - `turns_by_id`: turns that clients name by id
+//! - `live`: the actors on this node; `eviction`: when they stop; `shared`: what they share
 //! - `placed`, `watch`: conversations on other nodes
 //! - `keeper`: resumes interrupted turns and deletes expired conversations
 //! - [`messages`], [`error`], [`settings`]
 
 mod actor;
 mod asking;
-mod awake;
 mod calling;
 mod choosing;
 pub mod ephemeral;
 pub mod error;
+mod eviction;
 pub mod handle;
 mod history;
 mod keeper;
-mod kept;
 mod live;
 pub mod messages;
 mod placed;
 mod receiving;
 mod replacing;
 mod responding;
+mod result_ranges;
 mod saving;
 mod searching;
 pub mod settings;
 mod shared;
 pub mod state;
+mod steps;
 pub mod storage;
-mod stored;
-mod telling;
 mod thinking;
-mod unwritten;
+mod turns_by_id;
 mod watch;
 mod work;
+mod write_failures;
 
 use troupe_protocol::time::Timestamp;
 
@@ -67,8 +68,8 @@ pub use shared::EventReceiver;
 pub use state::TurnLimits;
 pub use storage::record::ThreadKey;
 pub use storage::{TREES, record};
-pub use stored::TurnPosition;
 pub use thinking::services as model_services;
+pub use turns_by_id::TurnPosition;
 
 fn now() -> Timestamp {
     Timestamp::from(jiff::Timestamp::now())

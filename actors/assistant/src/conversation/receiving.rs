@@ -4,7 +4,7 @@ use super::actor::{Assignment, ConversationActor};
 use super::error::ConversationError;
 use super::messages::{ConversationMessage, MessageDetails};
 use super::state::ConversationState;
-use super::unwritten::WRITE_AGAIN_AFTER;
+use super::write_failures::WRITE_AGAIN_AFTER;
 use super::{now, replacing};
 use crate::responder::Response;
 use troupe_runtime::{ActorError, Context};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::awake::AWAKE_MAX;
 use super::calling::approval::ApprovalPolicy;
+use super::eviction::AWAKE_MAX;
 use super::state::TurnLimits;
 
 /// The operator's settings.

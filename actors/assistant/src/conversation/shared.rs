@@ -11,10 +11,10 @@ use troupe_protocol::conversation::{ConversationEvent, Scope};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::ConversationId;
 
-use super::awake::{AwakeActor, AwakeActors};
 use super::calling::approval::ApprovalPolicy;
 use super::calling::scope;
 use super::calling::toolbox::TurnTools;
+use super::eviction::{AwakeActor, AwakeActors};
 use super::handle::{ANSWER_WITHIN, ConversationServices};
 use super::keeper::KeeperMessage;
 use super::messages::ConversationMessage;

@@ -7,12 +7,12 @@ use tokio::sync::{mpsc, watch};
 use troupe_protocol::cluster::{Address, Epoch};
 use troupe_protocol::id::NodeId;
 
-use super::host::{ObserveTopic, Parts};
 use super::wire::{self, Head, Refusal};
+use crate::context::{ClusterContext, Reach};
 use crate::error::ClusterError;
-use crate::handle::{ClusterContext, Reach};
+use crate::host::{ObserveTopic, Parts};
 use crate::link::{LinkError, Service, ServiceError, StreamItem};
-use crate::placement::{ActorLocation, Nowhere};
+use crate::view::{ActorLocation, Nowhere};
 use troupe_runtime::Deadline;
 
 /// How long a request waits for an address to have a reachable owner, if the deadline allows.

@@ -1,7 +1,6 @@
 //! The dispatcher: a question finds the placed actor it is for, on whatever node.
 //!
 //! # Layout
-//! - `host`: [`EntityHost`] and [`ObserveHost`], which answer; what a question comes with
 //! - `stream`: [`EntityStream`], an answer in parts
 //! - `ask`: finds the owner and goes on looking while an address moves; `service`: answers other nodes; `wire`: how
 //!   questions travel
@@ -10,16 +9,14 @@
 //! may have had effects, and the caller gets an error that says so.
 
 mod ask;
-mod host;
 mod service;
 mod stream;
 mod wire;
 
 pub(crate) use ask::observe_there;
-pub(crate) use host::PARTS_WAITING_MAX;
 pub(crate) use service::{Answerer, EntityService, ObserveService};
 
-pub use host::{
+pub use crate::host::{
     EntityContext, EntityHost, NobodyListens, ObserveHost, ObserveTopic, Owned, Parts, decode, encode,
 };
 pub(crate) use stream::decoded;

@@ -9,11 +9,11 @@ use troupe_protocol::error::Code;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::trace::{Outcome, TraceContext};
 
-use super::host::{EntityContext, ObserveTopic, Parts};
 use super::wire::{self, Head, Refusal};
-use crate::handle::ClusterContext;
+use crate::context::ClusterContext;
+use crate::host::{EntityContext, ObserveTopic, Parts};
 use crate::link::{LinkContext, LinkService, ServiceError};
-use crate::placement::{ActorLocation, Nowhere};
+use crate::view::{ActorLocation, Nowhere};
 use troupe_protocol::cluster::Address;
 use troupe_runtime::{Deadline, System, trace};
 

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use troupe_protocol::cluster::{Address, EntityKind};
 
-use super::view::{ActorLocation, View};
-use crate::dispatcher::EntityHost;
+use super::EntityHost;
+use crate::view::{ActorLocation, View};
 use troupe_runtime::Deadline;
 
 /// How many placed actors of each kind a node runs.

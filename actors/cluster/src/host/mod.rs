@@ -1,4 +1,10 @@
 //! What answers for the placed actors of a kind on a node, and for what other nodes may look at.
+//!
+//! # Layout
+//! - here: [`EntityHost`] and [`ObserveHost`], which answer; what a question comes with
+//! - `by_kind`: the hosts of this node
+
+mod by_kind;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -16,6 +22,9 @@ use troupe_protocol::wire;
 
 use crate::link::{PartSender, ServiceError};
 use troupe_runtime::Deadline;
+
+pub(crate) use by_kind::Hosts;
+pub use by_kind::PlacedCounts;
 
 /// Runs the placed actors of one kind on this node. There is one for each [`EntityKind`](troupe_protocol::cluster::EntityKind).
 pub trait EntityHost: Send + Sync + 'static {
@@ -86,7 +95,7 @@ impl Parts {
         Self(PartsRoute::Nowhere)
     }
 
-    /// Parts for a listener in this process; for tests of hosts.
+    /// Parts for a listener in this process.
     pub fn channel() -> (Self, mpsc::Receiver<Bytes>) {
         let (sender, receiver) = mpsc::channel(PARTS_WAITING_MAX);
         (Self(PartsRoute::Here(sender)), receiver)
@@ -96,7 +105,7 @@ impl Parts {
         Self(PartsRoute::Here(parts))
     }
 
-    pub(super) fn over_link(parts: PartSender) -> Self {
+    pub(crate) fn over_link(parts: PartSender) -> Self {
         Self(PartsRoute::Link(parts))
     }
 
@@ -181,7 +190,7 @@ where
 pub struct ObserveTopic(Cow<'static, str>);
 
 impl ObserveTopic {
-    /// How many placed actors a node runs, a [`PlacedCounts`](crate::placement::PlacedCounts).
+    /// How many placed actors a node runs, a [`PlacedCounts`].
     pub const PLACED: Self = Self::new("placed");
 
     /// Answered with `true` once the placed actors of the node have finished their running work, which precedes a drain.
@@ -198,7 +207,7 @@ impl ObserveTopic {
         Self(Cow::Borrowed(name))
     }
 
-    pub(super) fn from_wire(name: String) -> Self {
+    pub(crate) fn from_wire(name: String) -> Self {
         Self(Cow::Owned(name))
     }
 

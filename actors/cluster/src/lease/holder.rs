@@ -7,7 +7,7 @@ use troupe_protocol::cluster::{Epoch, Membership};
 use troupe_protocol::id::NodeId;
 
 use super::wire::Renewal;
-use crate::placement::{Owners, View};
+use crate::view::{Owners, View};
 
 /// Epochs that may follow each other while none is cleared; at one more the lease is given up.
 const UNCLEARED_EPOCHS_MAX: usize = 64;

@@ -67,7 +67,7 @@ pub(crate) fn is_sole_voter(node: NodeId, membership: &Membership) -> bool {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use crate::handle::lone_member;
+    use crate::testkit::lone_member;
 
     const LASTS: Duration = Duration::from_millis(1_100);
 

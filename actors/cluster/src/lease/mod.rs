@@ -29,18 +29,15 @@
 //! # Layout
 //! - `holder`: the holder's side, pure; `grantor`: the leader's side, pure
 //! - `actor`: the actor of both sides; `messages`: its messages and [`LeaseHandle`]; `service`: over links
-//! - `clock`: until when this node may act, readable by everyone; `suspend`: whether the machine was suspended
 //! - `lapse`: why a lease expired, for the log
 //! - `wire`: their messages
 
 mod actor;
-mod clock;
 mod grantor;
 mod holder;
 mod lapse;
 mod messages;
 mod service;
-mod suspend;
 #[cfg(test)]
 mod tests;
 mod wire;
@@ -50,12 +47,10 @@ use std::time::Duration;
 use troupe_protocol::cluster::{ClusterFormat, Membership};
 
 pub(crate) use actor::{LeaseParts, child};
-pub(crate) use clock::LeaseClock;
 pub(crate) use holder::LeaseHolder;
 pub(crate) use lapse::is_sole_voter;
 pub(crate) use messages::LeaseHandle;
 pub(crate) use service::LeaseService;
-pub(crate) use suspend::running_ns;
 
 /// How long leases last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

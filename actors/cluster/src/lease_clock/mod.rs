@@ -1,11 +1,13 @@
-//! Until when this node may act, readable by everyone at once.
+//! Until when this node may act, readable by everyone at once; `suspend`: whether the machine was suspended.
+
+mod suspend;
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::suspend::Reading;
+pub(crate) use suspend::{Reading, running_ns};
 
 /// Until when the lease lasts. Readers compare with the clock, so a lease ends in time even before the lease's actor has
 /// noticed. A lease from before a suspend has ended.
@@ -62,7 +64,7 @@ impl LeaseClock {
     }
 
     /// The lease lasts until then unless the machine was suspended after this reading; or is lost.
-    pub(super) fn set_as_of(&self, until: Option<Instant>, reading: Reading) {
+    pub fn set_as_of(&self, until: Option<Instant>, reading: Reading) {
         let until_ns = until.map_or(0, |until| {
             let after_base = until.saturating_duration_since(self.base).as_nanos();
             u64::try_from(after_base).unwrap_or(u64::MAX - 1)

@@ -16,7 +16,7 @@ const DRIFT_MAX: Duration = Duration::from_secs(1);
 /// How far the clock that runs on was ahead of the one that stands still, at one moment. The clocks cannot be read at once,
 /// so this is a range.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Reading {
+pub(crate) struct Reading {
     pub(super) ahead_ns_min: i64,
     pub(super) ahead_ns_max: i64,
 }

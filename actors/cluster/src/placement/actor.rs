@@ -9,8 +9,9 @@ use tokio::time::Instant;
 use troupe_protocol::cluster::Epoch;
 use troupe_protocol::id::ActorPath;
 
-use crate::handle::ClusterContext;
-use crate::lease::{LeaseClock, LeaseHandle};
+use crate::context::ClusterContext;
+use crate::lease::LeaseHandle;
+use crate::lease_clock::LeaseClock;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, System};
 
 /// Messages to the placement's actor.

@@ -9,17 +9,10 @@ use tokenizers::Tokenizer;
 
 use super::Network;
 use super::weights::Weights;
-use crate::files::InstalledModel;
+use crate::files::{CONFIG, InstalledModel, TOKENIZER, WEIGHTS};
 use crate::onnx::{ModelError, guarded, load, read};
 
-const WEIGHTS: &str = "model.safetensors";
-const CONFIG: &str = "config.json";
-const TOKENIZER: &str = "tokenizer.json";
-pub const FILES: [&str; 2] = [WEIGHTS, CONFIG];
-/// The files of one that knows texts.
-pub const FILES_OF_TEXTS: [&str; 3] = [WEIGHTS, CONFIG, TOKENIZER];
-
-/// What was read of them.
+/// What was read of its files.
 pub struct Published<Config> {
     found: InstalledModel,
     /// What the weights are.
@@ -27,7 +20,7 @@ pub struct Published<Config> {
 }
 
 impl<Config: DeserializeOwned> Published<Config> {
-    /// Reads its [`FILES`].
+    /// Reads its configuration.
     pub fn read(found: &InstalledModel) -> Result<Self, ModelError> {
         let config = serde_json::from_slice(&read(&found.file(CONFIG))?);
         Ok(Self {

@@ -1,9 +1,11 @@
-//! Detects the kind of a file by its content, name and declared media type.
+//! Detects the kind of a file by its content, name and declared media type; `container`: what archives and old Office files hold.
+
+mod container;
 
 use image::ImageFormat;
 
+use self::container::Found;
 use super::charset;
-use super::container::{self, Found};
 
 /// Kinds of files that can be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, strum::Display, strum::EnumString)]

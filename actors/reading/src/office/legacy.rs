@@ -3,10 +3,10 @@
 use undoc::model::{Document, Paragraph, RevisionType, Section, Table};
 use undoc::{ErrorKind, FormatType};
 
-use super::blocks::{self, Block, link};
 use super::notes;
 use super::word::Label;
 use super::word::binary::{Extras, Setting, push_run};
+use crate::blocks::{self, Block, link};
 use crate::seen::{Font, Look};
 use crate::{PICTURES_MAX, Part, ReadError, Sink, announce, picture};
 

@@ -3,10 +3,8 @@
 //! - `word`, `slides` with their `backgrounds`: DOCX and PPTX, from the trees of `element`; `legacy`: DOC and PPT
 //! - `package`: what texts and slides refer to, such as a `chart` or a `metafile`
 //! - `symbols`: the characters of symbol fonts
-//! - `blocks`: what all of these give, and its Markdown
 
 pub mod backgrounds;
-pub mod blocks;
 mod chart;
 mod element;
 mod legacy;
@@ -18,9 +16,9 @@ pub mod symbols;
 mod tests;
 mod word;
 
-use self::blocks::Block;
 use self::package::{Package, related};
 use crate::archive::Archive;
+use crate::blocks::{self, Block};
 use crate::{Kind, ReadError, Sink, read_within};
 
 pub fn read(kind: Kind, file: Vec<u8>, depth: usize, sink: &mut Sink<'_>) -> Result<(), ReadError> {

@@ -5,10 +5,10 @@ use std::io::{Cursor, Read};
 
 use mail_parser::MessageParser;
 
-use super::blocks::Block;
 use super::element::{self, Element};
 use super::{chart, metafile};
 use crate::archive::{Archive, Relations, one_line, too_much_text};
+use crate::blocks::Block;
 use crate::seen;
 use crate::{DEPTH_MAX, Kind, PICTURES_MAX, Part, ReadError, Sink, TEXT_BYTES_MAX, picture, read_within};
 

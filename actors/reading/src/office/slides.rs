@@ -1,11 +1,11 @@
 //! Slides of PowerPoint (PPTX): their shapes, the texts of their layouts, speaker notes and comments.
 
 use super::backgrounds::{Background, Backgrounds, ShownTexts};
-use super::blocks::{self, Block, link};
 use super::element::{self, Element};
 use super::package::{Package, related};
 use super::{notes, symbols};
 use crate::archive::Relations;
+use crate::blocks::{self, Block, link};
 use crate::numbering::written;
 use crate::seen::{Font, Look};
 use crate::{Part, ReadError, Sink, announce, comments};

@@ -4,7 +4,7 @@ use std::mem::take;
 
 use super::text::Text;
 use crate::archive::Node;
-use crate::office::blocks::Block;
+use crate::blocks::Block;
 use crate::office::package::Package;
 use crate::{ReadError, Sink, comments, flow};
 

@@ -6,9 +6,9 @@ mod layout;
 use html5ever::tendril::TendrilSink;
 use markup5ever_rcdom::{Handle, NodeData, RcDom};
 
+use crate::blocks::Block;
 use crate::equation::Equation;
 use crate::flow::{self, BULLET, Cell, Flow};
-use crate::office::blocks::Block;
 use crate::seen::Font;
 use crate::{ReadError, Sink, numbering};
 use css::{Names, Sheet, Style};

@@ -2,8 +2,8 @@
 
 use std::mem::take;
 
+use crate::blocks::Block;
 use crate::flow::{Cell, Flow};
-use crate::office::blocks::Block;
 
 /// Edges of cells that are closer than this are the same edge.
 const EDGE_TWIPS: i32 = 60;

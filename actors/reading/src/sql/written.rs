@@ -4,8 +4,9 @@ use std::borrow::Cow;
 use std::ops::Range;
 
 use super::survey::COLUMNS_MAX;
+use crate::seen::RAISED_DIGITS;
 use crate::tables::blocks::{Block, blocks};
-use crate::tables::cell_value::{RAISED_DIGITS, value_of, values_of};
+use crate::tables::cell_value::{value_of, values_of};
 use crate::tables::figures::Figure;
 use crate::tables::markdown::cells;
 use crate::tables::notation::Notation;

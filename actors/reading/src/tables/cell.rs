@@ -3,8 +3,8 @@
 use jiff::civil::{Date, DateTime, Time};
 
 use super::cell_value::value_of;
+use super::forms::number_in;
 use super::remarks::{Remark, disarm};
-use crate::sql::columns::number_in;
 
 /// A format that shows a number so many times too small counts in thousands or millions.
 const SCALE_MIN: f64 = 100.0;

@@ -27,8 +27,6 @@ const EMPHASIS: [(&str, &str); 6] = [
     ("`", "`"),
     ("<u>", "</u>"),
 ];
-/// In their order, from 0.
-pub const RAISED_DIGITS: [char; 10] = ['⁰', '¹', '²', '³', '⁴', '⁵', '⁶', '⁷', '⁸', '⁹'];
 
 /// The values of the cells of a row.
 pub fn values_of(cells: Vec<Cow<'_, str>>) -> Vec<Cow<'_, str>> {

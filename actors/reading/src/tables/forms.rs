@@ -1,8 +1,9 @@
 //! How a cell is written, without its value. A column decides by the forms of its cells how to read them. Pure.
 
-use crate::tables::dates::{Clock, Moment, Order};
-use crate::tables::figures::{Figure, Separator};
-use crate::tables::units::is_known_currency;
+use super::dates::{Clock, Moment, Order};
+use super::figures::{Figure, Separator};
+use super::units::is_known_currency;
+use super::values::DecimalSign;
 
 /// What people and programs write for "no value" among numbers and dates.
 const MISSING: [&str; 13] = [
@@ -87,6 +88,17 @@ impl<'a> Content<'a> {
                 has_digits: *has_digits,
             },
         })
+    }
+}
+
+/// The number and the unit in a cell, and whether every column reads the cell so.
+pub fn number_in(cell: &str) -> Option<(f64, &str, bool)> {
+    match Content::of(cell) {
+        Content::Number(figure) if !figure.may_be_name => {
+            let is_certain = !matches!(figure.separator, Separator::Either(_)) && figure.side.is_empty();
+            Some((figure.real(DecimalSign::Point)?, figure.unit, is_certain))
+        }
+        _ => None,
     }
 }
 

@@ -5,7 +5,7 @@
 //! - [`sheet`]: tables from rows; [`cell`]: a cell of a workbook; [`remarks`]: its value in the text
 //! - [`figures`], [`dates`]: how numbers and dates are written; [`values`]: numbers to compute with
 //! - [`days`]: dates without a year; `months`: names of months and weekdays
-//! - [`notation`]: decimal signs and the order of dates
+//! - [`notation`]: decimal signs and the order of dates; `forms`: what a cell holds, and how it is written
 
 pub mod blocks;
 pub mod cell;
@@ -13,6 +13,7 @@ pub mod cell_value;
 pub mod dates;
 pub mod days;
 pub mod figures;
+pub(crate) mod forms;
 pub mod groups;
 pub mod markdown;
 mod months;

@@ -4,8 +4,8 @@
 
 use std::borrow::Cow;
 
-use super::cell_value::RAISED_DIGITS;
 use super::units::{Measure, currency_before, unit_in_front};
+use crate::seen::RAISED_DIGITS;
 
 /// Two-digit exponents of ten in amounts of money, as in "$10¹²".
 const EXPONENTS: [usize; 4] = [10, 12, 15, 18];

@@ -11,12 +11,11 @@ use tokio::time::Instant;
 use troupe_protocol::observe::{DeadLetterReason, ExitReason};
 use troupe_protocol::trace::Outcome;
 
-use super::actor::{Actor, ActorError, ChildEnded, Message};
 use super::context::{Context, panic_text};
 use super::mailbox::{Control, Envelope, Mailbox, Next, Wake};
-use super::metrics::record::Phase;
-use super::testkit::Crash;
-use super::trace::Step;
+use super::record::Phase;
+use super::{Actor, ActorError, ChildEnded, Message};
+use crate::trace::Step;
 
 /// Messages handled before ractor gets its turn again, so that a kill or a child's end is not kept waiting.
 const MESSAGES_PER_WAKE_MAX: usize = 32;
@@ -82,9 +81,10 @@ impl<A: Actor> ractor::Actor for Cell<A> {
                     channel.record.keep_snapshot(snapshot.clone());
                     let _ = reply.send(snapshot);
                 }
+                #[cfg(any(test, feature = "testkit"))]
                 Next::Control(Control::Crash(crash)) => {
                     let crashed = caught(async { crash.happen() }).await;
-                    self.account_for(life, Crash::NAME, crashed)?;
+                    self.account_for(life, crate::testkit::Crash::NAME, crashed)?;
                 }
                 Next::Message(envelope) => self.handle_message(life, envelope).await?,
             }
@@ -143,7 +143,7 @@ impl<A: Actor> Cell<A> {
             deadline,
         } = envelope;
         let name = message.name();
-        if deadline.is_some_and(super::Deadline::is_over) {
+        if deadline.is_some_and(crate::Deadline::is_over) {
             channel
                 .system
                 .dead_letters()

@@ -12,10 +12,10 @@ use tokio::task::{AbortHandle, JoinSet};
 use troupe_protocol::observe::ExitReason;
 use troupe_protocol::trace::{Outcome, TraceContext};
 
-use super::actor::{Actor, Message};
 use super::mailbox::{Channel, Mailbox};
 use super::system::System;
-use super::trace::{self, Step};
+use super::{Actor, Message};
+use crate::trace::{self, Step};
 
 /// An actor's hold on the world during one life.
 pub struct Context<A: Actor> {

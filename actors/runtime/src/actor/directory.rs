@@ -12,12 +12,11 @@ use troupe_protocol::observe::{
     ActorCommand, ActorDetail, ActorReport, ActorTree, ExitReason, Snapshot, WaitingMessage,
 };
 
-use super::deadline::Deadline;
 use super::mailbox::{Control, Gate};
-use super::metrics::KindTotals;
-use super::metrics::record::{Phase, Record};
+use super::record::{Phase, Record};
 use super::supervisor::SupervisorMessage;
-use super::testkit::Crash;
+use crate::deadline::Deadline;
+use crate::metrics::KindTotals;
 
 /// Stopped actors that stay visible, so that one can see why they ended.
 pub const GHOSTS_MAX: usize = 256;
@@ -275,7 +274,8 @@ impl Directory {
     }
 
     /// Makes an actor crash as if its next handler had; for tests.
-    pub(super) fn crash(&self, id: ActorId, crash: Crash) -> Result<(), CommandError> {
+    #[cfg(any(test, feature = "testkit"))]
+    pub(crate) fn crash(&self, id: ActorId, crash: crate::testkit::Crash) -> Result<(), CommandError> {
         self.port(id)?.control(Control::Crash(crash));
         Ok(())
     }

@@ -18,13 +18,13 @@ use troupe_protocol::id::ActorPath;
 use troupe_protocol::observe::{DeadLetterReason, ExitReason, WaitingMessage};
 use troupe_protocol::trace::TraceContext;
 
-use super::actor::Message;
-use super::deadline::Deadline;
+use super::Message;
 use super::directory::Port;
-use super::metrics::record::Record;
-use super::opaque::OpaqueArc;
+use super::record::Record;
 use super::system::System;
-use super::trace;
+use crate::deadline::Deadline;
+use crate::opaque::OpaqueArc;
+use crate::trace;
 
 /// The capacity of a mailbox for which nothing else is stated, in messages.
 pub const MESSAGES_MAX: u32 = 1_024;
@@ -248,7 +248,8 @@ pub(super) enum Control {
     Stop(ExitReason),
     /// Handle the oldest message, also while suspended.
     Step,
-    Crash(super::testkit::Crash),
+    #[cfg(any(test, feature = "testkit"))]
+    Crash(crate::testkit::Crash),
 }
 
 /// Whether a mailbox takes messages.

@@ -1,8 +1,27 @@
-//! What an actor implements.
+//! Actors, and what runs them. The parts are one module because each needs the others: an actor works through its context, which
+//! holds its mailbox; a mailbox belongs to the system, whose directory commands each actor through its mailbox or its supervisor; and a
+//! supervisor is an actor itself.
+//!
+//! # Layout
+//! - here: [`Actor`], what an actor implements
+//! - [`mailbox`]: bounded mailboxes, asking with a deadline
+//! - [`context`]: what an actor may do while it works: tasks, timers, stopping
+//! - `cell`: the ractor shell that runs an actor; `record`: what is kept of an actor through all its lives
+//! - [`supervisor`]: strategies, restart intensity, back-off, escalation
+//! - [`directory`]: every actor of the node: reports, snapshots, commands
+//! - [`system`]: all of it together, one per node
+
+mod cell;
+pub mod context;
+pub mod directory;
+pub mod mailbox;
+mod record;
+pub mod supervisor;
+pub mod system;
 
 use std::future::Future;
 
-use super::context::Context;
+use self::context::Context;
 use troupe_protocol::observe::ExitReason;
 
 /// A message to an actor. Usually an enum that derives [`strum::IntoStaticStr`].
@@ -70,7 +89,7 @@ pub trait Actor: Sized + Send + 'static {
 /// A child's life is over.
 #[derive(Debug, Clone, Copy)]
 pub struct ChildEnded {
-    pub(super) life: ractor::ActorId,
+    life: ractor::ActorId,
 }
 
 /// Why a handler gave up.

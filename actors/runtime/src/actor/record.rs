@@ -13,9 +13,9 @@ use troupe_protocol::observe::{
 };
 use troupe_protocol::time::Timestamp;
 
-use super::Metrics;
-use crate::mailbox::{Gate, Mailbox};
-use crate::supervisor::SupervisorMessage;
+use super::mailbox::{Gate, Mailbox};
+use super::supervisor::SupervisorMessage;
+use crate::metrics::Metrics;
 
 /// Exits kept of an actor.
 const EXITS_MAX: usize = 16;

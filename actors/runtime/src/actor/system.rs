@@ -10,13 +10,13 @@ use troupe_protocol::id::{ActorId, ActorPath, CorrelationId};
 use troupe_protocol::observe::ExitReason;
 use troupe_protocol::trace::Outcome;
 
-use super::actor::ActorError;
-use super::dead_letters::DeadLetterBox;
+use super::ActorError;
 use super::directory::{Directory, Port};
 use super::mailbox::{Control, Mailbox};
-use super::opaque::OpaqueArc;
 use super::supervisor::{SupervisorMessage, SupervisorSpec};
-use super::trace::{self, Step, TraceStore};
+use crate::dead_letters::DeadLetterBox;
+use crate::opaque::OpaqueArc;
+use crate::trace::{self, Step, TraceStore};
 
 /// How the runtime of a node behaves.
 #[derive(Debug, Clone, Default)]

@@ -40,7 +40,7 @@ mod phrases;
 mod replacing;
 mod saving;
 mod turns;
-mod unwritten;
+mod write_failures;
 
 /// One server with the tools of a test.
 struct OneServer(Vec<Value>);

@@ -14,10 +14,10 @@ use self::lists::Lists;
 use self::remarks::{Comments, Notes};
 use self::runs::{Field, Line};
 use self::styles::Styles;
-use super::blocks::{self, Block, Row, Writer};
 use super::element::{self, Element};
 use super::package::{Package, related};
 use crate::archive::Relations;
+use crate::blocks::{self, Block, Row, Writer};
 use crate::seen::{self, Look};
 use crate::{ReadError, Sink};
 

@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet};
 
 use super::lists;
 use crate::archive::{Archive, Relations, one_line};
+use crate::blocks::Block;
 use crate::comments::{self, Authors, Comment};
-use crate::office::blocks::Block;
 use crate::office::element::Element;
 use crate::office::package::Package;
 

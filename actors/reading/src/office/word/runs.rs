@@ -2,7 +2,7 @@
 
 use super::Reader;
 use super::styles::Properties;
-use crate::office::blocks::{self, Block, link};
+use crate::blocks::{self, Block, link};
 use crate::office::element::Element;
 use crate::office::symbols;
 use crate::seen::{self, Font, Look};

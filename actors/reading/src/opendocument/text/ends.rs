@@ -1,9 +1,9 @@
 //! What happens at the ends of paragraphs, rows, notes, shapes and slides. Pure.
 
 use super::{End, Inherited, Text};
+use crate::blocks::Block;
 use crate::comments::Annotation;
 use crate::flow::{self, Cell};
-use crate::office::blocks::Block;
 use crate::seen::Font;
 
 impl Text {

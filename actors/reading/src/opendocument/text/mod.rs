@@ -10,11 +10,11 @@ use super::anchored::Anchored;
 use super::lists::Lists;
 use super::styles::Styles;
 use crate::archive::{Node, attribute};
+use crate::blocks::Block;
 use crate::comments::{Annotation, Comment};
 use crate::equation::Equation;
 use crate::flow::{Cell, Flow};
 use crate::office::backgrounds::ShownTexts;
-use crate::office::blocks::Block;
 use crate::seen::Font;
 
 /// Equal cells or rows that one element stands for: more are the unused end of an embedded sheet.

@@ -1,17 +1,16 @@
 //! The type of a column, inferred from all its cells, and the values of these cells. Pure.
 //!
 //! # Layout
-//! - `forms`: how cells are written; `readings`: how a column reads these, and why it refuses some
+//! - `readings`: how a column reads the forms of its cells, and why it refuses some
 
-mod forms;
 mod readings;
 
 use rusqlite::types::Value;
 
-use self::forms::{Content, Form};
 use self::readings::{Dates, Numbers, Reading, Seen, count};
 use crate::tables::dates::{Clock, compact};
 use crate::tables::figures::Separator;
+use crate::tables::forms::{Content, Form};
 use crate::tables::notation::Notation;
 use crate::tables::units::names_hours;
 use crate::tables::values::DecimalSign;
@@ -83,17 +82,6 @@ impl Column {
             Reading::Text => Some(Value::Text(cell.to_owned())),
             _ => self.reading.value(cell),
         }
-    }
-}
-
-/// The number and the unit in a cell, and whether every column reads the cell so.
-pub fn number_in(cell: &str) -> Option<(f64, &str, bool)> {
-    match Content::of(cell) {
-        Content::Number(figure) if !figure.may_be_name => {
-            let is_certain = !matches!(figure.separator, Separator::Either(_)) && figure.side.is_empty();
-            Some((figure.real(DecimalSign::Point)?, figure.unit, is_certain))
-        }
-        _ => None,
     }
 }
 

@@ -4,9 +4,9 @@ use rusqlite::types::Value;
 use troupe_protocol::text::shortened;
 
 use super::ColumnType;
-use super::forms::{Content, Form, NumberForm};
 use crate::tables::dates::{Order, compact};
 use crate::tables::figures::Separator;
+use crate::tables::forms::{Content, Form, NumberForm};
 use crate::tables::notation::Notation;
 use crate::tables::units::{are_same, is_currency};
 use crate::tables::values::DecimalSign;

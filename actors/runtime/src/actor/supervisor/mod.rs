@@ -18,11 +18,11 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::observe::ExitReason;
 
-use super::actor::{Actor, ActorError, ChildEnded, Message};
 use super::context::Context;
-use super::deadline::Deadline;
 use super::mailbox::{AskError, Control, Mailbox, Reply};
-use super::metrics::record::Phase;
+use super::record::Phase;
+use super::{Actor, ActorError, ChildEnded, Message};
+use crate::deadline::Deadline;
 
 pub use spec::{ChildSpec, SupervisorSpec};
 use spec::{Spawned, SupervisorContext};

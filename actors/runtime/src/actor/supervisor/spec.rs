@@ -12,12 +12,12 @@ use troupe_protocol::retry::Backoff;
 
 use super::state::{Intensity, RESTART_BACKOFF, Restart, Strategy};
 use super::{Supervisor, SupervisorHandle, SupervisorMessage};
+use crate::actor::cell::Cell;
+use crate::actor::directory::Port;
+use crate::actor::mailbox::{MESSAGES_MAX, Mailbox};
+use crate::actor::record::Record;
+use crate::actor::system::System;
 use crate::actor::{Actor, ActorError};
-use crate::cell::Cell;
-use crate::directory::Port;
-use crate::mailbox::{MESSAGES_MAX, Mailbox};
-use crate::metrics::record::Record;
-use crate::system::System;
 
 /// Default time for a child to finish its current message when it is stopped.
 const STOP_WITHIN: Duration = Duration::from_secs(5);

@@ -1,0 +1,164 @@
+//! What the parts of the cluster on this node share: the view, the lease, the hosts, and the way to other nodes.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::AtomicI64;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use parking_lot::RwLock;
+use tokio::sync::watch;
+use troupe_protocol::cluster::{Address, Epoch, NodeName};
+use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
+
+use super::admission::Admission;
+use super::error::ClusterError;
+use super::host::{EntityContext, Hosts, ObserveHost, ObserveTopic, Parts};
+use super::lease_clock::LeaseClock;
+use super::link::{LinksHandle, ServiceError};
+use super::log::LogHandle;
+use super::view::{ActorLocation, View};
+use troupe_runtime::{Deadline, trace};
+
+/// What the parts of the cluster on this node have in common.
+pub(super) struct ClusterContext {
+    pub node_id: NodeId,
+    pub view: ArcSwap<View>,
+    pub lease: LeaseClock,
+    /// The current epoch, and whether a lease is held; sent again whenever the owner of an address may have changed.
+    pub epochs: watch::Sender<(Epoch, bool)>,
+    pub hosts: Hosts,
+    pub observers: RwLock<BTreeMap<ObserveTopic, Arc<dyn ObserveHost>>>,
+    /// How other nodes are reached; nothing in tests of a node alone.
+    pub reach: OnceLock<Reach>,
+    pub before_removal: RwLock<Vec<BeforeRemoval>>,
+    pub refreshes: RwLock<Vec<RefreshView>>,
+    /// Until when keys and rules are trusted, by the clock that runs on during a suspend.
+    pub trusted_until_ns: AtomicI64,
+}
+
+/// Removes what belongs to a member alone. Called with the member's name before its removal.
+pub type BeforeRemoval = Arc<dyn Fn(NodeName) -> BoxFuture<'static, Result<(), ServiceError>> + Send + Sync>;
+
+/// Brings what a family of actors shows up to date with the records that this node has applied.
+pub type RefreshView = Arc<dyn Fn() -> BoxFuture<'static, ()> + Send + Sync>;
+
+/// How other nodes are reached.
+pub(super) struct Reach {
+    pub links: LinksHandle,
+    pub log: LogHandle,
+    pub admission: Admission,
+    /// Where other nodes reach this one, as `host:port`.
+    pub cluster_address: String,
+    /// Most voters.
+    pub voters_max: usize,
+    /// How long a member may be silent before it counts as down.
+    pub silent_after: Duration,
+    /// How long a member may stand still.
+    pub stall_tolerance: Duration,
+}
+
+impl ClusterContext {
+    pub fn new(view: View) -> Self {
+        Self {
+            node_id: view.node_id,
+            lease: LeaseClock::default(),
+            epochs: watch::Sender::new((view.epoch(), false)),
+            hosts: Hosts::new(),
+            observers: RwLock::new(BTreeMap::new()),
+            reach: OnceLock::new(),
+            before_removal: RwLock::default(),
+            refreshes: RwLock::default(),
+            trusted_until_ns: AtomicI64::new(i64::MAX),
+            view: ArcSwap::from_pointee(view),
+        }
+    }
+
+    /// Zero for a single node, which waits for no other.
+    pub fn stall_tolerance(&self) -> Duration {
+        let has_others = self.view.load().membership.members.len() > 1;
+        let reach = self.reach.get().filter(|_| has_others);
+        reach.map_or(Duration::ZERO, |reach| reach.stall_tolerance)
+    }
+
+    /// See `ClusterHandle::with_failover`. The lease of the failed node runs out, and its successor may stall.
+    pub fn with_failover(&self, timeout: Duration) -> Duration {
+        timeout + self.stall_tolerance() * 2
+    }
+
+    /// What a question asked on this node comes with.
+    pub fn context(&self, deadline: Deadline, parts: Parts) -> EntityContext {
+        EntityContext {
+            from: self.node_id,
+            deadline,
+            trace: trace::current(),
+            format: self.view.load().format(),
+            parts,
+        }
+    }
+
+    /// Has this node's own host answer.
+    pub async fn answer_here(
+        &self,
+        address: &Address,
+        question: Bytes,
+        deadline: Deadline,
+        parts: Parts,
+    ) -> Result<Bytes, ClusterError> {
+        let Some(host) = self.hosts.get(address.kind) else {
+            return Err(ClusterError::Elsewhere {
+                address: address.clone(),
+                detail: "the responsible node is starting".to_owned(),
+            });
+        };
+        let context = self.context(deadline, parts);
+        answer_in_time(host.ask(address.key.clone(), question, context), deadline).await
+    }
+
+    /// See `ClusterHandle::locate`.
+    pub fn locate(&self, address: &Address) -> ActorLocation {
+        let lease_held = self.lease.is_held();
+        self.view.load().locate(address, lease_held)
+    }
+
+    /// The way to another member.
+    pub fn reach_of(&self, node: NodeId) -> Result<&Reach, ClusterError> {
+        let is_member = self.view.load().membership.members.contains_key(&node);
+        let reach = self.reach.get().filter(|_| is_member);
+        reach.ok_or_else(|| ClusterError::NodeNotFound(node.to_string()))
+    }
+
+    /// Answers requests about this node.
+    pub fn observe_here(
+        &self,
+        topic: &ObserveTopic,
+        question: Bytes,
+        context: EntityContext,
+    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+        let observer = self.observers.read().get(topic).cloned();
+        match observer {
+            Some(observer) => observer.ask(question, context),
+            None => {
+                let detail = format!(
+                    "node {} does not support the request {:?} yet; retry later, or upgrade the node",
+                    self.node_id,
+                    topic.as_str()
+                );
+                Box::pin(async { Err(ServiceError::new(Code::NotFound, detail)) })
+            }
+        }
+    }
+}
+
+pub(super) async fn answer_in_time(
+    answer: BoxFuture<'static, Result<Bytes, ServiceError>>,
+    deadline: Deadline,
+) -> Result<Bytes, ClusterError> {
+    match tokio::time::timeout_at(deadline.instant(), answer).await {
+        Ok(answer) => answer.map_err(ClusterError::Refused),
+        Err(_) => Err(ClusterError::DeadlineExceeded),
+    }
+}
