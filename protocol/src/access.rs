@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use ts_rs::TS;
 use ulid::Ulid;
 use utoipa::ToSchema;
 
@@ -57,16 +56,15 @@ pub use via::Via;
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
     strum::IntoStaticStr,
     strum::VariantNames,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum Role {
     /// Asks questions and calls tools.
     User,
@@ -94,14 +92,13 @@ impl Role {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum ToolsShown {
     /// All tools are listed.
     #[default]
@@ -123,8 +120,8 @@ ulid_id!(
 );
 
 /// An account at the authorization server (OAuth), as described by an access token.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Account {
     /// Stable ID of the account, the same in all of its tokens.
     pub id: String,
@@ -135,49 +132,49 @@ pub struct Account {
     pub terms: String,
     /// The values of the account's groups claim.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub groups: Vec<String>,
     /// Further claims for the conditions of access rules, each as JSON text.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[ts(as = "Option<BTreeMap<String, String>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, String>>", optional))]
     pub claims: BTreeMap<String, String>,
     /// Time at which the authorization server stated these facts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub stated_at: Option<Timestamp>,
 }
 
 /// The identity behind a request. `actors::access` derives it from a key, a browser session or a token. The node
 /// creates a principal for callers without credentials.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Principal {
     /// Name of the principal: the name of the key, `oauth:` and the name of the account, `anonymous`, or `node`.
     pub name: String,
     /// Role of the principal.
     pub role: Role,
     /// API key with which the principal authenticated, if any.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_id: Option<KeyId>,
     /// Account with which the principal authenticated, if any.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<Account>,
     /// User behind the key or account, if known.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<UserId>,
     /// Users that were linked to this user. Their conversations and documents belong to the principal, too.
-    #[ts(as = "Option<Vec<UserId>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<UserId>>", optional))]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub linked: Vec<UserId>,
     /// Tools that `/mcp` lists for the clients of the principal.
-    #[ts(as = "Option<ToolsShown>", optional)]
+    #[cfg_attr(test, ts(as = "Option<ToolsShown>", optional))]
     #[serde(default, skip_serializing_if = "ToolsShown::is_full")]
     pub tools: ToolsShown,
     /// The virtual server through which the principal makes this request.
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     #[serde(skip)]
     pub via: Option<Arc<Via>>,
 }
@@ -324,8 +321,8 @@ impl Principal {
 }
 
 /// An API key in lists, without the key itself.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct KeyInfo {
     /// ID of the key.
     pub id: KeyId,
@@ -339,19 +336,19 @@ pub struct KeyInfo {
     /// First characters of the key, by which people recognise it: `trp_Ab3d…`.
     pub hint: String,
     /// The user that the key belongs to.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Restrictions of the key.
-    #[ts(as = "Option<KeyScope>", optional)]
+    #[cfg_attr(test, ts(as = "Option<KeyScope>", optional))]
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
     pub scope: KeyScope,
     /// Expiry of the key.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
     /// Expiry of the old secret after a rotation. May have passed.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_secret_expires_at: Option<Timestamp>,
     /// Creation time.
@@ -359,15 +356,15 @@ pub struct KeyInfo {
     /// Principal that created the key.
     pub created_by: String,
     /// Last use of the key, to within a minute.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
 }
 
 /// Request for a new API key.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct NewKey {
     /// Unique name, such as the person or program that uses the key. At most 64 characters.
     pub name: String,
@@ -375,31 +372,31 @@ pub struct NewKey {
     pub role: Role,
     /// Tools that `/mcp` lists for the clients of the key. Default: all tools.
     #[serde(default)]
-    #[ts(as = "Option<ToolsShown>", optional)]
+    #[cfg_attr(test, ts(as = "Option<ToolsShown>", optional))]
     pub tools: ToolsShown,
     /// The user that the key belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Restrictions of the key. Default: none, so that only the access rules apply.
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
-    #[ts(as = "Option<KeyScope>", optional)]
+    #[cfg_attr(test, ts(as = "Option<KeyScope>", optional))]
     pub scope: KeyScope,
     /// Expiry of the key. Default: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub expires_at: Option<Timestamp>,
 }
 
 /// Request for a new secret of an API key.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
-#[ts(export, optional_fields)]
 pub struct KeyRotation {
     /// Time for which the old secret stays valid, in milliseconds; at most 30 days. 0: the old secret and the sessions of
     /// the key end at once. Default: 24 hours.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub overlap_ms: Option<u64>,
 }
 

@@ -5,7 +5,6 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
-use ts_rs::TS;
 use ulid::Ulid;
 use utoipa::{IntoParams, ToSchema};
 
@@ -31,15 +30,14 @@ ulid_id!(
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
     strum::IntoStaticStr,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum CallRecordOutcome {
     /// The server returned a result.
     Answered,
@@ -55,15 +53,15 @@ pub enum CallRecordOutcome {
 }
 
 /// One call of a tool, prompt or resource.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallRecord {
     /// ID of the record, ordered by time.
     pub id: CallRecordId,
     /// Start time of the call.
     pub at: Timestamp,
     /// Duration of the call in microseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub duration_us: u64,
     /// Node that received the call.
     pub node: NodeId,
@@ -71,12 +69,12 @@ pub struct CallRecord {
     pub principal: String,
     /// User behind the principal, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Interface through which the call came: `mcp`, `server` (`/mcp/servers/…`), `virtual/NAME`, `rest`, `chat` (also
     /// questions over the OpenAI-compatible API), or `troupe`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub via: Option<String>,
     /// The server.
     pub server: String,
@@ -84,54 +82,54 @@ pub struct CallRecord {
     pub method: String,
     /// Name of the tool, prompt or resource at the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub name: Option<String>,
     /// Outcome of the call.
     pub outcome: CallRecordOutcome,
     /// Error code, if Troupe refused the call or the call was lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub code: Option<String>,
     /// ID of the access rule that allowed or denied the call, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub rule: Option<String>,
     /// ID of the call's trace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub correlation_id: Option<CorrelationId>,
     /// Arguments with secrets masked. Only with `call_records.arguments = "full"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional, as = "Option<RawJson>")]
+    #[cfg_attr(test, ts(optional, as = "Option<RawJson>"))]
     pub arguments: Option<Value>,
     /// Keyed hash of the arguments: equal arguments have equal hashes in one cluster. Only with `call_records.arguments
     /// = "hashed"`, or if the arguments are too long to be recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub arguments_hash: Option<String>,
     /// User, key or webhook that approved the call, if an access rule required approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub approved_by: Option<String>,
     /// Findings and actions of guards, such as `GUARD: masked 2 email`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub guards: Vec<String>,
     /// Start of the server's error message, with sensitive data and the call's arguments masked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub error: Option<String>,
     /// The node that failed during the call. Unless the outcome is `lost`, the call was repeated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub interrupted_by: Option<NodeId>,
 }
 
 /// Filter for call records. A record must match all given conditions. The newest records come first.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema, IntoParams)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-#[ts(export, optional_fields)]
 pub struct CallRecordQuery {
     /// Only calls of this user, API key or account; `*` stands for any characters.
     pub caller: Option<String>,
@@ -163,19 +161,19 @@ pub struct CallRecordQuery {
 }
 
 /// A page of call records, newest first.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallRecordPage {
     /// The records. The page can have fewer records than the limit, or none, while `next_cursor` shows that there are
     /// more.
     pub items: Vec<CallRecord>,
     /// Cursor of the next page; absent on the last page.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<CallRecordId>,
     /// Nodes that did not respond. Records that only these nodes store are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<NodeId>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }
 

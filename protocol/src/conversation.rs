@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::document::Attachment;
@@ -15,9 +14,9 @@ use crate::server::ServerName;
 use crate::time::Timestamp;
 
 /// A message from the user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct UserInput {
     /// The text, at most 32,768 bytes.
     pub text: String,
@@ -45,8 +44,8 @@ impl Scope {
 }
 
 /// A conversation in a list.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ConversationSummary {
     /// ID of the conversation.
     pub id: ConversationId,
@@ -62,24 +61,24 @@ pub struct ConversationSummary {
     pub turns: u32,
     /// Virtual server whose tools the conversation uses; absent for all tools.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub virtual_server: Option<ServerName>,
     /// Name of the language model that the conversation uses; absent for the default model.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
 }
 
 /// A conversation that a search found.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FoundConversation {
     /// The conversation as in the list.
     #[serde(flatten)]
     pub summary: ConversationSummary,
     /// The text around the match, if a question or an answer contains it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub excerpt: Option<String>,
 }
 
@@ -93,8 +92,8 @@ impl From<ConversationSummary> for FoundConversation {
 }
 
 /// A conversation with its turns.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Conversation {
     /// The conversation as in the list.
     #[serde(flatten)]
@@ -104,8 +103,8 @@ pub struct Conversation {
 }
 
 /// A question and its answer.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Turn {
     /// ID of the turn.
     pub id: TurnId,
@@ -117,11 +116,11 @@ pub struct Turn {
     pub question: String,
     /// Turn that this turn replaced, together with all later turns.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub replaces: Option<TurnId>,
     /// Documents that are attached to the question.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<Attachment>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<Attachment>>"))]
     pub attachments: Vec<Attachment>,
     /// The part of the answer that is already written.
     pub answer: String,
@@ -129,42 +128,42 @@ pub struct Turn {
     pub status: TurnStatus,
     /// Content of the screen, for questions about the screen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub screen: Option<Box<ScreenContext>>,
     /// Chosen server and tool, with the reasons. For several calls, the choice of the first one.
     pub route: Option<Route>,
     /// Choices for the further parts of a question that contains several requests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<Route>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<Route>>"))]
     pub further_routes: Vec<Route>,
     /// Calls in the order in which they began, including refused calls. Some calls run at the same time.
     pub calls: Vec<ToolCall>,
     /// Calls that wait for approval, if the turn ended with a request for approval.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub approval: Option<ApprovalRequest>,
     /// Forms for the tools that match best, best first, if the turn ended without a call. `answer` names these tools,
     /// too, for clients that show only text. A client that shows the forms can leave out all but the first paragraph of
     /// `answer`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<ToolOffer>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<ToolOffer>>"))]
     pub offers: Vec<ToolOffer>,
     /// Tokens and cost of the language model in this turn.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub usage: Option<Box<ModelUsage>>,
     /// Time from the question to the answer, in milliseconds.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub duration_ms: Option<u64>,
     /// Error, if the turn failed.
     pub problem: Option<Problem>,
 }
 
 /// Status of a turn.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum TurnStatus {
     /// Troupe is choosing a server and a tool.
     Routing,
@@ -192,55 +191,55 @@ impl TurnStatus {
 }
 
 /// A call of a turn.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolCall {
     /// The server.
     pub server: String,
     /// The tool.
     pub tool: String,
     /// Arguments of the call.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Result of the call (a `CallToolResult`); absent until the call ends.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub result: Option<Value>,
     /// Whether the call failed, or the tool reported an error.
     pub failed: bool,
     /// Start time of the call; absent if the call was not made, or if an earlier release made it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub started_at: Option<Timestamp>,
     /// Last progress that the server reported while the call was running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub progress: Option<CallProgress>,
     /// Duration of the call in milliseconds; absent until the call ends.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub duration_ms: Option<u64>,
     /// Part of the question that the call answers. Default: the whole question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub question: Option<String>,
     /// Reason why the call has no result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub problem: Option<Problem>,
 }
 
 /// Progress of a running call, as reported by its server.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallProgress {
     /// Completed amount, in a unit of the server.
     pub progress: f64,
     /// Total amount, if the server knows it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub total: Option<f64>,
     /// Current activity of the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub message: Option<String>,
 }
 
@@ -252,19 +251,19 @@ impl ToolCall {
 }
 
 /// A proposed call.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ProposedCall {
     /// The server.
     pub server: String,
     /// The tool.
     pub tool: String,
     /// Arguments of the call.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Part of the question that the call answers. Default: the whole question.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub question: Option<String>,
     /// Whether the tool declares that repeating a call has no further effect.
     pub safe_to_repeat: bool,
@@ -272,17 +271,17 @@ pub struct ProposedCall {
     pub needs_approval: bool,
     /// Whether the call may change something. Such calls and the calls proposed with them run in order.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>", optional)]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub may_change: bool,
     /// The text that the call replaces.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub replaces: Option<ReplacedText>,
 }
 
 /// The text of a file that a call replaces as a whole.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ReplacedText {
     /// Name of the file.
     pub file: String,
@@ -293,8 +292,8 @@ pub struct ReplacedText {
 }
 
 /// Calls that wait for the user's approval. The user can also reply with "yes" or "no" as the next message.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ApprovalRequest {
     /// Proposed calls. None of them is made before the approval.
     pub calls: Vec<ProposedCall>,
@@ -308,8 +307,8 @@ pub struct ApprovalRequest {
 /// A client shows `title` as the heading, and one field for each property of `input_schema`, with the value from `arguments`
 /// where there is one. To run the tool, it sends a message with the text `SERVER/TOOL {"argument": "value"}` to the same
 /// conversation, for example `time/get_current_time {"timezone": "Asia/Tokyo"}`. Running an offered form approves its call.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolOffer {
     /// The server.
     pub server: String,
@@ -318,10 +317,10 @@ pub struct ToolOffer {
     /// Short description of the tool.
     pub title: String,
     /// JSON Schema of the arguments. A very large schema is reduced to the required properties.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub input_schema: Value,
     /// Values from the question, by argument.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Names of the required arguments that have no value yet.
     pub missing: Vec<String>,
@@ -339,9 +338,9 @@ impl ToolOffer {
 }
 
 /// An event of a conversation. Clients receive the events in order.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "event", rename_all = "snake_case")]
-#[ts(export)]
 pub enum ConversationEvent {
     /// A turn began.
     TurnStarted {
@@ -377,8 +376,8 @@ pub enum ConversationEvent {
 }
 
 /// The answer to a question over the API or the command line.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AskAnswer {
     /// ID of the conversation. Send it with a follow-up question.
     pub conversation_id: ConversationId,

@@ -4,7 +4,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use ts_rs::TS;
 use ulid::Ulid;
 use utoipa::{IntoParams, ToSchema};
 
@@ -81,10 +80,10 @@ impl FromStr for CollectionName {
 travels_as_string!(CollectionName);
 
 /// The processing state of a document.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum DocumentStatus {
     /// The text is being extracted.
     Reading,
@@ -104,8 +103,8 @@ impl DocumentStatus {
 }
 
 /// An uploaded document.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Document {
     /// ID of the document.
     pub id: DocumentId,
@@ -114,7 +113,7 @@ pub struct Document {
     /// Media type, such as `application/pdf`.
     pub media_type: String,
     /// Size in bytes.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub size_bytes: u64,
     /// Collection that contains the document.
     pub collection: CollectionName,
@@ -122,7 +121,7 @@ pub struct Document {
     pub owner: String,
     /// Name of the user who uploaded the document; absent if the key belongs to no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Time of the upload.
     pub created_at: Timestamp,
@@ -132,27 +131,27 @@ pub struct Document {
     pub progress: f32,
     /// Number of pages, slides or sheets; absent for documents without any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub pages: Option<u32>,
     /// Number of passages; 0 until the document is indexed.
     pub passages: u32,
     /// Encoding in which a text file was read, such as `windows-1252`. Troupe guesses it, unless the upload names it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub encoding: Option<String>,
     /// Sentences about the parts of the file that were not read, and about faults in the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub notes: Vec<String>,
     /// Reason why the document cannot be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub problem: Option<Problem>,
 }
 
 /// A passage of a document.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Passage {
     /// ID of the document.
     pub document_id: DocumentId,
@@ -160,11 +159,11 @@ pub struct Passage {
     pub number: u32,
     /// Number of the page, slide or sheet that contains the passage, from 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub page: Option<u32>,
     /// Headings above the passage, outermost first, such as `Terms › Notice`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub heading: Option<String>,
     /// Start of the passage in the document's text, in bytes.
     pub start: u32,
@@ -175,8 +174,8 @@ pub struct Passage {
 }
 
 /// A passage in the result of a search.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FoundPassage {
     /// The passage.
     #[serde(flatten)]
@@ -188,8 +187,8 @@ pub struct FoundPassage {
 }
 
 /// A document that is attached to a question.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Attachment {
     /// ID of the document.
     pub id: DocumentId,
@@ -200,32 +199,32 @@ pub struct Attachment {
 }
 
 /// Documents, latest first.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct DocumentList {
     /// The documents.
     pub documents: Vec<Document>,
 }
 
 /// Passages of one document in order.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct PassageList {
     /// The passages.
     pub passages: Vec<Passage>,
 }
 
 /// Results of a search, best first.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FoundPassages {
     /// The passages.
     pub passages: Vec<FoundPassage>,
 }
 
 /// An image that looks similar to a given image.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SimilarPicture {
     /// The image.
     pub document: Document,
@@ -235,16 +234,16 @@ pub struct SimilarPicture {
 }
 
 /// Similar images, most similar first.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SimilarPictures {
     /// The images.
     pub pictures: Vec<SimilarPicture>,
 }
 
 /// A collection that the caller can search.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Collection {
     /// Name of the collection.
     pub name: CollectionName,
@@ -252,7 +251,7 @@ pub struct Collection {
     pub owner: String,
     /// Name of the user who owns the collection; absent if the key belongs to no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub user: Option<String>,
     /// Whether all users can search the collection. Its owner adds and removes documents; administrators can do so,
     /// too, while the collection is shared.
@@ -262,17 +261,17 @@ pub struct Collection {
 }
 
 /// Collections, by name.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CollectionList {
     /// The collections.
     pub collections: Vec<Collection>,
 }
 
 /// Shares a collection or makes it private.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct CollectionPatch {
     /// Whether all users can search the collection.
     pub shared: bool,

@@ -6,7 +6,6 @@
 use std::error::Error;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::id::CorrelationId;
@@ -572,9 +571,9 @@ pub trait Coded: Error {
 }
 
 /// An error response of the API (`application/problem+json`, RFC 9457).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema, thiserror::Error)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[error("{code}: {detail}")]
-#[ts(export)]
 pub struct Problem {
     /// Address of the explanation, such as `/errors/T1001`.
     #[serde(rename = "type")]

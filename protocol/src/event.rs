@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::conversation::{ProposedCall, ToolOffer, TurnStatus};
@@ -15,8 +14,8 @@ use crate::screen::ScreenContext;
 use crate::time::Timestamp;
 
 /// A step of a turn.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct FlowEvent {
     /// ID of the request's trace.
     pub correlation_id: CorrelationId,
@@ -32,9 +31,9 @@ pub struct FlowEvent {
 }
 
 /// Steps of a turn.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema, strum::IntoStaticStr)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema, strum::IntoStaticStr)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "event")]
-#[ts(export)]
 pub enum FlowStep {
     /// Troupe received a question. Spoken questions arrive as text.
     UserQueryReceived {
@@ -42,7 +41,7 @@ pub enum FlowStep {
         text: String,
         /// Turn that the question replaces, together with all later turns.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[ts(optional)]
+        #[cfg_attr(test, ts(optional))]
         replaces: Option<TurnId>,
     },
     /// Documents are attached to the question.
@@ -55,7 +54,7 @@ pub enum FlowStep {
         /// Requested parts: `text`, `tree`, `frame` or `ocr`.
         want: Vec<String>,
         /// Maximum age of the capture in milliseconds.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         max_age_ms: u64,
     },
     /// The screen was captured.
@@ -76,11 +75,11 @@ pub enum FlowStep {
         /// The part of the answer that the model has already written.
         text: String,
         /// Number of tokens of the request to the model and its reply.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         tokens: u64,
         /// The model, its tokens by kind, and their cost.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[ts(optional)]
+        #[cfg_attr(test, ts(optional))]
         usage: Option<Box<ModelUsage>>,
     },
     /// Calls may change something and require the user's approval.
@@ -104,17 +103,17 @@ pub enum FlowStep {
         /// The tool.
         tool: String,
         /// Arguments of the call.
-        #[ts(type = "unknown")]
+        #[cfg_attr(test, ts(type = "unknown"))]
         arguments: Value,
         /// Whether the tool declares that repeating a call has no further effect.
         safe_to_repeat: bool,
         /// Part of the question that the call answers. Default: the whole question.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[ts(optional)]
+        #[cfg_attr(test, ts(optional))]
         question: Option<String>,
         /// Whether the call starts only after all earlier calls have succeeded.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        #[ts(as = "Option<bool>", optional)]
+        #[cfg_attr(test, ts(as = "Option<bool>", optional))]
         in_turn: bool,
     },
     /// The tool returned a result.
@@ -123,10 +122,10 @@ pub enum FlowStep {
         #[serde(default)]
         call: u32,
         /// Result exactly as returned by the server (a `CallToolResult`).
-        #[ts(type = "unknown")]
+        #[cfg_attr(test, ts(type = "unknown"))]
         result: Value,
         /// Duration of the call in milliseconds.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         duration_ms: u64,
     },
     /// The call failed.
@@ -151,7 +150,7 @@ pub enum FlowStep {
         problem: Option<Problem>,
         /// Forms for the tools that match best.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[ts(optional, as = "Option<Vec<ToolOffer>>")]
+        #[cfg_attr(test, ts(optional, as = "Option<Vec<ToolOffer>>"))]
         offers: Vec<ToolOffer>,
     },
 }

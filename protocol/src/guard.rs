@@ -4,7 +4,6 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::access::SecretName;
@@ -15,39 +14,39 @@ use crate::time::Timestamp;
 /// The definition of a guard: the body of a `PUT`. Exactly one of `find`, `webhook`, `keep_results_over_bytes` and
 /// `hold_changed_tools` says what the guard does.
 /// Unknown fields are rejected.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct GuardDefinition {
     /// Names of servers; `*` stands for any characters. Default: all servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub servers: Vec<String>,
     /// Names of tools; `*` stands for any characters. Default: all tools, resources and prompts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub tools: Vec<String>,
     /// Parts of calls that the guard checks. Default: arguments and results.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<GuardPlace>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<GuardPlace>>"))]
     pub places: Vec<GuardPlace>,
     /// Kinds of sensitive data that the guard finds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<SensitiveData>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<SensitiveData>>"))]
     pub find: Vec<SensitiveData>,
     /// Action for data that `find` finds. Default: mask.
     #[serde(default, skip_serializing_if = "GuardAction::is_mask")]
-    #[ts(as = "Option<GuardAction>")]
+    #[cfg_attr(test, ts(as = "Option<GuardAction>"))]
     pub action: GuardAction,
     /// Webhook that receives calls, and can change or refuse them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<GuardWebhook>,
     /// Replace results of tools above this size with their beginning and a link.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub keep_results_over_bytes: Option<u64>,
     /// Hide and refuse tools whose definition has changed, until an administrator accepts the new definition.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub hold_changed_tools: bool,
 }
 
@@ -61,14 +60,13 @@ pub struct GuardDefinition {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum GuardPlace {
     /// The arguments of tools and prompts, before the call.
     Arguments,
@@ -90,15 +88,14 @@ pub enum GuardPlace {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
     strum::VariantArray,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum SensitiveData {
     /// API keys and tokens of well-known providers, JSON Web Tokens and private keys.
     Secret,
@@ -121,14 +118,13 @@ pub enum SensitiveData {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum GuardAction {
     /// The data is replaced by `[masked KIND]`.
     #[default]
@@ -146,8 +142,8 @@ impl GuardAction {
 }
 
 /// A webhook that receives calls.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct GuardWebhook {
     /// URL to which calls are sent (`POST`).
     pub url: String,
@@ -159,13 +155,13 @@ pub struct GuardWebhook {
     pub timeout_ms: Option<u32>,
     /// Handling of calls when the webhook does not respond. Default: refuse.
     #[serde(default, skip_serializing_if = "WhenUnavailable::is_refuse")]
-    #[ts(as = "Option<WhenUnavailable>")]
+    #[cfg_attr(test, ts(as = "Option<WhenUnavailable>"))]
     pub when_unavailable: WhenUnavailable,
 }
 
 /// A guard in lists.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Guard {
     /// Unique name of the guard.
     pub name: String,
@@ -178,19 +174,19 @@ pub struct Guard {
 }
 
 /// A tool whose definition has changed since it was accepted.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolChange {
     /// The server.
     pub server: ServerName,
     /// The tool, by its name at the server.
     pub tool: String,
     /// The accepted definition: title, description, schemas and annotations.
-    #[ts(as = "RawJson")]
+    #[cfg_attr(test, ts(as = "RawJson"))]
     #[schema(value_type = Object)]
     pub accepted: Value,
     /// The changed definition, which is not accepted yet.
-    #[ts(as = "RawJson")]
+    #[cfg_attr(test, ts(as = "RawJson"))]
     #[schema(value_type = Object)]
     pub changed: Value,
     /// Digest of the new definition. Send it to accept the definition.
@@ -200,9 +196,9 @@ pub struct ToolChange {
 }
 
 /// Request to accept the changed definition of a tool.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct ToolAcceptance {
     /// `digest` of the definition to accept. The request fails if the definition has changed again.
     pub digest: String,

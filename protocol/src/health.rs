@@ -3,7 +3,6 @@
 //! Probing and judging them lives in `troupe_actors::health`.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::mcp::Era;
@@ -24,14 +23,13 @@ use crate::upstream::StartProgress;
     Default,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::IntoStaticStr,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum HealthStatus {
     /// The server does not respond.
     Offline,
@@ -47,8 +45,8 @@ pub enum HealthStatus {
 }
 
 /// The health of a server.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HealthReport {
     /// Status of the server.
     pub status: HealthStatus,
@@ -71,18 +69,18 @@ pub struct HealthReport {
     /// PATH in which a missing command was searched. Only for other nodes; administrators see it as a part of
     /// `last_error`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub search_path: Option<String>,
     /// Detected transport, if it differs from the registered one. Only for other nodes; people see it as the
     /// `transport` of the server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub transport: Option<String>,
     /// Progress of the server's start; absent after the start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub starting: Option<StartProgress>,
     /// Number of consecutive failed health checks.
     pub failures_in_a_row: u32,
@@ -98,14 +96,14 @@ pub struct HealthReport {
     pub tools_count: Option<u32>,
     /// Names of the tools in lower case, separated by line breaks, for searches.
     #[serde(skip)]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub tool_names: std::sync::Arc<str>,
 }
 
 /// The health of a server in the last 24 hours.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HealthHistory {
     /// Latest health checks, oldest first; at most 360.
     pub latency: Vec<LatencyPoint>,
@@ -114,8 +112,8 @@ pub struct HealthHistory {
 }
 
 /// The latency of one health check.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LatencyPoint {
     /// Time of the health check.
     pub at: Timestamp,
@@ -124,8 +122,8 @@ pub struct LatencyPoint {
 }
 
 /// The health of a server in a period of five minutes.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UptimeSlot {
     /// Start of the period.
     pub at: Timestamp,
@@ -142,8 +140,8 @@ pub struct UptimeSlot {
 }
 
 /// A change in the health of a server.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HealthEvent {
     /// Name of the server.
     pub name: ServerName,
@@ -154,8 +152,8 @@ pub struct HealthEvent {
 }
 
 /// Result of a connection test.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct TestReport {
     /// Whether the connection succeeded and the server responded.
     pub ok: bool,

@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::time::Timestamp;
@@ -13,12 +12,12 @@ use crate::time::Timestamp;
 /// The definition of a limit: the body of a `PUT`. Exactly one of `calls`, `calls_at_once`, `cost`, `tokens` and
 /// `model_cost` says what is limited. Every condition (`user`, `group`, `key`, `server`, `tool`, `model`) must match for a
 /// call to count. Unknown fields are rejected.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct LimitDefinition {
     /// Maximum number of calls within any period of the length `per`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub calls: Option<u64>,
     /// Maximum number of calls that run at the same time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -28,7 +27,7 @@ pub struct LimitDefinition {
     pub cost: Option<f64>,
     /// Maximum number of input and output tokens of language models within any period of the length `per`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub tokens: Option<u64>,
     /// Budget for language models: maximum cost at the models' prices within any period of the length `per`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -39,7 +38,7 @@ pub struct LimitDefinition {
     /// Prices of one call by tool, for `cost`. Write tools as `SERVER__TOOL`; `*` stands for any characters. An exact
     /// name takes precedence over patterns, and a longer pattern over a shorter one. Other tools are free.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[ts(as = "Option<BTreeMap<String, f64>>")]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, f64>>"))]
     pub prices: BTreeMap<String, f64>,
     /// Count only calls of this user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -61,12 +60,12 @@ pub struct LimitDefinition {
     pub model: Option<String>,
     /// Whether all matching calls count together, or the calls of each user or API key count separately.
     #[serde(default, skip_serializing_if = "LimitShare::is_together")]
-    #[ts(as = "Option<LimitShare>")]
+    #[cfg_attr(test, ts(as = "Option<LimitShare>"))]
     pub each: LimitShare,
     /// Handling of calls when the limit cannot be checked, because the node has no connection to a majority of the
     /// voters.
     #[serde(default, skip_serializing_if = "WhenUnavailable::is_refuse")]
-    #[ts(as = "Option<WhenUnavailable>")]
+    #[cfg_attr(test, ts(as = "Option<WhenUnavailable>"))]
     pub when_unavailable: WhenUnavailable,
 }
 
@@ -80,14 +79,13 @@ pub struct LimitDefinition {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum LimitPeriod {
     /// One second.
     Second,
@@ -125,14 +123,13 @@ impl LimitPeriod {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum LimitShare {
     /// All matching calls count together.
     #[default]
@@ -160,14 +157,13 @@ impl LimitShare {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum WhenUnavailable {
     /// The call is refused.
     #[default]
@@ -183,8 +179,8 @@ impl WhenUnavailable {
 }
 
 /// A limit in lists.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Limit {
     /// Unique name of the limit.
     pub name: String,
@@ -197,24 +193,24 @@ pub struct Limit {
 }
 
 /// The used part of a limit.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LimitUsage {
     /// Calls, tokens or cost that count at the moment.
     pub amount: f64,
     /// User or API key with the highest use, if calls are counted separately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub subject: Option<String>,
 }
 
 /// A limit with its usage.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ListedLimit {
     /// Used part of the limit; absent if unknown, as for limits per second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub usage: Option<LimitUsage>,
     /// The limit.
     #[serde(flatten)]
@@ -222,8 +218,8 @@ pub struct ListedLimit {
 }
 
 /// A limit that applies to a caller, with the part that is used and left.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct CallerLimit {
     /// Name of the limit.
     pub name: String,

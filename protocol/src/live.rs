@@ -1,7 +1,6 @@
 //! What the live WebSocket says.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::conversation::ConversationEvent;
@@ -10,9 +9,9 @@ use crate::id::{ConversationId, NodeId};
 use crate::observe::ActorReport;
 
 /// A message from a client of `/api/v1/live`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum LiveRequest {
     /// Subscribe to these topics: `servers`, `actors`, `events`, `status`, `documents`, `approvals`,
     /// `conversations/{id}`; at most 32.
@@ -43,9 +42,9 @@ pub enum LiveTopic {
 }
 
 /// An event for clients of `/api/v1/live`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "topic", rename_all = "snake_case")]
-#[ts(export)]
 pub enum LiveEvent {
     /// A server was added or changed, or its status changed.
     Server {
@@ -97,7 +96,7 @@ pub enum LiveEvent {
     /// Events were lost, because the client reads too slowly. Read the lists again.
     Lagged {
         /// Number of lost events.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         events: u64,
     },
     /// The request is invalid.

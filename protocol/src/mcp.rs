@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::jsonrpc::edit;
@@ -24,9 +23,9 @@ pub use log_level::LogLevel;
 pub use profile::Profile;
 
 /// Generation of the MCP protocol.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum Era {
     /// With `initialize`, sessions and requests from servers to clients: up to 2025-11-25.
     Legacy,
@@ -215,10 +214,10 @@ impl ClientCapabilities {
 }
 
 /// Type of the items that a server lists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum ListKind {
     /// `tools/list`
     Tools,
@@ -330,9 +329,9 @@ pub struct ToolFields {
 }
 
 /// Annotations of a tool, as declared by its server. They may be wrong.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase", default)]
-#[ts(export)]
 pub struct ToolAnnotations {
     /// Title of the tool.
     pub title: Option<String>,

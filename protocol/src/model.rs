@@ -1,12 +1,11 @@
 //! The models that a node uses: which there are, what is there of them, and how their fetching goes.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 /// All models that a node uses, and their folder.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelShelf {
     /// Folder for downloaded models.
     pub folder: String,
@@ -15,8 +14,8 @@ pub struct ModelShelf {
 }
 
 /// A model that a node uses.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelInfo {
     /// Name without spaces, such as `pp-ocrv6-small`.
     pub name: String,
@@ -31,15 +30,15 @@ pub struct ModelInfo {
     /// Whether the model is downloaded only by name, because it is large and few users need it.
     pub on_request: bool,
     /// Total size of the downloads in bytes, as far as known.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub size_bytes: u64,
     /// Files for this system; empty if the model does not support it.
     pub files: Vec<ModelFileInfo>,
 }
 
 /// A file of a model.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelFileInfo {
     /// Path in the model folder.
     pub path: String,
@@ -48,24 +47,24 @@ pub struct ModelFileInfo {
     /// SHA-256 of the download.
     pub sha256: String,
     /// Size in bytes, if known.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub size_bytes: Option<u64>,
 }
 
 /// Progress of a model's download, one line for each step. The last step is `present` or `failed`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "state", rename_all = "snake_case")]
-#[ts(export)]
 pub enum FetchStep {
     /// A file is being downloaded.
     Fetching {
         /// Path of the file, as in [`ModelFileInfo::path`].
         path: String,
         /// Number of received bytes.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         bytes: u64,
         /// Size of the file in bytes, if known.
-        #[ts(type = "number | null")]
+        #[cfg_attr(test, ts(type = "number | null"))]
         size_bytes: Option<u64>,
     },
     /// All files are installed and have the expected content.

@@ -1,17 +1,16 @@
 //! What can be seen of an actor from outside.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::id::{ActorId, ActorPath, CorrelationId, NodeId};
 use crate::time::Timestamp;
 
 /// Status of an actor.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum ActorStatus {
     /// The actor is building its state. Messages wait.
     Starting,
@@ -30,9 +29,9 @@ pub enum ActorStatus {
 }
 
 /// Reason why an actor ended.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "kind", rename_all = "snake_case")]
-#[ts(export)]
 pub enum ExitReason {
     /// The actor completed its work.
     Normal,
@@ -96,58 +95,58 @@ impl std::fmt::Display for ExitReason {
 }
 
 /// Distribution of durations in microseconds. Percentiles are upper bounds of histogram buckets (within 19 %).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Latency {
     /// Number of measurements.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub count: u64,
     /// Median.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub p50_us: u64,
     /// 95th percentile.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub p95_us: u64,
     /// 99th percentile.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub p99_us: u64,
     /// Maximum.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub max_us: u64,
 }
 
 /// One bar of a histogram.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct HistogramBar {
     /// Upper bound of the bar in microseconds. The bar counts values above the previous bound.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub up_to_us: u64,
     /// Number of values.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub count: u64,
 }
 
 /// The message that an actor is handling.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CurrentMessage {
     /// Name of the message.
     pub message: String,
     /// Time since the handling began, in milliseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub since_ms: u64,
 }
 
 /// The status and metrics of an actor. They are also available while the actor is busy, and after it has stopped.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorReport {
     /// ID of the actor on its node.
     pub id: ActorId,
     /// The node on which the actor runs. Set when reports of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Path in the supervision tree.
     pub path: ActorPath,
@@ -164,16 +163,16 @@ pub struct ActorReport {
     /// Maximum number of waiting messages. Further messages fail with `overloaded`.
     pub mailbox_messages_max: u32,
     /// Age of the oldest waiting message, in milliseconds.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub oldest_waiting_ms: Option<u64>,
     /// Number of messages handled since the node started.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub handled: u64,
     /// Number of messages that were refused because the mailbox was full.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub overloaded: u64,
     /// Number of messages whose handling ended with an error or a panic.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub failed: u64,
     /// Waiting time of messages in the mailbox.
     pub waiting: Latency,
@@ -191,11 +190,11 @@ pub struct ActorReport {
     pub tasks: u32,
     /// Number of calls over the actor's connection to a server. Calls pass no mailbox.
     #[serde(default)]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub calls: u64,
     /// Number of these calls that failed.
     #[serde(default)]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub calls_failed: u64,
     /// Messages and calls per second, lately.
     #[serde(default)]
@@ -203,8 +202,8 @@ pub struct ActorReport {
 }
 
 /// The last error of an actor.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LastError {
     /// Time of the error.
     pub at: Timestamp,
@@ -215,33 +214,33 @@ pub struct LastError {
 }
 
 /// Snapshot of an actor's state.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "answer", rename_all = "snake_case")]
-#[ts(export)]
 pub enum Snapshot {
     /// The actor responded.
     Alive {
         /// State of the actor.
-        #[ts(type = "unknown")]
+        #[cfg_attr(test, ts(type = "unknown"))]
         state: serde_json::Value,
     },
     /// The actor did not respond in time. Contains its last known state, if any.
     Timeout {
         /// Last known state of the actor.
-        #[ts(type = "unknown")]
+        #[cfg_attr(test, ts(type = "unknown"))]
         state: Option<serde_json::Value>,
     },
     /// The actor has stopped. Contains its last known state, if any.
     PostMortem {
         /// Last known state of the actor.
-        #[ts(type = "unknown")]
+        #[cfg_attr(test, ts(type = "unknown"))]
         state: Option<serde_json::Value>,
     },
 }
 
 /// All details of one actor.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorDetail {
     /// Status and metrics of the actor.
     pub report: ActorReport,
@@ -265,21 +264,21 @@ pub struct ActorDetail {
 }
 
 /// A message in a mailbox, without its content.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct WaitingMessage {
     /// Name of the message.
     pub message: String,
     /// Waiting time until now, in milliseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub waited_ms: u64,
     /// ID of the trace to which the message belongs.
     pub correlation_id: Option<CorrelationId>,
 }
 
 /// An exit of an actor.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorExit {
     /// Time of the exit.
     pub at: Timestamp,
@@ -288,26 +287,26 @@ pub struct ActorExit {
 }
 
 /// A message that an actor has handled.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct RecentMessage {
     /// Name of the message.
     pub message: String,
     /// Time at which the handling ended.
     pub at: Timestamp,
     /// Waiting time in the mailbox, in microseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub waited_us: u64,
     /// Handling time in microseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub handled_us: u64,
     /// ID of the trace to which the message belongs.
     pub correlation_id: Option<CorrelationId>,
 }
 
 /// An actor with its supervised actors.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorTree {
     /// The actor.
     #[serde(flatten)]
@@ -345,11 +344,11 @@ impl ActorTree {
 
 /// Command to an actor.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema, strum::Display, strum::EnumString,
+    Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display, strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum ActorCommand {
     /// Restart the actor after its current message, with rebuilt state.
     Restart,
@@ -366,14 +365,14 @@ pub enum ActorCommand {
 }
 
 /// A message that could not be delivered.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct DeadLetter {
     /// Time of the failed delivery.
     pub at: Timestamp,
     /// Node on which the delivery failed. Set when the messages of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Path of the recipient.
     pub actor: ActorPath,
@@ -386,10 +385,10 @@ pub struct DeadLetter {
 }
 
 /// Reason why a message could not be delivered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum DeadLetterReason {
     /// The mailbox was full.
     Overloaded,
@@ -402,16 +401,16 @@ pub enum DeadLetterReason {
 }
 
 /// The latest dead letters, and their total number.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct DeadLetters {
     /// Total number since the node started.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub total: u64,
     /// Latest dead letters, newest first; at most 1,000.
     pub items: Vec<DeadLetter>,
     /// Nodes that did not respond. Their dead letters are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<NodeId>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 /// JSON that is stored as text, which needs far less memory than a parsed value.
@@ -49,13 +48,14 @@ impl utoipa::PartialSchema for RawJson {
 
 impl ToSchema for RawJson {}
 
-impl TS for RawJson {
+#[cfg(test)]
+impl ts_rs::TS for RawJson {
     type WithoutGenerics = Self;
     type OptionInnerType = Self;
     fn name(_: &ts_rs::Config) -> String {
         "unknown".to_owned()
     }
     fn inline(config: &ts_rs::Config) -> String {
-        <Self as TS>::name(config)
+        <Self as ts_rs::TS>::name(config)
     }
 }

@@ -2,28 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 /// The nodes that store a tree of records.
 #[derive(
-    Debug,
-    Clone,
-    Copy,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Hash,
-    Serialize,
-    Deserialize,
-    TS,
-    ToSchema,
-    strum::Display,
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema, strum::Display,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum TreeScope {
     /// All nodes store the same records.
     Replicated,
@@ -32,8 +19,8 @@ pub enum TreeScope {
 }
 
 /// A stored record that the node cannot read. The node skips the record and does not overwrite it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UnreadableRecord {
     /// Name of the tree that contains the record.
     pub tree: String,
@@ -46,8 +33,8 @@ pub struct UnreadableRecord {
 }
 
 /// An unreadable record with its content.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ExportedRecord {
     /// The record.
     #[serde(flatten)]
@@ -57,7 +44,7 @@ pub struct ExportedRecord {
     pub schema_version: Option<u16>,
     /// Content of the record; absent if it is damaged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Object)]
     pub value: Option<Value>,
     /// All bytes of the record in Base64, including the header.

@@ -4,14 +4,13 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::time::Timestamp;
 
 /// A tool that matches a question, with its scores.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolMatch {
     /// Server that offers the tool.
     pub server: String,
@@ -22,7 +21,7 @@ pub struct ToolMatch {
     /// Description of the tool.
     pub description: String,
     /// JSON Schema of the arguments.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub input_schema: Value,
     /// Combined score that ranks the matches. Compare only scores of the same search.
     pub score: f32,
@@ -32,13 +31,13 @@ pub struct ToolMatch {
     pub dense_score: Option<f32>,
     /// Other servers that offer an identical tool, which is not listed again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
     pub same_at: Vec<String>,
 }
 
 /// A tool that the router considered.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Candidate {
     /// The server.
     pub server: String,
@@ -55,10 +54,10 @@ pub struct Candidate {
 }
 
 /// Decision of the router.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum Decision {
     /// Call the first tool, which matches the question.
     Call,
@@ -72,11 +71,11 @@ pub enum Decision {
 
 /// Component that filled in the arguments.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize, TS, ToSchema, strum::Display,
+    Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize, ToSchema, strum::Display,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum PlannerKind {
     /// Built-in rules, which follow the tool's input schema.
     #[default]
@@ -88,8 +87,8 @@ pub enum PlannerKind {
 }
 
 /// Source of an argument's value.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ArgumentSource {
     /// Name of the argument.
     pub argument: String,
@@ -100,15 +99,15 @@ pub struct ArgumentSource {
 /// The chosen server and tool, with arguments and reasons.
 ///
 /// If the router does not call a tool, this is the closest tool, without arguments.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Route {
     /// The chosen server.
     pub server: String,
     /// The chosen tool.
     pub tool: String,
     /// The arguments of the call.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub arguments: Value,
     /// Probability that the tool matches the question, from 0 to 1. After a search, probability that the answer does.
     pub confidence: f32,
@@ -125,7 +124,7 @@ pub struct Route {
     /// Whether a search in files, notes, tasks or tables found the answer, instead of a tool that was chosen for the question. The
     /// route then names the first call that read the answer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>", optional)]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub by_search: bool,
 }
 
@@ -148,10 +147,10 @@ impl Route {
 }
 
 /// State of a model.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum ModelState {
     /// The model is being loaded. Until then, only keyword search finds tools.
     Loading,
@@ -164,8 +163,8 @@ pub enum ModelState {
 }
 
 /// State of a model, with advice if it is not ready.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ModelStatus {
     /// State of the model.
     pub state: ModelState,
@@ -174,8 +173,8 @@ pub struct ModelStatus {
 }
 
 /// Success rate of a tool that the router chose, over all nodes. Counts halve every two weeks.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ToolOutcomes {
     /// The server.
     pub server: String,
@@ -195,8 +194,8 @@ pub struct ToolOutcomes {
 }
 
 /// The progress of the tool index.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct IndexProgress {
     /// Number of servers whose tools are indexed.
     pub servers: u32,
@@ -209,8 +208,8 @@ pub struct IndexProgress {
 }
 
 /// The state of the tool index.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct IndexStatus {
     /// Progress of the index.
     #[serde(flatten)]

@@ -1,13 +1,12 @@
 //! The sandbox of a server that is a process: what it allows, and which restrictions a kernel enforces.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 /// The permissions of a server in a sandbox, beside system files, its own package and its private home folder.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default)]
-#[ts(export)]
 pub struct Sandbox {
     /// Absolute paths of files and folders that the server can read.
     pub allow_read: Vec<String>,
@@ -19,28 +18,28 @@ pub struct Sandbox {
 }
 
 /// Turns the sandbox of a server on or off, or changes its permissions.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
-#[ts(export, optional_fields)]
 pub struct SandboxChange {
     /// Whether the server runs in a sandbox. Default: true.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub enabled: Option<bool>,
     /// Paths to add for reading.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub allow_read: Vec<String>,
     /// Paths to add for reading and writing.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub allow_write: Vec<String>,
     /// Hosts to add.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub allow_hosts: Vec<String>,
     /// Paths and hosts to remove, before the others are added.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub disallow: Vec<String>,
 }
 
@@ -69,8 +68,8 @@ pub struct SandboxSupport {
 }
 
 /// A restriction of the sandbox.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Restriction {
     /// Subject of the restriction, such as `files`.
     pub name: String,

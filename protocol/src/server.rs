@@ -31,7 +31,6 @@ pub mod validate;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 pub use account::{AccountLogin, AccountLoginStarted, AccountValue, AccountValues, ServerAccount};
@@ -57,8 +56,8 @@ use crate::time::Timestamp;
 pub use crate::{sandbox, server_name as name};
 
 /// A registered server, with its latest manifest and its settings.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerEntry {
     /// Name of the server on this cluster, and prefix of its tools (`name__tool`).
     pub name: ServerName,
@@ -70,7 +69,7 @@ pub struct ServerEntry {
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// Number of changes of the entry, from 1.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub revision: u64,
     /// Time of the registration.
     pub created_at: Timestamp,

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::access::{
@@ -278,8 +277,8 @@ pub struct FieldChange {
 }
 
 /// The source that manages an object.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ManagedObject {
     /// Table of the object, such as `servers`.
     pub table: String,

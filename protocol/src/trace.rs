@@ -3,7 +3,6 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::id::{ActorPath, CorrelationId, NodeId, SpanId};
@@ -81,9 +80,9 @@ pub fn has_public_name(requested: &str) -> bool {
 }
 
 /// Outcome of a step.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "kind", rename_all = "snake_case")]
-#[ts(export)]
 pub enum Outcome {
     /// The step is still running.
     Running,
@@ -106,8 +105,8 @@ pub enum Outcome {
 }
 
 /// A step of a trace: an actor received a message and handled it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Span {
     /// ID of the step.
     pub span: SpanId,
@@ -117,7 +116,7 @@ pub struct Span {
     pub actor: ActorPath,
     /// The node on which the step took place. Set when traces of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Type of the actor, such as `registry`.
     pub kind: String,
@@ -126,24 +125,24 @@ pub struct Span {
     /// Time at which the message entered the mailbox.
     pub queued_at: Timestamp,
     /// Waiting time in the mailbox, in microseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub waited_us: u64,
     /// Handling time in microseconds, up to now if the step is running.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub handled_us: u64,
     /// Outcome of the step.
     pub outcome: Outcome,
 }
 
 /// A step with the steps that it caused, in the order in which their messages were sent.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SpanTree {
     /// The step itself.
     #[serde(flatten)]
     pub span: Span,
     /// Time from the start of the trace until the message was sent, in microseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub offset_us: u64,
     /// Steps that this step caused.
     #[schema(no_recursion)]
@@ -151,15 +150,15 @@ pub struct SpanTree {
 }
 
 /// The trace of one request through all actors.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Trace {
     /// ID of the request.
     pub correlation_id: CorrelationId,
     /// Start time of the request.
     pub started_at: Timestamp,
     /// Time from the start to the end of the last step, in microseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub duration_us: u64,
     /// Steps as a tree. The trace has several roots if its first step is no longer stored.
     pub roots: Vec<SpanTree>,
@@ -167,13 +166,13 @@ pub struct Trace {
     pub spans_dropped: u32,
     /// Nodes that did not respond. Their steps are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<NodeId>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }
 
 /// A trace in a list.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct TraceSummary {
     /// ID of the request.
     pub correlation_id: CorrelationId,
@@ -183,7 +182,7 @@ pub struct TraceSummary {
     /// Start time of the request.
     pub started_at: Timestamp,
     /// Time from the start to the end of the last step, in microseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub duration_us: u64,
     /// Number of recorded steps.
     pub spans: u32,
@@ -191,7 +190,7 @@ pub struct TraceSummary {
     pub failed: bool,
     /// The nodes that recorded steps. Set when traces of several nodes are combined.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<NodeId>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub nodes: Vec<NodeId>,
 }
 

@@ -4,7 +4,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::access::ClearText;
@@ -15,9 +14,9 @@ use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
 /// The ID of a running call to a server, unique on its node until the node restarts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(as = "u32"))]
 #[serde(transparent)]
-#[ts(as = "u32")]
 pub struct CallId(pub u64);
 
 impl fmt::Display for CallId {
@@ -36,14 +35,14 @@ impl FromStr for CallId {
 }
 
 /// A running call to a server.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallInFlight {
     /// ID of the call. Use it to cancel the call.
     pub id: CallId,
     /// The node on which the call is running. Set when calls of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// Name of the server.
     pub server: ServerName,
@@ -56,16 +55,16 @@ pub struct CallInFlight {
     /// Start time of the call.
     pub since: Timestamp,
     /// Time since the start of the call, in milliseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub age_ms: u64,
     /// ID of the call's trace.
     pub correlation_id: Option<CorrelationId>,
 }
 
 /// Source of a line in a server's log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum LogSource {
     /// Standard error output of the server.
     Stderr,
@@ -76,8 +75,8 @@ pub enum LogSource {
 }
 
 /// A line of a server's log.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LogLine {
     /// Time at which the line was received.
     pub at: Timestamp,
@@ -90,9 +89,9 @@ pub struct LogLine {
 }
 
 /// Name and version of a server, as reported by the server.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default)]
-#[ts(export)]
 pub struct ServerInfo {
     /// Name of the server for programs.
     pub name: String,
@@ -105,7 +104,7 @@ pub struct ServerInfo {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "crate::mcp::lenient"
     )]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub description: Option<String>,
     /// Website of the server.
     #[serde(
@@ -113,11 +112,11 @@ pub struct ServerInfo {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "crate::mcp::lenient"
     )]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub website_url: Option<String>,
     /// Icons as the server describes them (MCP's `Icon`).
     #[serde(skip_serializing_if = "Vec::is_empty", deserialize_with = "icons")]
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     #[schema(value_type = Vec<Object>)]
     pub icons: Vec<serde_json::Value>,
 }
@@ -143,8 +142,8 @@ fn icons<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<serde_
 }
 
 /// Information that a server reported when the connection was opened.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UpstreamInfo {
     /// Generation of MCP that the server uses.
     pub era: Era,
@@ -153,13 +152,13 @@ pub struct UpstreamInfo {
     /// Name and version of the server.
     pub server_info: ServerInfo,
     /// Capabilities of the server, exactly as reported.
-    #[ts(type = "unknown")]
+    #[cfg_attr(test, ts(type = "unknown"))]
     pub capabilities: serde_json::Value,
     /// Instructions of the server for models.
     pub instructions: Option<String>,
     /// What the node that runs the server knows of its process. Only for other nodes.
     #[serde(default, skip_serializing_if = "ProcessInfo::is_plain")]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub process: ProcessInfo,
 }
@@ -190,9 +189,9 @@ impl UpstreamInfo {
 }
 
 /// Way in which Troupe gets a token for a server (OAuth grant).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum LoginGrant {
     /// A person logs in with a browser.
     #[default]
@@ -202,18 +201,18 @@ pub enum LoginGrant {
 }
 
 /// Request for an OAuth login at a server.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(deny_unknown_fields)]
-#[ts(export, optional_fields)]
 pub struct ServerLogin {
     /// Way to get the token.
     #[serde(default)]
-    #[ts(as = "Option<LoginGrant>")]
+    #[cfg_attr(test, ts(as = "Option<LoginGrant>"))]
     pub grant: LoginGrant,
     /// Address of the node as seen by the browser, to which the authorization server redirects:
     /// `http://127.0.0.1:7500`.
     #[serde(default)]
-    #[ts(as = "Option<String>")]
+    #[cfg_attr(test, ts(as = "Option<String>"))]
     pub origin: String,
     /// Client ID at the authorization server, or the URL of a client ID metadata document. Default: Troupe registers
     /// itself.
@@ -225,27 +224,27 @@ pub struct ServerLogin {
     pub client_secret: Option<ClearText>,
     /// Leave out the parameter `resource` (RFC 8707), which some authorization servers reject.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub omit_resource: bool,
     /// Log in although the metadata of the authorization server does not announce PKCE. Later logins at the same
     /// authorization server keep this choice.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub assume_pkce: bool,
     /// Register a client dynamically although the authorization server reads client ID metadata documents, because it
     /// cannot reach Troupe's document.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub register: bool,
     /// Scopes to request. Default: the scopes that the server names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub scopes: Vec<String>,
 }
 
 /// An OAuth login that was started.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerLoginStarted {
     /// URL at which the person logs in; absent if the login is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -253,19 +252,19 @@ pub struct ServerLoginStarted {
 }
 
 /// State of the OAuth login at a server.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerLoginState {
     /// Time at which the stored token was received, in seconds since 1970; absent without a login.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub received_at_s: Option<u64>,
 }
 
 /// A step of a server's start.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum StartStep {
     /// The installation is waiting for other installations on the node.
     WaitingToInstall,
@@ -286,8 +285,8 @@ impl fmt::Display for StartStep {
 }
 
 /// Progress of a server's start.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct StartProgress {
     /// The current step.
     pub step: StartStep,
@@ -318,9 +317,9 @@ impl StartProgress {
 }
 
 /// State of a connection to a server.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "state", rename_all = "snake_case")]
-#[ts(export)]
 pub enum UpstreamState {
     /// No connection is open, because none was needed yet.
     Idle,
@@ -328,7 +327,7 @@ pub enum UpstreamState {
     Connecting {
         /// Progress of the start of a process.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[ts(optional)]
+        #[cfg_attr(test, ts(optional))]
         progress: Option<StartProgress>,
     },
     /// The server accepts calls.
@@ -340,7 +339,7 @@ pub enum UpstreamState {
         /// Number of consecutive failed attempts.
         attempts: u32,
         /// Time until the next attempt, in milliseconds.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         retry_in_ms: u64,
     },
     /// The server was disabled or removed.

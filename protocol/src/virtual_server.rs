@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::mcp::ListKind;
@@ -17,8 +16,8 @@ use crate::time::Timestamp;
 
 /// The definition of a virtual server: the body of a `PUT` and the content of a file for `troupe virtual add`.
 /// Unknown fields are rejected.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct VirtualDefinition {
     /// Name of the virtual server. If the path or the command line contains the name, it must be the same or absent
     /// here.
@@ -38,12 +37,12 @@ pub struct VirtualDefinition {
 }
 
 /// A tool, resource or prompt that a virtual server offers.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct VirtualItem {
     /// Type of the item. Default: tool.
     #[serde(default)]
-    #[ts(as = "Option<VirtualKind>")]
+    #[cfg_attr(test, ts(as = "Option<VirtualKind>"))]
     pub kind: VirtualKind,
     /// Name of the registered server that has the item.
     pub server: ServerName,
@@ -51,7 +50,7 @@ pub struct VirtualItem {
     pub name: String,
     /// Name of the item for clients. Default: the same name. Templates keep their own URI.
     #[serde(rename = "as", default, skip_serializing_if = "Option::is_none")]
-    #[ts(rename = "as")]
+    #[cfg_attr(test, ts(rename = "as"))]
     pub exposed_as: Option<String>,
     /// Title of the item for clients. Default: the server's title.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -61,15 +60,15 @@ pub struct VirtualItem {
     pub description: Option<String>,
     /// Arguments with fixed values. Clients neither see nor set them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[ts(as = "Option<BTreeMap<String, RawJson>>")]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, RawJson>>"))]
     pub fixed: BTreeMap<String, Value>,
     /// Hidden arguments, which calls leave out. Clients neither see nor set them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    #[ts(as = "Option<BTreeSet<String>>")]
+    #[cfg_attr(test, ts(as = "Option<BTreeSet<String>>"))]
     pub hidden: BTreeSet<String>,
     /// Timeout of a call in milliseconds. The timeout of the server's entry applies as well.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub timeout_ms: Option<u64>,
 }
 
@@ -103,14 +102,13 @@ impl VirtualItem {
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum VirtualKind {
     /// A tool.
     #[default]
@@ -146,8 +144,8 @@ impl VirtualKind {
 }
 
 /// A virtual server in lists, as every user sees it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct VirtualSummary {
     /// Name of the virtual server.
     pub name: ServerName,
@@ -172,8 +170,8 @@ pub struct VirtualSummary {
 }
 
 /// A virtual server with its definition.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct VirtualDetail {
     /// The virtual server as in lists.
     #[serde(flatten)]
@@ -187,8 +185,8 @@ pub struct VirtualDetail {
 }
 
 /// An item that a virtual server cannot offer at the moment.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct VirtualWarning {
     /// Type of the item.
     pub kind: VirtualKind,

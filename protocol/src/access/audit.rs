@@ -4,7 +4,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use ts_rs::TS;
 use ulid::Ulid;
 use utoipa::{IntoParams, ToSchema};
 
@@ -28,14 +27,13 @@ ulid_id!(
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum AuditOutcome {
     /// The action succeeded.
     Succeeded,
@@ -48,8 +46,8 @@ pub enum AuditOutcome {
 }
 
 /// One audited action: principal, action, subject, time and outcome. Contains no keys, secrets or tool arguments.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AuditEvent {
     /// ID of the event, ordered by time.
     pub id: AuditId,
@@ -57,12 +55,12 @@ pub struct AuditEvent {
     pub at: Timestamp,
     /// The node on which the action took place. Set when events of several nodes are combined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub node: Option<NodeId>,
     /// The name of the principal.
     pub principal: String,
     /// Name of the user behind the key or account, if known.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// Role of the principal at that time.
@@ -74,20 +72,20 @@ pub struct AuditEvent {
     /// Outcome of the action.
     pub outcome: AuditOutcome,
     /// ID of the trace of the action.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub correlation_id: Option<CorrelationId>,
     /// Details, such as the error.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }
 
 /// Filter for audit events. An event must match all given conditions. The newest events come first.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema, IntoParams)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-#[ts(export, optional_fields)]
 pub struct AuditQuery {
     /// Only events of the user, key or account with exactly this name. For a user, also those of its keys and accounts.
     pub principal: Option<String>,
@@ -108,21 +106,21 @@ pub struct AuditQuery {
 }
 
 /// A page of audit events, newest first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AuditPage {
     /// The events. The page can have fewer events than the limit, or none, while `next_cursor` shows that there are
     /// more.
     pub items: Vec<AuditEvent>,
     /// Cursor of the next page; absent on the last page.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<AuditId>,
     /// The total number of stored events, whatever the query.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub total: u64,
     /// Nodes that did not respond. Their events are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<NodeId>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]
     pub unanswered: Vec<NodeId>,
 }

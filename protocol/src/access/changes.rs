@@ -1,36 +1,35 @@
 //! Changes of access rules, what they do to callers, and the default for servers without allow rules.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::{NewAccessRule, RuleCaller, RuleId};
 
 /// Access to servers that have no allow rule.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessDefault {
     /// Whether such servers are closed to all callers. Otherwise they are open to all callers.
     pub closed: bool,
     /// Servers that were open when `closed` was turned on. They stay open while they have no allow rule.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub open_servers: Vec<String>,
 }
 
 /// Request to close or open new servers by default.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct NewAccessDefault {
     /// Whether a new server is closed until an allow rule opens it.
     pub closed: bool,
 }
 
 /// A change of access rules to preview.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 #[expect(clippy::large_enum_variant, reason = "a request has one change")]
 pub enum AccessChange {
     /// Add this rule.
@@ -42,8 +41,8 @@ pub enum AccessChange {
 }
 
 /// What a change of access rules does to the current users and keys.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessImpact {
     /// Servers that get their first allow rule, which closes them to all other calls.
     pub closed: Vec<String>,
@@ -57,13 +56,13 @@ pub struct AccessImpact {
     pub warnings: Vec<String>,
     /// ID of the rule to add, if the same rule exists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub existing_rule: Option<RuleId>,
 }
 
 /// Callers, and the calls that a change permits or denies to each of them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AffectedCalls {
     /// Users, and keys that have no user or are affected differently from their user.
     pub callers: Vec<RuleCaller>,
@@ -74,8 +73,8 @@ pub struct AffectedCalls {
 }
 
 /// Who may use which server.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessMatrix {
     /// Names of the enabled servers; `virtual/NAME` for virtual servers.
     pub servers: Vec<String>,
@@ -86,8 +85,8 @@ pub struct AccessMatrix {
 }
 
 /// What one caller may use.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessRow {
     /// The caller. `group:NAME` stands for a user who is in only this group, and `everyone` for a user without groups.
     pub caller: RuleCaller,

@@ -5,7 +5,6 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
-use ts_rs::TS;
 use ulid::Ulid;
 use utoipa::ToSchema;
 
@@ -30,14 +29,13 @@ ulid_id!(
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum RuleEffect {
     /// Allows calls. If a server has an allow rule, calls to the server that match no allow rule are denied.
     Allow,
@@ -155,15 +153,14 @@ travels_as_string!(RuleApprover);
     Hash,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::Display,
     strum::EnumString,
     strum::VariantArray,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum ToolAnnotation {
     /// The tool changes nothing. Reading a resource and getting a prompt count as read-only.
     ReadOnly,
@@ -243,8 +240,8 @@ impl ToolAnnotations {
 }
 
 /// A rule that allows or denies calls, or requires approval for them.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessRule {
     /// ID of the rule.
     pub id: RuleId,
@@ -254,7 +251,7 @@ pub struct AccessRule {
     /// For an allow rule: those of `servers` that matched no registered server when the rule was added. At virtual
     /// servers with these names, the rule allows calls even if the servers behind them are closed to the caller.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub opens_virtual_servers: Vec<String>,
     /// Creation time.
     pub created_at: Timestamp,
@@ -266,12 +263,12 @@ pub struct AccessRule {
 ///
 /// A deny rule overrides every allow rule. If a server has an allow rule, calls to the server that match no allow rule
 /// are denied.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NewAccessRule {
     /// Unique name of the rule. A new rule replaces the rule that has this name or ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub name: Option<String>,
     /// Effect: allow, deny, or require approval.
     pub effect: RuleEffect,
@@ -283,33 +280,33 @@ pub struct NewAccessRule {
     /// Names of tools at these servers, as `TOOL` or `SERVER__TOOL`; `*` stands for any characters. Default: the whole
     /// server with its resources and prompts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub tools: Vec<String>,
     /// Apply the rule only to tools with one of these annotations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<ToolAnnotation>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<ToolAnnotation>>", optional))]
     pub annotations: Vec<ToolAnnotation>,
     /// Apply the rule only if this CEL expression is true, such as `arguments.amount <= 100`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub condition: Option<String>,
     /// Purpose of the rule. Callers whose call the rule denies see this text.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    #[ts(as = "Option<String>", optional)]
+    #[cfg_attr(test, ts(as = "Option<String>", optional))]
     pub note: String,
     /// Approvers, only for the effect `ask`: `caller`, `user:NAME`, `group:NAME`, `key:NAME` or `role:ROLE`. Users
     /// approve their own calls only if `caller` is listed. Default: administrators, and the owners of the rule's servers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<RuleApprover>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<RuleApprover>>", optional))]
     pub approvers: Vec<RuleApprover>,
     /// Only for the effect `ask`: a person must approve, in the form of the MCP client or in the web UI. API keys, tokens,
     /// webhooks and a "yes" in a chat cannot approve.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>", optional)]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub in_person: bool,
     /// End of the rule. An allow rule that has ended allows nothing, and still closes its servers. Default: no end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub expires_at: Option<Timestamp>,
 }
 
@@ -396,9 +393,9 @@ impl NewAccessRule {
 }
 
 /// Question whether a caller may call a tool.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct AccessQuestion {
     /// Name of a user or key; `user:NAME` or `key:NAME` if both exist.
     pub caller: String,
@@ -406,17 +403,17 @@ pub struct AccessQuestion {
     pub server: String,
     /// Name of the tool. Without a tool, the answer is about the server's resources and prompts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub tool: Option<String>,
     /// Arguments of the call. Without arguments, the answer is whether any call is allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "unknown", optional)]
+    #[cfg_attr(test, ts(type = "unknown", optional))]
     pub arguments: Option<serde_json::Value>,
 }
 
 /// Answer whether a caller may call a tool, with the reason.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccessExplanation {
     /// Whether the call is allowed; without arguments in the question, whether any call is allowed.
     pub allowed: bool,
@@ -424,7 +421,7 @@ pub struct AccessExplanation {
     pub reason: String,
     /// Rule that decided, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub rule: Option<AccessRule>,
     /// Whether the decision depends on arguments that are missing in the question. If so, `rule` contains the
     /// condition.
@@ -432,7 +429,7 @@ pub struct AccessExplanation {
     pub depends_on_arguments: bool,
     /// If no rule allows the call: the allow rules that close the server to all other calls.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<AccessRule>>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Vec<AccessRule>>", optional))]
     pub closed_by: Vec<AccessRule>,
 }
 

@@ -5,7 +5,6 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use thiserror::Error;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::secret_source::SourceReference;
@@ -284,8 +283,8 @@ impl FromStr for SecretTemplate {
 travels_as_string!(SecretTemplate);
 
 /// A secret in lists, without its value.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SecretInfo {
     /// Name of the secret.
     pub name: SecretName,
@@ -294,7 +293,7 @@ pub struct SecretInfo {
     /// Time of the last change of the value.
     pub updated_at: Timestamp,
     /// Last use of the secret, to within a minute.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
     /// Servers that use the secret, such as `server/github`; at most 100.
@@ -302,7 +301,7 @@ pub struct SecretInfo {
     pub used_by: Vec<String>,
     /// In the response to a new value: servers that restart or reconnect with the value; at most 100.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<ServerName>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<ServerName>>"))]
     pub restarted: Vec<ServerName>,
 }
 
@@ -310,7 +309,8 @@ pub struct SecretInfo {
 /// refers to secrets (`Bearer ${secret:NAME}`).
 ///
 /// `Debug` hides the value. Nodes never return it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(transparent)]
 pub struct ClearText(String);
 

@@ -1,7 +1,6 @@
 //! Secrets that stay outside of Troupe: references to them, and the sources that have them.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 const SOURCE_NAME_CHARS_MAX: usize = 40;
@@ -51,9 +50,9 @@ fn is_part(part: &str) -> bool {
 }
 
 /// Type of a secret source.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum SecretSourceKind {
     /// HashiCorp Vault or OpenBao.
     Vault,
@@ -64,15 +63,15 @@ pub enum SecretSourceKind {
 }
 
 /// A secret source in lists, with its availability.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SecretSourceInfo {
     /// Name of the source: `corp` for `[secrets.corp]` in `cluster.toml`.
     pub name: String,
     /// Type of the source.
     pub kind: SecretSourceKind,
     /// URL or folder of the source; absent for environment variables.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,
     /// Paths that references may use.
@@ -80,7 +79,7 @@ pub struct SecretSourceInfo {
     /// Whether the source responds to the node that received the request.
     pub available: bool,
     /// Reason why the source is not available.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
     /// Servers that use secrets of the source, such as `server/github`; at most 100.

@@ -1,7 +1,6 @@
 //! Requests of the administration API about questions and conversations.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::document::DocumentId;
@@ -9,67 +8,67 @@ use crate::id::TurnId;
 use crate::server::ServerName;
 
 /// A question to the assistant.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct AskRequest {
     /// The question.
     pub text: String,
     /// Conversation to continue. Default: a new conversation, which is not listed and expires a day after its last
     /// question.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub conversation_id: Option<crate::id::ConversationId>,
     /// IDs of documents to attach to the question; at most 16.
     #[serde(default)]
-    #[ts(optional, as = "Option<Vec<DocumentId>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<DocumentId>>"))]
     pub attachments: Vec<DocumentId>,
     /// Name of the language model that the conversation uses from this question on. Default: the model that the
     /// conversation already uses.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
 }
 
 /// Request for a new conversation.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NewConversation {
     /// Title, at most 200 bytes. Default: the beginning of the first question.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub title: Option<String>,
     /// Virtual server whose tools the conversation uses. Default: all tools.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub virtual_server: Option<ServerName>,
     /// Name of the language model that the conversation uses. Default: the default model.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
 }
 
 /// A message to a conversation.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct SayRequest {
     /// Text of the message.
     pub text: String,
     /// IDs of documents to attach to the message; at most 16.
     #[serde(default)]
-    #[ts(optional, as = "Option<Vec<DocumentId>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<DocumentId>>"))]
     pub attachments: Vec<DocumentId>,
     /// Turn that the message replaces, together with all later turns.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub replaces: Option<TurnId>,
 }
 
 /// Decision on the calls that a turn has proposed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct ApprovalDecision {
     /// The last turn of the conversation, whose status must be `approval_needed`.
     pub turn_id: TurnId,
@@ -78,34 +77,34 @@ pub struct ApprovalDecision {
 }
 
 /// Confirmation that a message was accepted. The answer arrives in the conversation.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SayAccepted {
     /// Turn that answers the message.
     pub turn_id: TurnId,
 }
 
 /// Changes to a conversation. Absent fields keep their values.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct ConversationPatch {
     /// New title.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub title: Option<String>,
     /// Whether to pin the conversation to the top of the list.
     #[serde(default)]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub pinned: Option<bool>,
     /// Virtual server whose tools the conversation uses; `null` for all tools.
     #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
-    #[ts(optional, type = "string | null")]
+    #[cfg_attr(test, ts(optional, type = "string | null"))]
     #[schema(value_type = Option<ServerName>)]
     pub virtual_server: Option<Option<ServerName>>,
     /// Name of the language model that the conversation uses; `null` for the default model.
     #[serde(default, deserialize_with = "stated", skip_serializing_if = "Option::is_none")]
-    #[ts(optional, type = "string | null")]
+    #[cfg_attr(test, ts(optional, type = "string | null"))]
     #[schema(value_type = Option<String>)]
     pub model: Option<Option<String>>,
 }

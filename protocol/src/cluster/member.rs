@@ -6,7 +6,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::format::ClusterFormat;
@@ -17,11 +16,9 @@ use crate::time::Timestamp;
 macro_rules! counter {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
-        #[derive(
-            Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, TS, ToSchema,
-        )]
+        #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
+        #[cfg_attr(test, derive(ts_rs::TS), ts(as = "u32"))]
         #[serde(transparent)]
-        #[ts(as = "u32")]
         pub struct $name(pub u64);
 
         impl fmt::Display for $name {
@@ -86,9 +83,9 @@ impl FromStr for NodeName {
 travels_as_string!(NodeName);
 
 /// Role of a member in the replicated log.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, rename = "MemberRole"))] // a principal has a role, too
 #[serde(rename_all = "snake_case")]
-#[ts(export, rename = "MemberRole")] // a principal has a role, too
 #[schema(as = MemberRole)]
 pub enum Role {
     /// The member votes. Each write needs a majority of the voters.
@@ -98,10 +95,10 @@ pub enum Role {
 }
 
 /// State of a member in the cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum MemberState {
     /// The member is up and runs its share of the placed actors.
     Up,
@@ -112,8 +109,8 @@ pub enum MemberState {
 }
 
 /// A node of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Member {
     /// ID of the node.
     pub id: NodeId,

@@ -1,7 +1,6 @@
 //! What people see of the cluster.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::format::ClusterFormat;
@@ -9,26 +8,26 @@ use super::member::{Epoch, Member, NodeName};
 use crate::id::NodeId;
 
 /// The state of a node's replicated log. Positions count entries from 1.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LogStatus {
     /// Term of the leader.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub term: u64,
     /// ID of the leader, if this node knows one.
     pub leader: Option<NodeId>,
     /// Position of the last entry in this node's log.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub last: u64,
     /// Position of the last entry that this node has applied.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub applied: u64,
     /// Position of the last entry in this node's latest snapshot.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub snapshot: u64,
     /// Time since a majority last confirmed the leader, in milliseconds. On followers: time since the leader's last
     /// message.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub quorum_age_ms: u64,
     /// Number of voters in the latest configuration of this node's log, which follows the roles of the members with a
     /// short delay. During a change, two groups of voters must each have a majority; the smaller group is counted.
@@ -36,9 +35,9 @@ pub struct LogStatus {
 }
 
 /// State of a connection to another node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum LinkState {
     /// The connection is open.
     Up,
@@ -49,27 +48,27 @@ pub enum LinkState {
 }
 
 /// A connection from this node to another node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LinkStatus {
     /// ID of the other node.
     pub node: NodeId,
     /// State of the connection.
     pub state: LinkState,
     /// Last round-trip time in microseconds.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub round_trip_us: Option<u64>,
     /// Clock of the other node minus the clock of this node, in milliseconds. Accurate to half the round-trip time.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub clock_skew_ms: Option<i64>,
     /// Bytes sent since the connection opened.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub bytes_out: u64,
     /// Bytes received since the connection opened.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub bytes_in: u64,
     /// Bytes that were sent and that the other node has not processed yet.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub in_flight_bytes: u64,
     /// The version of the protocol between the two nodes.
     pub wire_version: u16,
@@ -80,8 +79,8 @@ pub struct LinkStatus {
 }
 
 /// A member, with the connection from this node to it.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct MemberStatus {
     /// The member itself.
     #[serde(flatten)]
@@ -100,9 +99,9 @@ pub struct MemberStatus {
 }
 
 /// A warning about the cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(tag = "kind", rename_all = "snake_case")]
-#[ts(export)]
 pub enum ClusterWarning {
     /// No majority of the voters is reachable: writes are refused, and placed actors are stopped.
     NoQuorum,
@@ -115,14 +114,14 @@ pub enum ClusterWarning {
     /// no entries.
     StateDiffers {
         /// Position of an entry that differs.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         entry: u64,
     },
     /// The replicated state of this node differed from the leader's and was replaced within the last hour. Entries that
     /// only this node had are lost.
     StateReplaced {
         /// Position of an entry that differed.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         entry: u64,
     },
     /// The node cannot reach a majority, although other nodes may have one.
@@ -139,7 +138,7 @@ pub enum ClusterWarning {
         /// ID of the other node.
         node: NodeId,
         /// Difference in milliseconds.
-        #[ts(type = "number")]
+        #[cfg_attr(test, ts(type = "number"))]
         skew_ms: i64,
     },
     /// Nodes run different versions.
@@ -155,8 +154,8 @@ pub enum ClusterWarning {
 }
 
 /// A member whose release does not support the newest format.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct OutdatedMember {
     /// ID of the member.
     pub node: NodeId,
@@ -169,8 +168,8 @@ pub struct OutdatedMember {
 }
 
 /// The state of the cluster, as seen by one node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClusterStatus {
     /// ID of the node that responds.
     pub node_id: NodeId,

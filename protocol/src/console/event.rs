@@ -1,7 +1,6 @@
 //! Events of the cluster.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::api::Severity;
@@ -9,8 +8,8 @@ use crate::id::NodeId;
 use crate::time::Timestamp;
 
 /// Something that happened in the cluster.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClusterEvent {
     /// ID of the event, ordered by time.
     pub id: String,
@@ -26,15 +25,15 @@ pub struct ClusterEvent {
     pub text: String,
     /// The report of a failover.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub failover: Option<Failover>,
 }
 
 /// Type of an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum ClusterEventKind {
     /// A node failed, or was ended in a drill.
     Failover,
@@ -47,8 +46,8 @@ pub enum ClusterEventKind {
 }
 
 /// What became of the work of a failed node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Failover {
     /// ID of the node.
     pub node: NodeId,
@@ -90,14 +89,14 @@ pub struct ClusterEventQuery {
 }
 
 /// A page of events, newest first.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ClusterEventPage {
     /// The events.
     pub items: Vec<ClusterEvent>,
     /// Cursor of the next page; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub next_cursor: Option<String>,
 }
 

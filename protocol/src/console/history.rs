@@ -1,7 +1,6 @@
 //! The history of calls.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::{IntoParams, ToSchema};
 
 use crate::call_record::CallRecordOutcome;
@@ -30,8 +29,8 @@ pub struct CallHistoryQuery {
 }
 
 /// The calls of all nodes in a period. Groups with the most failed calls come first, then the slowest.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallHistory {
     /// Start of the first step.
     pub since: Timestamp,
@@ -54,17 +53,17 @@ pub struct CallHistory {
 }
 
 /// The number and duration of calls. Durations leave out refused calls, and are accurate to 5 %.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallTotals {
     /// Number of calls.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub calls: u64,
     /// Number of calls with the outcome `tool_error` or `lost`.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub failed: u64,
     /// Number of calls with the outcome `refused`.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub refused: u64,
     /// Median duration in milliseconds.
     pub p50_ms: Option<f64>,
@@ -73,8 +72,8 @@ pub struct CallTotals {
 }
 
 /// The calls that ended in one step.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallStep {
     /// Start of the step.
     pub at: Timestamp,
@@ -84,8 +83,8 @@ pub struct CallStep {
 }
 
 /// The calls of one server, tool, client or error message.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallGroup {
     /// The server of a tool or error message; otherwise empty.
     pub server: String,
@@ -95,7 +94,7 @@ pub struct CallGroup {
     #[serde(flatten)]
     pub totals: CallTotals,
     /// Number of calls in equal parts of the period.
-    #[ts(type = "number[]")]
+    #[cfg_attr(test, ts(type = "number[]"))]
     pub trend: Vec<u64>,
 }
 

@@ -1,7 +1,6 @@
 //! The current state of all nodes.
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use crate::api::Warning;
@@ -12,8 +11,8 @@ use crate::observe::ActorReport;
 use crate::time::Timestamp;
 
 /// The nodes, the servers and the warnings of the whole cluster.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Overview {
     /// The members, by name.
     pub nodes: Vec<NodeOverview>,
@@ -24,8 +23,8 @@ pub struct Overview {
 }
 
 /// A member of the cluster.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NodeOverview {
     /// ID of the node.
     pub id: NodeId,
@@ -44,19 +43,19 @@ pub struct NodeOverview {
 }
 
 /// The resources and the work of a node. Processor time and memory leave out the processes of servers.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct NodeFigures {
     /// Time since the start, in milliseconds.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub uptime_ms: u64,
     /// Processor time since the start, in seconds.
     pub cpu_seconds: Option<f64>,
     /// Resident memory.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub memory_bytes: Option<u64>,
     /// Free space on the disk of the data folder.
-    #[ts(type = "number | null")]
+    #[cfg_attr(test, ts(type = "number | null"))]
     pub disk_free_bytes: Option<u64>,
     /// Number of MCP sessions.
     pub sessions: u32,
@@ -69,8 +68,8 @@ pub struct NodeFigures {
 }
 
 /// Where a server runs.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerPlace {
     /// Name of the server.
     pub name: String,
@@ -81,8 +80,8 @@ pub struct ServerPlace {
 }
 
 /// A warning with what it is about.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Attention {
     /// The warning.
     #[serde(flatten)]
@@ -110,8 +109,8 @@ impl From<Warning> for Attention {
 }
 
 /// Totals of all actors, and a few of them. The size does not depend on the number of actors.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorSummary {
     /// The running actors that match, by node and kind.
     pub kinds: Vec<ActorKindTotals>,
@@ -124,8 +123,8 @@ pub struct ActorSummary {
 }
 
 /// The actors of one kind on one node.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorKindTotals {
     /// ID of the node.
     pub node: NodeId,

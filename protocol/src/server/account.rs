@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::name::ServerName;
@@ -13,8 +12,8 @@ use crate::time::Timestamp;
 use crate::upstream::LoginGrant;
 
 /// The account of a person or program at a server. The response never contains a token.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerAccount {
     /// The server.
     pub server: ServerName,
@@ -26,7 +25,7 @@ pub struct ServerAccount {
     pub values: Vec<AccountValue>,
     /// Whether Troupe connects the account automatically, with the access token of the caller.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub is_automatic: bool,
     /// Time at which the account was connected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,8 +40,8 @@ pub struct ServerAccount {
 }
 
 /// A value that each person enters for a server.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AccountValue {
     /// Name of the value, such as `token`.
     pub name: String,
@@ -51,24 +50,24 @@ pub struct AccountValue {
 }
 
 /// Values of an account, such as a token. They are encrypted and never shown again.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
-#[ts(export)]
 pub struct AccountValues {
     /// Values by name. Values that the request leaves out stay unchanged.
     pub values: BTreeMap<String, ClearText>,
 }
 
 /// Request for an OAuth login with the caller's own account.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
-#[ts(export, optional_fields)]
 pub struct AccountLogin {
     /// URL of the node as seen by the browser, such as `http://127.0.0.1:7500`. `edge.public_url` takes precedence.
-    #[ts(as = "Option<String>")]
+    #[cfg_attr(test, ts(as = "Option<String>"))]
     pub origin: String,
     /// Way to log in. Client credentials are for programs and need no browser.
-    #[ts(as = "Option<LoginGrant>")]
+    #[cfg_attr(test, ts(as = "Option<LoginGrant>"))]
     pub grant: LoginGrant,
     /// ID of the OAuth client. Default: the client with which an administrator has logged in to the server; without
     /// one, Troupe registers a new client.
@@ -79,13 +78,13 @@ pub struct AccountLogin {
     pub client_secret: Option<ClearText>,
     /// Scopes to request. Default: the scopes that the server names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub scopes: Vec<String>,
 }
 
 /// An OAuth login that was started.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct AccountLoginStarted {
     /// URL at which the person logs in; absent if the login is complete. Only the browser that started the login can
     /// complete it, once, within ten minutes.

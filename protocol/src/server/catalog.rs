@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::{IntoParams, ToSchema};
 
 use super::manifest::ServerJson;
@@ -18,15 +17,15 @@ use crate::time::Timestamp;
 pub const OFFICIAL_REGISTRY: &str = "https://registry.modelcontextprotocol.io";
 
 /// Request to add or replace a catalogue. Set `url` or `content`.
-#[derive(Clone, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Clone, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
-#[ts(export, optional_fields)]
 pub struct NewCatalog {
     /// URL of a registry with the API of the official MCP registry, or of a `.json` or `.jsonl` file.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// HTTP headers for `url`. Each value must refer to a secret, as in `Bearer ${secret:NAME}`.
-    #[ts(as = "Option<BTreeMap<String, ClearText>>")]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub headers: BTreeMap<String, ClearText>,
     /// Text of a file with entries.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -34,8 +33,8 @@ pub struct NewCatalog {
 }
 
 /// A catalogue.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Catalog {
     /// Name of the catalogue.
     pub name: ServerName,
@@ -67,8 +66,8 @@ pub struct CatalogEntryQuery {
 }
 
 /// A server in a catalogue.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CatalogEntry {
     /// Name of the catalogue.
     pub catalog: ServerName,
@@ -89,8 +88,8 @@ pub struct CatalogEntry {
 }
 
 /// All details of an entry.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CatalogEntryDetail {
     /// The entry as in the list.
     #[serde(flatten)]
@@ -109,8 +108,8 @@ pub struct CatalogEntryDetail {
 }
 
 /// What an installation sets up.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Setup {
     /// The distribution: `remote`, or a package type such as `npm`.
     pub via: String,
@@ -123,8 +122,8 @@ pub struct Setup {
 }
 
 /// A value that an entry asks for.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SetupInput {
     /// Name of the input.
     pub name: String,
@@ -143,45 +142,45 @@ pub struct SetupInput {
 }
 
 /// Request to install an entry.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
-#[ts(export, optional_fields)]
 pub struct Install {
     /// Name of the server on this cluster. Default: derived from the entry.
     pub name: Option<String>,
     /// Values of the entry's inputs, by name. A value can refer to a secret: `${secret:NAME}`.
-    #[ts(as = "Option<BTreeMap<String, ClearText>>")]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub values: BTreeMap<String, ClearText>,
     /// Sandbox of a process. Default: on, without permissions.
     pub sandbox: Option<SandboxChange>,
     /// Time without calls after which a process stops, in milliseconds; 0 for never. Default: ten minutes.
-    #[ts(optional, type = "number")]
+    #[cfg_attr(test, ts(optional, type = "number"))]
     pub idle_stop_ms: Option<u64>,
 }
 
 /// Request to replace the version of an installed server.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(default, deny_unknown_fields)]
-#[ts(export, optional_fields)]
 pub struct Upgrade {
     /// New version. Default: the latest.
     pub version: Option<String>,
     /// Return to the version, values and permissions from before the last upgrade.
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub undo: bool,
     /// Values of inputs to set. Other inputs keep their values.
-    #[ts(as = "Option<BTreeMap<String, ClearText>>")]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub values: BTreeMap<String, ClearText>,
     /// Changes of the sandbox.
     pub sandbox: Option<SandboxChange>,
     /// Test the version and report the changes, but keep the installed version.
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub dry_run: bool,
 }
 
 /// The changes of an upgrade.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct UpgradeReport {
     /// Version before the upgrade.
     pub from: String,
@@ -202,8 +201,8 @@ pub struct UpgradeReport {
 }
 
 /// The difference between two sets.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct Difference {
     /// Items that only the new set has.
     pub added: Vec<String>,
@@ -234,8 +233,8 @@ impl Difference {
 }
 
 /// The entry from which a server was installed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct Origin {
     /// Name of the catalogue.
     pub catalog: ServerName,
@@ -249,8 +248,8 @@ pub struct Origin {
 }
 
 /// A version of an entry, as it was installed.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct InstalledVersion {
     /// Version of the entry.
     pub version: String,
@@ -265,8 +264,8 @@ pub struct InstalledVersion {
 }
 
 /// An installed server that has a newer version, or whose version the catalogue has withdrawn.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct OutdatedServer {
     /// Name of the server.
     pub server: ServerName,
@@ -281,17 +280,17 @@ pub struct OutdatedServer {
 }
 
 /// Request of a user to have an entry installed.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(default, deny_unknown_fields)]
-#[ts(export)]
 pub struct NewInstallRequest {
     /// Why the server is needed.
     pub reason: String,
 }
 
 /// A user's request to install an entry.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct InstallRequest {
     /// Name of the catalogue.
     pub catalog: ServerName,
@@ -308,10 +307,10 @@ pub struct InstallRequest {
 }
 
 /// State of a request to install an entry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema, strum::Display)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum InstallRequestState {
     /// No administrator has decided yet.
     Pending,

@@ -5,7 +5,6 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use ts_rs::TS;
 use utoipa::{IntoParams, ToSchema};
 
 use super::manifest::ServerJson;
@@ -27,8 +26,8 @@ pub const LIST_SERVERS_MAX: usize = 500;
 pub const SEARCH_CHARS_MAX: usize = 200;
 
 /// A server in a list.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerSummary {
     /// Name of the server.
     pub name: ServerName,
@@ -64,11 +63,11 @@ pub struct ServerSummary {
     pub last_error: Option<String>,
     /// Progress of the server's start; absent after the start.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     pub starting: Option<StartProgress>,
     /// Whether the server's process is stopped until the next call; absent while it runs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(optional, as = "Option<bool>")]
+    #[cfg_attr(test, ts(optional, as = "Option<bool>"))]
     pub idle: bool,
     /// Labels that group servers.
     pub labels: Vec<String>,
@@ -77,8 +76,8 @@ pub struct ServerSummary {
 }
 
 /// All details of a server.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerDetail {
     /// The server as in the list.
     #[serde(flatten)]
@@ -90,14 +89,14 @@ pub struct ServerDetail {
     pub operation: Operation,
     /// Restrictions of the sandbox on the node that runs the server; absent before its first start in a sandbox.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<Restriction>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<Restriction>>"))]
     pub restrictions: Vec<Restriction>,
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// All published versions, newest first.
     pub versions: Vec<String>,
     /// Number of changes of the entry.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub revision: u64,
     /// Time of the registration.
     pub created_at: Timestamp,
@@ -130,8 +129,8 @@ pub struct ServerQuery {
 }
 
 /// A page of a list of servers.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct ServerPage {
     /// The servers.
     pub items: Vec<ServerSummary>,
@@ -143,8 +142,8 @@ pub struct ServerPage {
 }
 
 /// Number of servers by status.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct StatusCounts {
     /// All registered servers.
     pub total: u32,

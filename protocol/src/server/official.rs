@@ -5,7 +5,6 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::{IntoParams, ToSchema};
 
 use super::manifest::ServerJson;
@@ -19,9 +18,9 @@ pub const PAGE_SERVERS_MAX: usize = 100;
 pub const LATEST: &str = "latest";
 
 /// Status of a version in the registry.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
-#[ts(export)]
 pub enum OfficialStatus {
     /// The version can be used.
     #[default]
@@ -33,9 +32,9 @@ pub enum OfficialStatus {
 }
 
 /// Registry metadata of a version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "camelCase")]
-#[ts(export)]
 pub struct OfficialMeta {
     /// Status of the version.
     pub status: OfficialStatus,
@@ -50,8 +49,8 @@ pub struct OfficialMeta {
 }
 
 /// One version of a server.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerResponse {
     /// Manifest of the version.
     #[schema(value_type = ServerJson)]
@@ -62,8 +61,8 @@ pub struct ServerResponse {
 }
 
 /// Registry metadata of a [`ServerResponse`].
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ResponseMeta {
     /// Registry metadata of the version.
     #[serde(rename = "io.modelcontextprotocol.registry/official")]
@@ -71,8 +70,8 @@ pub struct ResponseMeta {
 }
 
 /// A page of versions.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ServerList {
     /// The versions.
     pub servers: Vec<ServerResponse>,
@@ -81,9 +80,9 @@ pub struct ServerList {
 }
 
 /// Position and size of a page.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(rename_all = "camelCase")]
-#[ts(export, optional_fields)]
 pub struct ListMetadata {
     /// Cursor of the next page; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]

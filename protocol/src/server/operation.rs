@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::catalog::Origin;
@@ -17,8 +16,8 @@ use crate::access::{SecretName, SecretTemplate};
 use crate::time::Timestamp;
 
 /// The settings of a server.
-#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct Operation {
     /// Whether the server is enabled. Troupe connects only to enabled servers, checks their health and offers their
     /// tools.
@@ -34,19 +33,19 @@ pub struct Operation {
     pub owner: String,
     /// Call timeout in milliseconds. Default: the node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub call_timeout_ms: Option<u64>,
     /// Start timeout in milliseconds. Default: the node's, with additional time to install packages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub start_timeout_ms: Option<u64>,
     /// Callers that share one connection or process.
     #[serde(default, skip_serializing_if = "Sharing::is_shared")]
-    #[ts(as = "Option<Sharing>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Sharing>", optional))]
     pub sharing: Sharing,
     /// Whose account at the server is used for calls.
     #[serde(default, skip_serializing_if = "Accounts::are_shared")]
-    #[ts(as = "Option<Accounts>", optional)]
+    #[cfg_attr(test, ts(as = "Option<Accounts>", optional))]
     pub accounts: Accounts,
     /// Audience of tokens for the server. Troupe then exchanges the access token of a caller for a token with this
     /// audience (RFC 8693), and uses it as the value `token` of the caller's account.
@@ -54,14 +53,14 @@ pub struct Operation {
     pub token_audience: Option<String>,
     /// Call timeouts of single tools in milliseconds, by name. Other tools have the call timeout of the server.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[ts(as = "Option<BTreeMap<String, u32>>")]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, u32>>"))]
     pub tool_timeouts_ms: BTreeMap<String, u32>,
     /// Maximum number of concurrent calls per connection. Default: the node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calls_max: Option<u32>,
     /// Whether a command runs once more for each set of client capabilities. Default: all clients use the same process.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[ts(as = "Option<bool>")]
+    #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub process_per_capabilities: bool,
     /// Certificates in PEM format that are trusted for this server: of its authority, or its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -71,7 +70,7 @@ pub struct Operation {
     pub sandbox: Option<Sandbox>,
     /// Time without calls after which a process stops, in milliseconds. Default: the process keeps running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub idle_stop_ms: Option<u64>,
     /// Entry of a catalogue from which the server was installed. Only administrators see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -111,14 +110,13 @@ impl Operation {
     Default,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::IntoStaticStr,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum Sharing {
     /// All callers share one connection.
     #[default]
@@ -147,14 +145,13 @@ impl Sharing {
     Default,
     Serialize,
     Deserialize,
-    TS,
     ToSchema,
     strum::IntoStaticStr,
     strum::EnumString,
 )]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
-#[ts(export)]
 pub enum Accounts {
     /// All callers use the credentials in the server's entry.
     #[default]
@@ -172,9 +169,9 @@ impl Accounts {
 }
 
 /// Transport of a server.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 #[serde(tag = "type", rename_all = "snake_case")]
-#[ts(export, optional_fields)]
 pub enum Transport {
     /// A process that communicates over standard input and output.
     Stdio {
@@ -234,28 +231,28 @@ pub enum Transport {
 }
 
 /// The OpenAPI document of a server. The text itself is stored separately, because entries must be small.
-#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export, optional_fields)]
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct OpenApiDocument {
     /// First hexadecimal digits of the text's SHA-256.
     pub digest: String,
     /// Size of the text in bytes.
-    #[ts(type = "number")]
+    #[cfg_attr(test, ts(type = "number"))]
     pub bytes: u64,
     /// URL from which the document was fetched.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Tags, beginnings of paths and IDs of the operations that become tools. Default: all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub operations: Vec<String>,
     /// Notes on missing credentials, and the first 20 on parts of the document that were left out or changed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(as = "Option<Vec<String>>")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
     pub notes: Vec<String>,
     /// Text of the document. Only until it is stored.
     #[serde(skip)]
-    #[ts(skip)]
+    #[cfg_attr(test, ts(skip))]
     #[schema(ignore)]
     pub text: Option<Arc<str>>,
 }

@@ -73,6 +73,7 @@ impl Launcher {
     }
 
     /// Uses these means instead of the best that the system has.
+    #[cfg(feature = "testkit")]
     #[must_use]
     pub fn limited_to(self, support: SandboxSupport) -> Self {
         let support = OnceCell::from(Ok(support));
