@@ -231,7 +231,6 @@ pub(super) fn lone_member(id: NodeId) -> Member {
     let name: Result<NodeName, _> = "alone".parse();
     Member {
         id,
-        #[expect(clippy::expect_used, reason = "a constant that is well formed")]
         name: name.expect("a name"),
         generation: Generation(1),
         role: Role::Voter,
