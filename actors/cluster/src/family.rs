@@ -171,31 +171,7 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
         log: log.clone(),
         shared: Arc::downgrade(&shared),
     }));
-    let admission = Admission::new(
-        Arc::clone(&identity),
-        log.clone(),
-        parts.store.clone(),
-        parts.settings.shared_timing,
-    );
-    links.enrol_with(Arc::new(Reception {
-        admission: admission.clone(),
-        cluster: Arc::downgrade(&shared),
-        secrets: parts.join_secrets.clone(),
-    }));
-    let reach = Reach {
-        links: links.clone(),
-        log: log.clone(),
-        admission,
-        cluster_address: parts.cluster_address.clone(),
-        voters_max: parts.settings.log.voters_max,
-        silent_after: parts.settings.detection.silent_after,
-        stall_tolerance: parts.settings.stall_tolerance,
-    };
-    let _ = shared.reach.set(reach); // it is set only here
-    links.guard_with(Arc::new(MembersOnly {
-        memberships: log.membership(),
-        shared: Arc::downgrade(&shared),
-    }));
+    connect(&parts, &identity, &links, &log, &shared);
     let lease = LeaseHandle::new(&system, path.child("lease"));
     let membership = MembershipHandle::new(&system, path.child("membership"));
     serve(&links, &log, &shared, &lease, &system, &path.child("dispatcher"));
@@ -247,6 +223,41 @@ pub async fn start(parts: ClusterParts) -> Result<StartedCluster, ClusterStartEr
         links,
         log,
     })
+}
+
+/// Gives the parts their way to other nodes, and tells the links whom to let in.
+fn connect(
+    parts: &ClusterParts,
+    identity: &Arc<ClusterIdentity>,
+    links: &LinksHandle,
+    log: &LogHandle,
+    shared: &Arc<ClusterContext>,
+) {
+    let admission = Admission::new(
+        Arc::clone(identity),
+        log.clone(),
+        parts.store.clone(),
+        parts.settings.shared_timing,
+    );
+    links.enrol_with(Arc::new(Reception {
+        admission: admission.clone(),
+        cluster: Arc::downgrade(shared),
+        secrets: parts.join_secrets.clone(),
+    }));
+    let reach = Reach {
+        links: links.clone(),
+        log: log.clone(),
+        admission,
+        cluster_address: parts.cluster_address.clone(),
+        voters_max: parts.settings.log.voters_max,
+        silent_after: parts.settings.detection.silent_after,
+        stall_tolerance: parts.settings.stall_tolerance,
+    };
+    let _ = shared.reach.set(reach); // it is set only here
+    links.guard_with(Arc::new(MembersOnly {
+        memberships: log.membership(),
+        shared: Arc::downgrade(shared),
+    }));
 }
 
 /// Finds out, or brings about, to which cluster this node belongs.

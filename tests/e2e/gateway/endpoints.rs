@@ -216,122 +216,108 @@ async fn batches_are_accepted_only_in_the_revision_that_has_them() {
     }
 }
 
+const PING: &str = r#"{"jsonrpc":"2.0","id":1,"method":"ping"}"#;
+
+fn post_json(api: &Api, path: &str, body: &'static str) -> RequestBuilder {
+    let sent = api
+        .request(Method::POST, path)
+        .header("content-type", "application/json");
+    sent.header("accept", BOTH).body(body)
+}
+
+/// Requests that an endpoint rejects: what is wrong, the request, its HTTP status and its JSON-RPC code.
+fn rejections(api: &Api, path: &str) -> Vec<(&'static str, RequestBuilder, u16, i64)> {
+    let post = |body| post_json(api, path, body);
+    let mut cases = vec![
+        ("no session", post(PING), 400, -32600),
+        (
+            "unknown session",
+            post(PING).header("mcp-session-id", "x"),
+            404,
+            -32600,
+        ),
+        (
+            "initialize without a version",
+            post(r#"{"jsonrpc":"2.0","id":1,"method":"initialize"}"#),
+            400,
+            -32602,
+        ),
+        (
+            "GET without a stream",
+            api.request(Method::GET, path)
+                .header("accept", "application/json"),
+            406,
+            -32600,
+        ),
+        (
+            "GET without a session",
+            api.request(Method::GET, path)
+                .header("accept", "text/event-stream"),
+            400,
+            -32600,
+        ),
+        (
+            "DELETE without a session",
+            api.request(Method::DELETE, path),
+            400,
+            -32600,
+        ),
+        (
+            "an unknown method",
+            modern(api, path, "no/such", json!({})),
+            404,
+            -32601,
+        ),
+        (
+            "a method that is gone",
+            modern(api, path, "ping", json!({})),
+            404,
+            -32601,
+        ),
+    ];
+    let malformed = [
+        ("id null", r#"{"jsonrpc":"2.0","id":null,"method":"ping"}"#),
+        ("id object", r#"{"jsonrpc":"2.0","id":{},"method":"ping"}"#),
+        ("id fraction", r#"{"jsonrpc":"2.0","id":1.5,"method":"ping"}"#),
+        ("method number", r#"{"jsonrpc":"2.0","id":1,"method":7}"#),
+        (
+            "params array",
+            r#"{"jsonrpc":"2.0","id":1,"method":"ping","params":[1]}"#,
+        ),
+        ("no version of JSON-RPC", r#"{"id":1,"method":"ping"}"#),
+    ];
+    for (what, body) in malformed {
+        cases.push((what, post(body), 400, -32600));
+    }
+    for method in [Method::GET, Method::DELETE] {
+        let sent = api.request(method, path).header("accept", "text/event-stream");
+        cases.push((
+            "modern and not POST",
+            sent.header("mcp-protocol-version", "2026-07-28"),
+            405,
+            -32600,
+        ));
+    }
+    let mut unlike_json = HeaderMap::new();
+    unlike_json.insert("content-type", "text/plain".parse().unwrap());
+    cases.push((
+        "not JSON by its type",
+        post(PING).headers(unlike_json),
+        415,
+        -32600,
+    ));
+    let mut html_only = HeaderMap::new();
+    html_only.insert("accept", "text/html".parse().unwrap());
+    cases.push(("HTML wanted", post(PING).headers(html_only), 406, -32600));
+    cases
+}
+
 #[tokio::test]
 async fn each_rejection_has_its_status() {
     let node = Node::start().await;
     let api = &node.api;
     for path in ["/mcp", "/mcp/servers/troupe"] {
-        let post = |body: &'static str| {
-            let sent = api
-                .request(Method::POST, path)
-                .header("content-type", "application/json");
-            sent.header("accept", BOTH).body(body)
-        };
-        let ping = r#"{"jsonrpc":"2.0","id":1,"method":"ping"}"#;
-        let mut cases = vec![
-            (
-                "id null",
-                post(r#"{"jsonrpc":"2.0","id":null,"method":"ping"}"#),
-                400,
-                -32600,
-            ),
-            (
-                "id object",
-                post(r#"{"jsonrpc":"2.0","id":{},"method":"ping"}"#),
-                400,
-                -32600,
-            ),
-            (
-                "id fraction",
-                post(r#"{"jsonrpc":"2.0","id":1.5,"method":"ping"}"#),
-                400,
-                -32600,
-            ),
-            (
-                "method number",
-                post(r#"{"jsonrpc":"2.0","id":1,"method":7}"#),
-                400,
-                -32600,
-            ),
-            (
-                "params array",
-                post(r#"{"jsonrpc":"2.0","id":1,"method":"ping","params":[1]}"#),
-                400,
-                -32600,
-            ),
-            (
-                "no version of JSON-RPC",
-                post(r#"{"id":1,"method":"ping"}"#),
-                400,
-                -32600,
-            ),
-            ("no session", post(ping), 400, -32600),
-            (
-                "unknown session",
-                post(ping).header("mcp-session-id", "x"),
-                404,
-                -32600,
-            ),
-            (
-                "initialize without a version",
-                post(r#"{"jsonrpc":"2.0","id":1,"method":"initialize"}"#),
-                400,
-                -32602,
-            ),
-            (
-                "GET without a stream",
-                api.request(Method::GET, path)
-                    .header("accept", "application/json"),
-                406,
-                -32600,
-            ),
-            (
-                "GET without a session",
-                api.request(Method::GET, path)
-                    .header("accept", "text/event-stream"),
-                400,
-                -32600,
-            ),
-            (
-                "DELETE without a session",
-                api.request(Method::DELETE, path),
-                400,
-                -32600,
-            ),
-            (
-                "an unknown method",
-                modern(api, path, "no/such", json!({})),
-                404,
-                -32601,
-            ),
-            (
-                "a method that is gone",
-                modern(api, path, "ping", json!({})),
-                404,
-                -32601,
-            ),
-        ];
-        for method in [Method::GET, Method::DELETE] {
-            let sent = api.request(method, path).header("accept", "text/event-stream");
-            cases.push((
-                "modern and not POST",
-                sent.header("mcp-protocol-version", "2026-07-28"),
-                405,
-                -32600,
-            ));
-        }
-        let mut unlike_json = HeaderMap::new();
-        unlike_json.insert("content-type", "text/plain".parse().unwrap());
-        cases.push((
-            "not JSON by its type",
-            post(ping).headers(unlike_json),
-            415,
-            -32600,
-        ));
-        let mut html_only = HeaderMap::new();
-        html_only.insert("accept", "text/html".parse().unwrap());
-        cases.push(("HTML wanted", post(ping).headers(html_only), 406, -32600));
-        for (what, sent, status, expected) in cases {
+        for (what, sent, status, expected) in rejections(api, path) {
             let answer = Answer::of(sent).await;
             assert_eq!(
                 (answer.status, code(&answer)),
@@ -340,7 +326,7 @@ async fn each_rejection_has_its_status() {
             );
         }
         for foreign in [("origin", "http://evil.example"), ("host", "evil.example")] {
-            let answer = Answer::of(post(ping).header(foreign.0, foreign.1)).await;
+            let answer = Answer::of(post_json(api, path, PING).header(foreign.0, foreign.1)).await;
             assert_eq!(answer.status, 403, "{path}, foreign {}: {answer:?}", foreign.0);
         }
         let mut json_only = HeaderMap::new();

@@ -1,8 +1,11 @@
 //! What a conversation's actor does with each message.
 
+use troupe_protocol::document::Attachment;
+use troupe_protocol::id::TurnId;
+
 use super::actor::{Assignment, ConversationActor};
 use super::error::ConversationError;
-use super::messages::{ConversationMessage, MessageDetails};
+use super::messages::{Answer, ConversationMessage};
 use super::state::ConversationState;
 use super::write_failures::WRITE_AGAIN_AFTER;
 use super::{now, replacing};
@@ -49,47 +52,105 @@ impl ConversationActor {
                 answers: _,
                 reply,
             } => {
-                let MessageDetails {
-                    attachments,
-                    scope,
-                    instructions,
-                    model,
-                    replaces,
-                } = details;
-                let principal = *principal;
-                if let Err(error) = self.write_end().await {
-                    reply.send(Err(error.into()));
-                    return self.end_if_overtaken();
-                }
-                let replaced = match replaces.map(|first| self.take_back(first)).transpose() {
-                    Ok(replaced) => replaced,
-                    Err(error) => {
-                        reply.send(Err(error));
-                        return Ok(());
-                    }
-                };
-                let has_model = self.shared.services.router.language_models().is_any();
-                self.state.lead_by_model(has_model);
                 let turn = Assignment {
                     turn_id,
                     correlation_id,
-                    scope,
-                    instructions,
-                    model,
-                    principal,
+                    scope: details.scope,
+                    instructions: details.instructions,
+                    model: details.model,
+                    principal: *principal,
                     is_resumed: false,
-                    // A model streams its answer, which watchers can place only after the steps before it.
-                    may_hold: !has_model && replaced.is_none() && !self.state.has_waiting_calls(),
+                    may_hold: false,
                 };
-                self.take(turn, ctx);
-                self.asker = Some((reply, turn_id));
-                let effects = self.state.said(&text, attachments, now());
-                let effects = replacing::noted(effects, replaces);
-                self.perform(effects, ctx).await;
-                if let Some(replaced) = replaced {
-                    self.settle_replaced(replaced, self.refusal.is_none()).await;
+                return self
+                    .begin_turn(turn, &text, details.attachments, details.replaces, reply, ctx)
+                    .await;
+            }
+            ConversationMessage::Seen { .. }
+            | ConversationMessage::Responded { .. }
+            | ConversationMessage::CallProgressed { .. }
+            | ConversationMessage::CallEnded { .. }
+            | ConversationMessage::TurnTimedOut { .. }
+            | ConversationMessage::WorkPanicked { .. } => self.receive_result(message, ctx).await,
+            ConversationMessage::Cancel(reply) => {
+                reply.send(self.break_off(ConversationState::cancelled, ctx).await);
+            }
+            ConversationMessage::Read(reply) => {
+                if let Some(conversation) = self.read() {
+                    reply.send(conversation);
                 }
             }
+            ConversationMessage::Change { title, pinned, reply } => {
+                let changed = self.change(|summary| {
+                    summary.title = title.clone().unwrap_or_else(|| summary.title.clone());
+                    summary.pinned = pinned.unwrap_or(summary.pinned);
+                });
+                let outcome = match changed.await {
+                    Ok(Some(summary)) => Ok(summary),
+                    Ok(None) => Err(ConversationError::NotFound(self.id)),
+                    Err(error) => Err(error.into()),
+                };
+                reply.send(outcome);
+            }
+            ConversationMessage::StepsDue => self.store_held(ctx).await,
+            ConversationMessage::EndDue => {
+                if self.write_end().await.is_err() {
+                    ctx.send_after(WRITE_AGAIN_AFTER, ConversationMessage::EndDue);
+                }
+            }
+            ConversationMessage::Rest(reply) if self.current.is_none() => {
+                // If this fails, the next owner continues the turn.
+                let _ = self.write_end().await;
+                reply.send(());
+            }
+            ConversationMessage::Rest(reply) => self.resting.push(reply),
+            ConversationMessage::Sleep => ctx.stop(),
+        }
+        self.acknowledge();
+        self.end_if_overtaken()
+    }
+
+    /// Begins a turn with a person's message, in place of the turns that the message replaces.
+    async fn begin_turn(
+        &mut self,
+        mut turn: Assignment,
+        text: &str,
+        attachments: Vec<Attachment>,
+        replaces: Option<TurnId>,
+        reply: Answer<TurnId>,
+        ctx: &Context<Self>,
+    ) -> Result<(), ActorError> {
+        if let Err(error) = self.write_end().await {
+            reply.send(Err(error.into()));
+            return self.end_if_overtaken();
+        }
+        let replaced = match replaces.map(|first| self.take_back(first)).transpose() {
+            Ok(replaced) => replaced,
+            Err(error) => {
+                reply.send(Err(error));
+                return Ok(());
+            }
+        };
+        let has_model = self.shared.services.router.language_models().is_any();
+        self.state.lead_by_model(has_model);
+        // A model streams its answer, which watchers can place only after the steps before it.
+        turn.may_hold = !has_model && replaced.is_none() && !self.state.has_waiting_calls();
+        let turn_id = turn.turn_id;
+        self.take(turn, ctx);
+        self.asker = Some((reply, turn_id));
+        let effects = self.state.said(text, attachments, now());
+        let effects = replacing::noted(effects, replaces);
+        self.perform(effects, ctx).await;
+        if let Some(replaced) = replaced {
+            self.settle_replaced(replaced, self.refusal.is_none()).await;
+        }
+        self.acknowledge();
+        self.end_if_overtaken()
+    }
+
+    /// Continues the current turn with a result of its work.
+    async fn receive_result(&mut self, message: ConversationMessage, ctx: &Context<Self>) {
+        match message {
             ConversationMessage::Seen { turn_id, seen } if self.is_current(turn_id) => {
                 let effects = self.state.seen(*seen);
                 self.perform(effects, ctx).await;
@@ -137,47 +198,7 @@ impl ConversationActor {
                 self.break_off(ConversationState::timed_out, ctx).await;
             }
             // Results of a turn that has ended.
-            ConversationMessage::Seen { .. }
-            | ConversationMessage::Responded { .. }
-            | ConversationMessage::CallProgressed { .. }
-            | ConversationMessage::CallEnded { .. }
-            | ConversationMessage::TurnTimedOut { .. }
-            | ConversationMessage::WorkPanicked { .. } => {}
-            ConversationMessage::Cancel(reply) => {
-                reply.send(self.break_off(ConversationState::cancelled, ctx).await);
-            }
-            ConversationMessage::Read(reply) => {
-                if let Some(conversation) = self.read() {
-                    reply.send(conversation);
-                }
-            }
-            ConversationMessage::Change { title, pinned, reply } => {
-                let changed = self.change(|summary| {
-                    summary.title = title.clone().unwrap_or_else(|| summary.title.clone());
-                    summary.pinned = pinned.unwrap_or(summary.pinned);
-                });
-                let outcome = match changed.await {
-                    Ok(Some(summary)) => Ok(summary),
-                    Ok(None) => Err(ConversationError::NotFound(self.id)),
-                    Err(error) => Err(error.into()),
-                };
-                reply.send(outcome);
-            }
-            ConversationMessage::StepsDue => self.store_held(ctx).await,
-            ConversationMessage::EndDue => {
-                if self.write_end().await.is_err() {
-                    ctx.send_after(WRITE_AGAIN_AFTER, ConversationMessage::EndDue);
-                }
-            }
-            ConversationMessage::Rest(reply) if self.current.is_none() => {
-                // If this fails, the next owner continues the turn.
-                let _ = self.write_end().await;
-                reply.send(());
-            }
-            ConversationMessage::Rest(reply) => self.resting.push(reply),
-            ConversationMessage::Sleep => ctx.stop(),
+            _ => {}
         }
-        self.acknowledge();
-        self.end_if_overtaken()
     }
 }

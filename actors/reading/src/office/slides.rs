@@ -51,11 +51,10 @@ pub fn read(mut package: Package, path: &str, sink: &mut Sink<'_>) -> Result<(),
             backgrounds
                 .shapes(background)
                 .for_each(|shape| shapes.shape(shape, &mut own));
-            blocks.extend(
-                Some(blocks::markdown(own))
-                    .filter(|text| shown.repeats(text))
-                    .map(Block::Markdown),
-            );
+            let text = blocks::markdown(own);
+            if shown.repeats(&text) {
+                blocks.push(Block::Markdown(text));
+            }
         }
         for path in related(&relations, "notesSlide") {
             let (page, relations) = (package.tree(path), package.relations(path));

@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
-use rusqlite::Connection;
 use rusqlite::types::Value;
+use rusqlite::{Connection, Statement};
 use troupe_protocol::text::{counted, shortened};
 
 use super::columns::{Column, ColumnType};
@@ -97,7 +97,20 @@ impl Database {
     }
 }
 
-/// Creates the table `t{number}`.
+/// Creates the empty table `t{number}`, and returns the statement that inserts a row.
+fn create<'c>(table: &Table, connection: &'c Connection, number: usize) -> rusqlite::Result<Statement<'c>> {
+    let declared = table.columns.iter().skip(1);
+    let declared: String = declared
+        .map(|(name, column)| format!(", {} {}", quoted(name), column.in_sql()))
+        .collect();
+    connection.execute_batch(&format!(
+        "CREATE TABLE t{number} ({ROW_COLUMN} INTEGER PRIMARY KEY{declared})"
+    ))?;
+    let places = ", ?".repeat(table.columns.len() - 1);
+    connection.prepare(&format!("INSERT INTO t{number} VALUES (?{places})"))
+}
+
+/// Creates and fills the table `t{number}`.
 fn load(
     written: &Written<'_>,
     text: &str,
@@ -116,15 +129,7 @@ fn load(
         table.add_doubt("This sheet is hidden in the workbook.".to_owned());
     }
 
-    let declared = table.columns.iter().skip(1);
-    let declared: String = declared
-        .map(|(name, column)| format!(", {} {}", quoted(name), column.in_sql()))
-        .collect();
-    connection.execute_batch(&format!(
-        "CREATE TABLE t{number} ({ROW_COLUMN} INTEGER PRIMARY KEY{declared})"
-    ))?;
-    let places = ", ?".repeat(table.columns.len() - 1);
-    let mut insert = connection.prepare(&format!("INSERT INTO t{number} VALUES (?{places})"))?;
+    let mut insert = create(&table, connection, number)?;
     let (mut shown_names, mut stored_names) = (Names::new(survey.groups), Names::new(survey.groups));
     let (mut values, mut totals) = (Vec::new(), Vec::new());
     let (mut doubtful_totals, mut doubtful_rows) = (Vec::new(), Vec::new());

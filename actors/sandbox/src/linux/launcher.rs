@@ -61,6 +61,14 @@ pub struct Running {
     _network: AbortOnDropHandle<()>,
 }
 
+/// What a process answers to its plan.
+enum Answer {
+    /// With the sockets in its network.
+    Restricted(Vec<OwnedFd>),
+    /// With the reason.
+    NotRestricted(String),
+}
+
 impl Launcher {
     /// For a node with this data folder, which no program gets.
     pub fn new(program: PathBuf, data: &Path, accepts_proxy: bool) -> Self {
@@ -92,7 +100,10 @@ impl Launcher {
                         landlock_abi,
                         has_namespaces,
                     };
-                    found = self.try_out(support).await?.map(|_| support);
+                    found = match self.try_out(support).await? {
+                        Answer::Restricted(_) => Ok(support),
+                        Answer::NotRestricted(reason) => Err(reason),
+                    };
                 }
             }
             Ok::<_, String>(found)
@@ -100,7 +111,7 @@ impl Launcher {
         self.support.get_or_try_init(find).await?.clone()
     }
 
-    async fn try_out(&self, support: SandboxSupport) -> Result<Result<Vec<OwnedFd>, String>, String> {
+    async fn try_out(&self, support: SandboxSupport) -> Result<Answer, String> {
         let plan = Plan {
             program: None,
             args: Vec::new(),
@@ -235,7 +246,10 @@ impl Launch {
     /// Waits until the process with this ID is restricted and has become the program.
     #[expect(clippy::disallowed_methods, reason = "the task ends with `Running`")]
     pub async fn complete(self, process: Option<u32>) -> Result<Running, String> {
-        let sockets = self.send_plan(process).await??;
+        let sockets = match self.send_plan(process).await? {
+            Answer::Restricted(sockets) => sockets,
+            Answer::NotRestricted(reason) => return Err(reason),
+        };
         let on_refusal = Arc::clone(&self.gate.on_refusal);
         let serving = network::serve(self.gate, sockets, self.proxy).doing("connect the sandbox")?;
         Ok(Running {
@@ -246,8 +260,8 @@ impl Launch {
         })
     }
 
-    /// The answer of the process: the sockets in its network, or why it is not restricted.
-    async fn send_plan(&self, process: Option<u32>) -> Result<Result<Vec<OwnedFd>, String>, String> {
+    /// Sends the plan to the process with this ID, and waits for its answer.
+    async fn send_plan(&self, process: Option<u32>) -> Result<Answer, String> {
         let exchange = async {
             // Any process can connect to an abstract socket, and the plan has secrets.
             let mut stream = loop {
@@ -264,8 +278,10 @@ impl Launch {
             stream.read_to_end(&mut answer).await?;
             io::Result::Ok(match answer.as_slice() {
                 [] => return Err(io::ErrorKind::UnexpectedEof.into()),
-                [RESTRICTED] => Ok(sockets),
-                [RESTRICTED, reason @ ..] | reason => Err(String::from_utf8_lossy(reason).into_owned()),
+                [RESTRICTED] => Answer::Restricted(sockets),
+                [RESTRICTED, reason @ ..] | reason => {
+                    Answer::NotRestricted(String::from_utf8_lossy(reason).into_owned())
+                }
             })
         };
         let answer = tokio::time::timeout(RESTRICTED_WITHIN, exchange).await;

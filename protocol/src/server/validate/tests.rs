@@ -68,17 +68,19 @@ fn a_full_manifest_is_valid_and_round_trips() {
     assert_eq!(faults(manifest), []);
 }
 
+/// Each manifest has only this fault, in this field.
+fn assert_faults(cases: impl IntoIterator<Item = (Value, &'static str, Fault)>) {
+    for (manifest, field, fault) in cases {
+        assert_eq!(
+            faults(manifest.clone()),
+            [(field.to_owned(), fault)],
+            "of {manifest}"
+        );
+    }
+}
+
 #[test]
 fn each_fault_names_its_field() {
-    let package = |changes: Value| {
-        let mut package = json!({"registryType": "npm", "identifier": "x", "transport": {"type": "stdio"}});
-        package
-            .as_object_mut()
-            .unwrap()
-            .extend(changes.as_object().unwrap().clone());
-        with("packages", json!([package]))
-    };
-    let remote = |remote: Value| with("remotes", json!([remote]));
     let cases = [
         (with("name", json!("weather")), "name", Fault::NamePattern),
         (with("name", json!("a/b/c")), "name", Fault::NamePattern),
@@ -123,6 +125,22 @@ fn each_fault_names_its_field() {
             "icons[0].src",
             Fault::UrlScheme,
         ),
+    ];
+    assert_faults(cases);
+}
+
+#[test]
+fn each_fault_of_a_package_or_remote_names_its_field() {
+    let package = |changes: Value| {
+        let mut package = json!({"registryType": "npm", "identifier": "x", "transport": {"type": "stdio"}});
+        package
+            .as_object_mut()
+            .unwrap()
+            .extend(changes.as_object().unwrap().clone());
+        with("packages", json!([package]))
+    };
+    let remote = |remote: Value| with("remotes", json!([remote]));
+    let cases = [
         (
             package(json!({"version": "~2"})),
             "packages[0].version",
@@ -184,13 +202,7 @@ fn each_fault_names_its_field() {
             Fault::UrlVariable,
         ),
     ];
-    for (manifest, field, fault) in cases {
-        assert_eq!(
-            faults(manifest.clone()),
-            [(field.to_owned(), fault)],
-            "of {manifest}"
-        );
-    }
+    assert_faults(cases);
 }
 
 #[test]

@@ -159,6 +159,30 @@ async fn over_mcp(node: &Node, key: &str) -> String {
     seen
 }
 
+/// Each person reads their own data at every node.
+async fn assert_own_data_is_shown(cluster: &Cluster, ada_key: &str, ben_key: &str) {
+    for node in &cluster.nodes {
+        let [ada, ben] = [ada_key, ben_key].map(|key| node.api.with_key(Some(key)));
+        for path in ["/api/v1/accounts/mail/log", "/api/v1/servers/mail/log"] {
+            let log = wait_shown(&ada, path, "with [secret]").await;
+            assert!(log.contains(ACCOUNT) && !log.contains(PASSWORD), "{log}");
+        }
+        for path in ["tools?server=mail", "tools/search?q=mail", "servers/mail/tools"] {
+            let path = format!("/api/v1/{path}");
+            for (api, shown) in [
+                (&ada, ACCOUNT),
+                (&ben, "bensaccount"),
+                (&node.api, "connect_account"),
+            ] {
+                let listed = api.get(&path).await.text;
+                assert!(listed.contains(shown), "{shown} in {path}: {listed}");
+            }
+        }
+        assert!(over_mcp(node, ada_key).await.contains(ACCOUNT));
+        call(&node.api, "connect_account").await.problem(409, "T3018");
+    }
+}
+
 #[tokio::test]
 async fn no_role_reads_the_data_of_another_person() {
     let cluster = Cluster::start(2).await;
@@ -244,27 +268,7 @@ async fn no_role_reads_the_data_of_another_person() {
     }
     assert!(leaks.0.is_empty(), "{}", leaks.0.join("\n"));
 
-    // Each person reads their own data at every node.
-    for node in &cluster.nodes {
-        let [ada, ben] = [&ada_key, &others[0].1].map(|key| node.api.with_key(Some(key)));
-        for path in ["/api/v1/accounts/mail/log", "/api/v1/servers/mail/log"] {
-            let log = wait_shown(&ada, path, "with [secret]").await;
-            assert!(log.contains(ACCOUNT) && !log.contains(PASSWORD), "{log}");
-        }
-        for path in ["tools?server=mail", "tools/search?q=mail", "servers/mail/tools"] {
-            let path = format!("/api/v1/{path}");
-            for (api, shown) in [
-                (&ada, ACCOUNT),
-                (&ben, "bensaccount"),
-                (&node.api, "connect_account"),
-            ] {
-                let listed = api.get(&path).await.text;
-                assert!(listed.contains(shown), "{shown} in {path}: {listed}");
-            }
-        }
-        assert!(over_mcp(node, &ada_key).await.contains(ACCOUNT));
-        call(&node.api, "connect_account").await.problem(409, "T3018");
-    }
+    assert_own_data_is_shown(&cluster, &ada_key, &others[0].1).await;
     // The command line prefers the key in the data folder.
     std::fs::remove_file(first.data().join("admin.key")).unwrap();
     let printed =

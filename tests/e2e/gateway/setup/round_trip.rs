@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use fastrand::Rng;
-use serde_json::json;
+use serde_json::{Value, json};
 use troupe_tests::{Node, NodeOptions};
 
 use super::{apply, assert_has, export};
@@ -69,6 +69,30 @@ async fn the_data_folders_of_earlier_releases_survive() {
     }
 }
 
+fn generated_server(rng: &mut Rng, text: &dyn Fn(&mut Rng) -> Value, document: &Value) -> String {
+    let transport = match rng.u8(..5) {
+        0 => format!(
+            "command = 'absent'\nargs = [{0}]\nenv.A = {0}\nsandbox.allow_hosts = ['example.com']\nidle_stop_ms = 500",
+            text(rng)
+        ),
+        1 => "url = 'http://127.0.0.1:1/mcp'\nheaders.Authorization = 'Bearer ${secret:absent}'".to_owned(),
+        2 => {
+            "url = 'http://127.0.0.1:1/sse'\ntransport = 'sse'\nheaders.Key = '${secret:mine/key}'".to_owned()
+        }
+        3 => format!(
+            "openapi = {{ base_url = 'http://127.0.0.1:1/', document = {} }}",
+            json!(document.to_string())
+        ),
+        _ => "grpc.url = 'http://127.0.0.1:1'\ncall_timeout_ms = 500".to_owned(),
+    };
+    format!(
+        "{transport}\ndescription = {}\nlabels = [{}]\nenabled = {}",
+        text(rng),
+        text(rng),
+        rng.u8(..4) > 0
+    )
+}
+
 fn generated(rng: &mut Rng) -> String {
     let texts = [
         "plain",
@@ -96,28 +120,7 @@ fn generated(rng: &mut Rng) -> String {
         }
     };
     add("servers", servers, rng, &|rng| {
-        let transport = match rng.u8(..5) {
-            0 => format!(
-                "command = 'absent'\nargs = [{0}]\nenv.A = {0}\nsandbox.allow_hosts = ['example.com']\nidle_stop_ms = 500",
-                text(rng)
-            ),
-            1 => {
-                "url = 'http://127.0.0.1:1/mcp'\nheaders.Authorization = 'Bearer ${secret:absent}'".to_owned()
-            }
-            2 => "url = 'http://127.0.0.1:1/sse'\ntransport = 'sse'\nheaders.Key = '${secret:mine/key}'"
-                .to_owned(),
-            3 => format!(
-                "openapi = {{ base_url = 'http://127.0.0.1:1/', document = {} }}",
-                json!(document.to_string())
-            ),
-            _ => "grpc.url = 'http://127.0.0.1:1'\ncall_timeout_ms = 500".to_owned(),
-        };
-        format!(
-            "{transport}\ndescription = {}\nlabels = [{}]\nenabled = {}",
-            text(rng),
-            text(rng),
-            rng.u8(..4) > 0
-        )
+        generated_server(rng, &text, &document)
     });
     add("virtual_servers", rng.usize(..3), rng, &|rng| {
         format!(

@@ -14,7 +14,7 @@ use super::approval::Waiting;
 use super::effect::Outcome;
 use super::sight::{Glance, Sight};
 use super::wording;
-use super::{ConversationState, RunningCall, TURNS_MAX};
+use super::{ConversationState, Running, RunningCall, TURNS_MAX};
 use crate::screen::Want;
 use crate::tools::{SERVER_NAME, results};
 
@@ -76,65 +76,10 @@ impl ConversationState {
             FlowStep::ApprovalRequested { calls, expires_at } => {
                 turn.approval = Some(troupe_protocol::conversation::ApprovalRequest { calls, expires_at });
             }
-            FlowStep::McpCallRefused { call, problem } => {
-                if let Some(running) = running {
-                    running.calls.push(RunningCall::refused(&call, &problem));
-                }
-                turn.calls.push(refused_call(call, problem));
-            }
-            FlowStep::McpCallStarted {
-                server,
-                tool,
-                arguments,
-                safe_to_repeat,
-                question,
-                in_turn,
-            } => {
-                turn.status = TurnStatus::Calling;
-                turn.calls.push(ToolCall {
-                    started_at: Some(at),
-                    ..new_call(server, tool, arguments, question)
-                });
-                if let Some(running) = running {
-                    running.calls.push(RunningCall {
-                        in_turn,
-                        ..RunningCall::new(safe_to_repeat)
-                    });
-                }
-            }
-            FlowStep::McpResponseReady {
-                call: number,
-                result,
-                duration_ms,
-            } => {
-                let outcome = Outcome::of_result(&result);
-                if let Some(confidence) = results::confidence(&result) {
-                    rate_search(turn, number, confidence);
-                }
-                if let Some(call) = turn.calls.get_mut(number as usize) {
-                    call.failed = outcome.has_failed;
-                    call.progress = None;
-                    call.result = Some(result);
-                    call.duration_ms = Some(duration_ms);
-                }
-                if let Some(running) = running {
-                    running.end(number, outcome);
-                }
-            }
-            FlowStep::McpCallFailed {
-                call: number,
-                problem,
-                may_have_had_effects,
-            } => {
-                if let Some(call) = turn.calls.get_mut(number as usize) {
-                    call.failed = true;
-                    call.progress = None;
-                    call.problem = Some(problem.clone());
-                    if let Some(running) = running {
-                        running.end(number, Outcome::of_failure(call, problem, may_have_had_effects));
-                    }
-                }
-            }
+            FlowStep::McpCallRefused { .. }
+            | FlowStep::McpCallStarted { .. }
+            | FlowStep::McpResponseReady { .. }
+            | FlowStep::McpCallFailed { .. } => apply_to_calls(step, at, turn, running),
             FlowStep::AnswerReady {
                 status,
                 text,
@@ -172,6 +117,72 @@ impl ConversationState {
             }
             FlowStep::UserQueryReceived { .. } => {}
         }
+    }
+}
+
+/// What a step of a call changes.
+fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Option<&mut Running>) {
+    match step {
+        FlowStep::McpCallRefused { call, problem } => {
+            if let Some(running) = running {
+                running.calls.push(RunningCall::refused(&call, &problem));
+            }
+            turn.calls.push(refused_call(call, problem));
+        }
+        FlowStep::McpCallStarted {
+            server,
+            tool,
+            arguments,
+            safe_to_repeat,
+            question,
+            in_turn,
+        } => {
+            turn.status = TurnStatus::Calling;
+            turn.calls.push(ToolCall {
+                started_at: Some(at),
+                ..new_call(server, tool, arguments, question)
+            });
+            if let Some(running) = running {
+                running.calls.push(RunningCall {
+                    in_turn,
+                    ..RunningCall::new(safe_to_repeat)
+                });
+            }
+        }
+        FlowStep::McpResponseReady {
+            call: number,
+            result,
+            duration_ms,
+        } => {
+            let outcome = Outcome::of_result(&result);
+            if let Some(confidence) = results::confidence(&result) {
+                rate_search(turn, number, confidence);
+            }
+            if let Some(call) = turn.calls.get_mut(number as usize) {
+                call.failed = outcome.has_failed;
+                call.progress = None;
+                call.result = Some(result);
+                call.duration_ms = Some(duration_ms);
+            }
+            if let Some(running) = running {
+                running.end(number, outcome);
+            }
+        }
+        FlowStep::McpCallFailed {
+            call: number,
+            problem,
+            may_have_had_effects,
+        } => {
+            if let Some(call) = turn.calls.get_mut(number as usize) {
+                call.failed = true;
+                call.progress = None;
+                call.problem = Some(problem.clone());
+                if let Some(running) = running {
+                    running.end(number, Outcome::of_failure(call, problem, may_have_had_effects));
+                }
+            }
+        }
+        _ => {}
     }
 }
 

@@ -258,37 +258,10 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
     };
     let text = match found.rows.as_slice() {
         [] if count == 0 => format!("There are none: {scope}."),
-        [row] => {
-            let fields = columns.iter().zip(cells(row)).enumerate();
-            let is_asked = |at: usize| asked.contains(&places[at]);
-            let fields = fields.filter(|(at, (_, cell))| is_asked(*at) || !cell.is_empty());
-            let field = |(at, (column, cell)): (usize, (&&Column, String))| {
-                (
-                    at,
-                    format!(
-                        "{}: {}",
-                        column.said(),
-                        if cell.is_empty() { "empty" } else { &cell }
-                    ),
-                )
-            };
-            let (first, others): (Vec<_>, Vec<_>) = fields
-                .map(field)
-                .partition(|(at, _)| is_asked(*at) || asked.is_empty());
-            let joined = |fields: Vec<(usize, String)>| {
-                fields
-                    .into_iter()
-                    .map(|(_, field)| field)
-                    .collect::<Vec<_>>()
-                    .join(", ")
-            };
-            let others = if others.is_empty() {
-                String::new()
-            } else {
-                format!(" ({})", joined(others))
-            };
-            format!("{}{others}\n\nBased on {scope}.", joined(first))
-        }
+        [row] => format!(
+            "{}\n\nBased on {scope}.",
+            row_in_words(table, &places, asked, row)
+        ),
         rows => {
             let header: Vec<_> = columns.iter().map(|column| column.said()).collect();
             let cut = if rows.len() < count {
@@ -302,7 +275,42 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
             )
         }
     };
-    let mut finding = Finding::new(table, selection, text, &found);
+    let finding = Finding::new(table, selection, text, &found);
+    Ok(with_memo(finding, table, &places, asked, &found))
+}
+
+/// One row, whose values are those of the columns at `places`. Values that are not asked for follow in brackets.
+fn row_in_words(table: &Table<'_>, places: &[usize], asked: &[usize], row: &[Value]) -> String {
+    let mut first = Vec::new();
+    let mut others = Vec::new();
+    for (at, value) in places.iter().zip(row).take(COLUMNS_MAX) {
+        let column = &table.columns[*at];
+        let cell = shown(column, value);
+        if cell.is_empty() && !asked.contains(at) {
+            continue;
+        }
+        let cell = if cell.is_empty() { "empty" } else { &cell };
+        let field = format!("{}: {cell}", column.said());
+        if asked.is_empty() || asked.contains(at) {
+            first.push(field);
+        } else {
+            others.push(field);
+        }
+    }
+    if others.is_empty() {
+        return first.join(", ");
+    }
+    format!("{} ({})", first.join(", "), others.join(", "))
+}
+
+/// Keeps what follow-ups may refer to: the people or entries of the rows, and the values of a single row.
+fn with_memo(
+    mut finding: Finding,
+    table: &Table<'_>,
+    places: &[usize],
+    asked: &[usize],
+    found: &Rows,
+) -> Finding {
     // After "who is the owner of the kayak?", "her" is the owner.
     let people = names::people(table);
     let person = asked.first().copied().filter(|at| people.contains(at));
@@ -322,7 +330,13 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
     };
     finding.memo.things = found.rows.iter().filter_map(thing).collect();
     if let [row] = found.rows.as_slice() {
-        let fields = || columns.iter().zip(row);
+        let fields = || {
+            places
+                .iter()
+                .map(|at| &table.columns[*at])
+                .zip(row)
+                .take(COLUMNS_MAX)
+        };
         finding.memo.fields = fields()
             .filter(|(_, value)| !value.is_null())
             .map(|(column, value)| (column.name.clone(), plain(value)))
@@ -334,5 +348,5 @@ pub async fn listed(table: &Table<'_>, selection: &Selection, asked: &[usize], o
             finding = finding.with_amount(column, value);
         }
     }
-    Ok(finding)
+    finding
 }

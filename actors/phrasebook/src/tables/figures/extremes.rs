@@ -89,17 +89,7 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
     };
     let compared = question.column(column);
     if word.is("best worst") {
-        // School grades go from 1, the best, to 6 in some countries, and the other way in others.
-        let is_grade = compared.range[0].as_f64() >= Some(1.0)
-            && compared.range[1].as_f64() <= Some(6.0)
-            && !names::is(compared, "stars")
-            && !names::is(compared, "rank");
-        if is_grade || names::is(compared, "amount") {
-            return Err(Miss::Unclear(format!(
-                "I cannot tell whether a high or a low value of “{}” is better.",
-                compared.said()
-            )));
-        }
+        check_better_end(compared)?;
         is_max ^= names::is(compared, "rank");
     }
     let adds_up = !names::is(compared, "rate") && (is_amount || (is_named && names::is(compared, "amount")));
@@ -117,6 +107,22 @@ pub async fn answer(mut question: Question<'_>, at: usize) -> Attempt {
         _ if function.is_some_and(|function| function != "sum") && subject.is_none() => Err(Miss::Unfit),
         _ => by_row(question, column, is_max).await,
     }
+}
+
+/// Fails for a column whose best value may be at either end.
+fn check_better_end(compared: &Column) -> Result<(), Miss> {
+    // School grades go from 1, the best, to 6 in some countries, and the other way in others.
+    let is_grade = compared.range[0].as_f64() >= Some(1.0)
+        && compared.range[1].as_f64() <= Some(6.0)
+        && !names::is(compared, "stars")
+        && !names::is(compared, "rank");
+    if is_grade || names::is(compared, "amount") {
+        return Err(Miss::Unclear(format!(
+            "I cannot tell whether a high or a low value of “{}” is better.",
+            compared.said()
+        )));
+    }
+    Ok(())
 }
 
 /// Whether all cells are like 39:05 or 1:02:30.5, so that they have the order of the numbers without the colons.

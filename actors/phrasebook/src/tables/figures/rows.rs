@@ -1,6 +1,7 @@
 //! Rows, values of a row, and whether a row meets a condition.
 
-use super::question::Question;
+use super::question::{Group, Question};
+use super::sums::{self, Figure};
 use crate::english::tense;
 use crate::tables::answers::{self, Attempt, select};
 use crate::tables::conditions::{Condition, Selection, Token};
@@ -100,32 +101,7 @@ pub async fn list(mut question: Question<'_>) -> Attempt {
     if let ([at], false) = (asked.as_slice(), is_selected && !is_distinct)
         && !question.column(*at).is_unique()
     {
-        let column = question.column(*at);
-        let found = super::sums::grouped(
-            &question,
-            &super::question::Group::of(column),
-            &super::sums::Figure::rows(),
-            "1",
-        )
-        .await?;
-        let values: Vec<_> = found
-            .rows
-            .iter()
-            .filter_map(|row| row.first())
-            .map(super::sums::name_of)
-            .collect();
-        let is_all = values.len() <= answers::ROWS_MAX && !column.is_measure();
-        return if is_all {
-            answers::stated(
-                table,
-                selection,
-                format!("{}: {}", column.said(), values.join(", ")),
-                &found,
-            )
-            .await
-        } else {
-            Err(Miss::Unfit)
-        };
+        return distinct_values(&question, *at).await;
     }
     // "When is Miller coming in?" is about the next dates, if there are any.
     let today = question.sentence.now.date();
@@ -154,6 +130,19 @@ pub async fn list(mut question: Question<'_>) -> Attempt {
         return Err(Miss::Unfit);
     }
     answers::listed(table, selection, &asked, "").await
+}
+
+/// Each value of a column once.
+async fn distinct_values(question: &Question<'_>, at: usize) -> Attempt {
+    let column = question.column(at);
+    let found = sums::grouped(question, &Group::of(column), &Figure::rows(), "1").await?;
+    let cells = found.rows.iter().filter_map(|row| row.first());
+    let values: Vec<_> = cells.map(sums::name_of).collect();
+    if values.len() > answers::ROWS_MAX || column.is_measure() {
+        return Err(Miss::Unfit);
+    }
+    let headline = format!("{}: {}", column.said(), values.join(", "));
+    answers::stated(question.table, &question.selection, headline, &found).await
 }
 
 /// "Is Ada's kayak ready?": the last condition is tested on the one row that the others select.

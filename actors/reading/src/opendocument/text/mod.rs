@@ -211,20 +211,8 @@ impl Text {
             }
             _ if inherited.is_deletion => {}
             "line-break" if !inherited.font.look.is_hidden => self.flow.push_written("\n"),
-            "p" | "h" => {
-                inherited.is_text = true;
-                let level = if name == "h" { count("outline-level") } else { 0 };
-                inherited.heading = inherited.heading.max(level);
-                let style = value("style-name");
-                let list_style = self.styles.property("paragraph", &style, "list-style-name");
-                if !inherited.is_removed
-                    && let Some((label, depth)) = self.lists.label(tag, level, list_style)
-                    && !inherited.font.look.is_hidden
-                {
-                    self.flow.label(&label, depth);
-                }
-                return End::Paragraph;
-            }
+            "p" => return self.begin_paragraph(tag, 0, inherited),
+            "h" => return self.begin_paragraph(tag, count("outline-level"), inherited),
             "hidden-paragraph" if value("is-hidden") == "true" => self.hide_paragraph(),
             "style" | "text-properties" | "table-properties" | "drawing-page-properties" => {
                 self.styles.take(name, tag)
@@ -265,25 +253,7 @@ impl Text {
                 inherited.is_text = value("source") != "current-date";
                 return end;
             }
-            "page" => {
-                inherited.is_on_slide = true;
-                let style = value("style-name");
-                let shared = [
-                    ("master-page", "master-page-name", "background-objects-visible"),
-                    ("header", "use-header-name", "display-header"),
-                    ("date-time", "use-date-time-name", "display-date-time"),
-                    ("footer", "use-footer-name", "display-footer"),
-                ];
-                let shown = shared.iter().filter(|(.., switch)| {
-                    self.styles.property("drawing-page", &style, switch) != Some("false")
-                });
-                return End::Slide(
-                    value("name"),
-                    shown
-                        .map(|(kind, name, _)| format!("{kind} {}", value(name)))
-                        .collect(),
-                );
-            }
+            "page" => return self.begin_slide(tag, inherited),
             "image" | "object" | "object-ole" | "plugin" | "applet" | "floating-frame" => {
                 let is_shown = !inherited.is_removed && (name != "image" || !inherited.is_master);
                 self.referred = is_shown.then(|| (name.to_owned(), value("href")));
@@ -309,19 +279,7 @@ impl Text {
                 .map(count);
                 return self.begin_story(End::Cell { rows, columns, equal }, inherited);
             }
-            _ if tag.name().as_ref().starts_with("draw:") => {
-                let end = self.begin_story(
-                    End::Shape {
-                        is_in_line: value("anchor-type") == "as-char" || name == "a",
-                    },
-                    inherited,
-                );
-                let outer = self.inherited();
-                if value("class") == "title" || (outer.heading > 0 && !outer.is_text) {
-                    inherited.heading = 2;
-                }
-                return end;
-            }
+            _ if tag.name().as_ref().starts_with("draw:") => return self.begin_shape(name, tag, inherited),
             _ => {
                 self.lists.start(name, tag);
                 if matches!(name, "list" | "numbered-paragraph") {
@@ -330,6 +288,54 @@ impl Text {
             }
         }
         End::Nothing
+    }
+
+    /// Begins a paragraph, or with a level above 0 a heading.
+    fn begin_paragraph(&mut self, tag: &BytesStart<'_>, level: usize, inherited: &mut Inherited) -> End {
+        inherited.is_text = true;
+        inherited.heading = inherited.heading.max(level);
+        let style = attribute(tag, "style-name").unwrap_or_default();
+        let list_style = self.styles.property("paragraph", &style, "list-style-name");
+        if !inherited.is_removed
+            && let Some((label, depth)) = self.lists.label(tag, level, list_style)
+            && !inherited.font.look.is_hidden
+        {
+            self.flow.label(&label, depth);
+        }
+        End::Paragraph
+    }
+
+    /// Begins a slide, with the shared texts that it shows.
+    fn begin_slide(&self, tag: &BytesStart<'_>, inherited: &mut Inherited) -> End {
+        let value = |name: &str| attribute(tag, name).unwrap_or_default();
+        inherited.is_on_slide = true;
+        let style = value("style-name");
+        let shared = [
+            ("master-page", "master-page-name", "background-objects-visible"),
+            ("header", "use-header-name", "display-header"),
+            ("date-time", "use-date-time-name", "display-date-time"),
+            ("footer", "use-footer-name", "display-footer"),
+        ];
+        let shown = shared
+            .iter()
+            .filter(|(.., switch)| self.styles.property("drawing-page", &style, switch) != Some("false"));
+        End::Slide(
+            value("name"),
+            shown
+                .map(|(kind, name, _)| format!("{kind} {}", value(name)))
+                .collect(),
+        )
+    }
+
+    fn begin_shape(&mut self, name: &str, tag: &BytesStart<'_>, inherited: &mut Inherited) -> End {
+        let value = |name: &str| attribute(tag, name).unwrap_or_default();
+        let is_in_line = value("anchor-type") == "as-char" || name == "a";
+        let end = self.begin_story(End::Shape { is_in_line }, inherited);
+        let outer = self.inherited();
+        if value("class") == "title" || (outer.heading > 0 && !outer.is_text) {
+            inherited.heading = 2;
+        }
+        end
     }
 
     /// Begins text that stands apart from the current paragraph and its list.
