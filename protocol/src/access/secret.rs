@@ -5,12 +5,11 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use thiserror::Error;
-use ts_rs::TS;
 use utoipa::ToSchema;
 
 use super::secret_source::SourceReference;
 use crate::id::travels_as_string;
-use crate::server::ServerName;
+use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
 const SECRET_NAME_BYTES_MAX: usize = 200;
@@ -284,8 +283,8 @@ impl FromStr for SecretTemplate {
 travels_as_string!(SecretTemplate);
 
 /// A secret in lists, without its value.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, TS, ToSchema)]
-#[ts(export)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct SecretInfo {
     /// Name of the secret.
     pub name: SecretName,
@@ -294,7 +293,7 @@ pub struct SecretInfo {
     /// Time of the last change of the value.
     pub updated_at: Timestamp,
     /// Last use of the secret, to within a minute.
-    #[ts(optional)]
+    #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
     /// Servers that use the secret, such as `server/github`; at most 100.
@@ -302,8 +301,47 @@ pub struct SecretInfo {
     pub used_by: Vec<String>,
     /// In the response to a new value: servers that restart or reconnect with the value; at most 100.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[ts(optional, as = "Option<Vec<ServerName>>")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<ServerName>>"))]
     pub restarted: Vec<ServerName>,
+}
+
+/// The value of a header or variable as entered by a user: a literal, which is stored encrypted, or a template that
+/// refers to secrets (`Bearer ${secret:NAME}`).
+///
+/// `Debug` hides the value. Nodes never return it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(transparent)]
+pub struct ClearText(String);
+
+impl ClearText {
+    /// The value in clear text.
+    pub fn expose(&self) -> &str {
+        &self.0
+    }
+
+    /// Whether the value refers to secrets. Such a value is stored as written.
+    pub fn is_template(&self) -> bool {
+        SecretTemplate::is_meant_by(&self.0)
+    }
+}
+
+impl From<String> for ClearText {
+    fn from(text: String) -> Self {
+        Self(text)
+    }
+}
+
+impl From<&str> for ClearText {
+    fn from(text: &str) -> Self {
+        Self(text.to_owned())
+    }
+}
+
+impl fmt::Debug for ClearText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("[hidden]")
+    }
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
 //! Slides of PowerPoint (PPTX): their shapes, the texts of their layouts, speaker notes and comments.
 
 use super::backgrounds::{Background, Backgrounds, ShownTexts};
-use super::blocks::{self, Block, link};
 use super::element::{self, Element};
 use super::package::{Package, related};
 use super::{notes, symbols};
 use crate::archive::Relations;
+use crate::blocks::{self, Block, link};
 use crate::numbering::written;
 use crate::seen::{Font, Look};
 use crate::{Part, ReadError, Sink, announce, comments};
@@ -51,11 +51,10 @@ pub fn read(mut package: Package, path: &str, sink: &mut Sink<'_>) -> Result<(),
             backgrounds
                 .shapes(background)
                 .for_each(|shape| shapes.shape(shape, &mut own));
-            blocks.extend(
-                Some(blocks::markdown(own))
-                    .filter(|text| shown.repeats(text))
-                    .map(Block::Markdown),
-            );
+            let text = blocks::markdown(own);
+            if shown.repeats(&text) {
+                blocks.push(Block::Markdown(text));
+            }
         }
         for path in related(&relations, "notesSlide") {
             let (page, relations) = (package.tree(path), package.relations(path));
