@@ -2,14 +2,13 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
 import { CACHE, freePort, TroupeNode, whyAbsent } from "./support/node.js";
 
 const SERVERS = join(CACHE, "../servers");
-const CATALOGUE = join(process.env.TROUPE_SHARED_DATA ?? join(CACHE, "../../../shared/data"), "catalog-2120-servers.jsonl.gz");
 
 const press = (scope, name) => scope.getByRole("button", { name, exact: true }).click();
 const entry = (name, version, environmentVariables = []) => ({
@@ -31,7 +30,7 @@ describe("catalogue", { skip: whyAbsent("sandbox") }, () => {
     base = `http://127.0.0.1:${port}`;
     registries = spawn("python3", [join(SERVERS, "registries.py"), port], { stdio: ["ignore", "pipe", "inherit"] });
     await once(registries.stdout, "data");
-    if (existsSync(CATALOGUE)) await publish({ file: CATALOGUE, count: 2120, hours_ago: 2 });
+    await publish({ count: 2000, hours_ago: 2 });
     await publish({ servers: [entry("greeter", "1.0.0"), entry("private", "1.0.0", [{ name: "API_TOKEN", isRequired: true, isSecret: true }])] });
     node = await TroupeNode.startWith(() => ({ NPM_CONFIG_REGISTRY: `${base}/npm/` }));
     browser = await launch();

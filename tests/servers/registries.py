@@ -4,8 +4,9 @@
   /npm/           the package `greeter` (greeter.mjs) in the versions 1.0.0 to 3.0.0
   /simple/        the package `reaching` 1.0.0 (reaching.py)
 
-For tests, `POST /publish` takes {"servers": [server.json, …], "status": "active", "hours_ago": 0}, or {"file": PATH, "count": N} for
-that many entries made from a catalogue of tools. `GET /sent` returns the number of versions sent since the last such request.
+For tests, `POST /publish` takes {"servers": [server.json, …], "status": "active", "hours_ago": 0}. In place of `servers`, {"count": N}
+publishes that many generated entries, and {"count": N, "file": PATH} that many made from a catalogue of tools. `GET /sent` returns the
+number of versions sent since the last such request.
 """
 import base64
 import bisect
@@ -14,6 +15,7 @@ import hashlib
 import io
 import itertools
 import json
+import random
 import re
 import sys
 import tarfile
@@ -76,14 +78,32 @@ def package_files() -> dict[str, tuple[str, bytes]]:
     }
 
 
-def made_from(file: str, count: int) -> list[dict]:
-    with gzip.open(file, "rt", encoding="utf-8") as lines:
-        rows = [{**json.loads(line), "tools": None} for line in lines]
+def generated_rows(count: int) -> list[dict]:
+    """Rows of a catalogue, the same in each run. Many share words, as in a public catalogue."""
+    choose = random.Random(1).choice
+    verbs = ["Search", "Manage", "Query", "Summarise", "Monitor", "Export", "Translate", "Send"]
+    things = ["web pages", "databases", "sales forecasts", "issues", "invoices", "messages", "images", "calendars", "Übersichten", "地图"]
+    endings = ["for AI agents", "with an MCP server", "in any weather", "from Postgres or MySQL", "through a friendly API", "on the web"]
+    rows = []
+    for number in range(count):
+        maker, thing = "".join(choose("bdklmnrst") + choose("aeiou") for _ in range(3)), choose(things)
+        description = f"{choose(verbs)} {thing} and {choose(things)} {choose(endings)}"
+        rows.append({"server": f"{number}.{maker}_mcp", "name": f"{maker.title()} {thing}", "description": description})
+    return rows
+
+
+def rows_of(file: str) -> list[dict]:
+    with (gzip.open if file.endswith(".gz") else open)(file, "rt", encoding="utf-8") as lines:
+        return [{**json.loads(line), "tools": None} for line in lines if line.strip()]
+
+
+def entries(count: int, file: str | None) -> list[dict]:
+    rows = rows_of(file) if file else generated_rows(count)
     return [
         {
-            "name": f"com.example.n{number}/{re.sub(r'[^A-Za-z0-9._-]+', '-', row['server'].split('.', 1)[1])}",
-            "title": (row["name"] or "Untitled")[:100],
-            "description": (row["description"] or "No description")[:100],
+            "name": f"com.example.n{number}/{re.sub(r'[^A-Za-z0-9._-]+', '-', row['server'].split('.', 1)[-1])}",
+            "title": (row.get("name") or "Untitled")[:100],
+            "description": (row.get("description") or "No description")[:100],
             "version": "1.0.0",
             "remotes": [{"type": "streamable-http", "url": f"{BASE}/mcp/{number}"}],
         }
@@ -93,7 +113,7 @@ def made_from(file: str, count: int) -> list[dict]:
 
 def publish(order: dict) -> None:
     at = (datetime.now(timezone.utc) - timedelta(hours=order.get("hours_ago", 0))).isoformat()
-    for server in order.get("servers") or made_from(order["file"], order["count"]):
+    for server in order.get("servers") or entries(order["count"], order.get("file")):
         official = {"status": order.get("status", "active"), "publishedAt": at, "updatedAt": at}
         versions[f"{server['name']}:{server['version']}"] = {"server": {"$schema": SCHEMA, **server}, "_meta": {OFFICIAL: official}}
     keys[:] = sorted(versions)

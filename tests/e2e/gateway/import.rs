@@ -1,8 +1,6 @@
 //! Imports of published registries, a catalogue, and configuration files of MCP clients.
 
 use std::collections::HashMap;
-use std::io::Read;
-use std::path::Path;
 
 use axum::extract::Query;
 use axum::routing::get;
@@ -11,15 +9,41 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use troupe_tests::{Node, parts};
 
-pub const SEED: &str = "registry-seed-2025-05-16.json";
-pub const CATALOGUE: &str = "catalog-2120-servers.jsonl.gz";
+const SUBJECTS: [&str; 5] = ["weather", "invoices", "calendars", "Übersetzungen", "地图"];
 
-fn unpack(path: &Path) -> String {
-    let mut text = String::new();
-    flate2::read::GzDecoder::new(std::fs::File::open(path).unwrap())
-        .read_to_string(&mut text)
-        .unwrap();
-    text
+/// 450 entries in the shape that the official registry had in May 2025. Every 50th has no name.
+fn seed_registry() -> String {
+    let entry = |number: usize| {
+        let name = format!("server-{number}");
+        let registry = ["npm", "pypi", "docker", "unknown"][number % 4];
+        json!({
+            "name": if number.is_multiple_of(50) { String::new() } else { format!("io.github.owner/{name}") },
+            "description": format!("Knows about {}", SUBJECTS[number % SUBJECTS.len()]),
+            "version_detail": { "version": "0.0.1-seed" },
+            "packages": [{ "registry_name": registry, "name": name, "version": "1.0.0" }],
+        })
+    };
+    Value::from_iter((0..450).map(entry)).to_string()
+}
+
+/// A catalogue of 2,000 servers and about 7 MB, as JSON lines. The servers share the subjects evenly.
+fn catalogue() -> String {
+    let mut random = fastrand::Rng::with_seed(1);
+    let row = |number: usize| {
+        let subject = SUBJECTS[number % SUBJECTS.len()];
+        let tools = (0..random.usize(..17)).map(|tool| {
+            let description = format!("Looks up {subject}. ").repeat(random.usize(1..32));
+            let schema = json!({ "type": "object", "properties": { "query": { "type": "string" } } });
+            json!({ "name": format!("tool_{tool}"), "description": description, "inputSchema": schema })
+        });
+        let row = json!({
+            "server": format!("{number:04}.@owner{number}_mcp"), "name": format!("Server {number}"),
+            "author": format!("@owner{number}/mcp"), "description": format!("Knows about {subject}"),
+            "tools": Value::from_iter(tools),
+        });
+        format!("{row}\n")
+    };
+    (0..2_000).map(row).collect()
 }
 
 async fn import(node: &Node, format: &str, content: &str) -> Value {
@@ -56,19 +80,12 @@ async fn total(node: &Node) -> u64 {
 
 #[tokio::test]
 async fn the_seed_registry_is_imported() {
-    let Some(seed) = parts::shared_data(SEED) else {
-        return;
-    };
-    let content = std::fs::read_to_string(seed).unwrap();
+    let content = seed_registry();
     let node = Node::start().await;
     let report = import(&node, "seed", &content).await;
-    assert_eq!(counted(&report), 471, "{}", report["rejected"]);
+    assert_eq!(counted(&report), 450, "{}", report["rejected"]);
     let imported = total(&node).await - 1; // the built-in server is there too
-    assert!(
-        imported >= 460,
-        "only {imported} were imported: {}",
-        report["rejected"]
-    );
+    assert_eq!(imported, 441, "{}", report["rejected"]);
 
     // every one is served by the official API, in pages
     let (mut served, mut cursor) = (0, String::new());
@@ -95,21 +112,18 @@ async fn the_seed_registry_is_imported() {
 
 #[tokio::test]
 async fn a_catalogue_is_imported_from_the_command_line() {
-    let Some(catalogue) = parts::shared_data(CATALOGUE) else {
-        return;
-    };
     let node = Node::start().await;
     let file = node.scratch().join("catalogue.jsonl");
-    std::fs::write(&file, unpack(&catalogue)).unwrap();
+    std::fs::write(&file, catalogue()).unwrap();
     let path = file.display().to_string();
     let report = node
         .cli(&["server", "import", &path, "--format", "catalog", "--json"])
         .await
         .json();
-    assert_eq!(counted(&report), 2120, "{}", report["rejected"]);
-    assert!(total(&node).await >= 2100, "{}", report["rejected"]);
+    assert_eq!(counted(&report), 2_000, "{}", report["rejected"]);
+    assert_eq!(total(&node).await - 1, 2_000, "{}", report["rejected"]);
     let found = node.api.get("/api/v1/servers?search=weather&limit=20").await.ok();
-    assert!(found["total"].as_u64().unwrap() > 0, "{found:#}");
+    assert_eq!(found["total"], 400, "{found:#}");
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use troupe_tests::registries::Registries;
-use troupe_tests::{Cluster, Node, eventually, parts};
+use troupe_tests::{Cluster, Node, eventually};
 
 use super::{PATIENCE, add_catalog, assert_has, entry, greeter, run};
 
@@ -104,26 +104,34 @@ async fn a_file_is_a_catalogue_and_a_faulty_source_changes_nothing() {
 }
 
 #[tokio::test]
-async fn real_entries_are_found_by_their_purpose() {
-    let (Some(file), Some(registries)) = (
-        parts::shared_data("catalog-2120-servers.jsonl.gz"),
-        Registries::start().await,
-    ) else {
+async fn entries_are_found_by_their_purpose_among_thousands() {
+    let Some(registries) = Registries::start().await else {
         return;
     };
-    registries
-        .api
-        .post("/publish", &json!({ "file": file, "count": 2_120 }))
-        .await
-        .ok();
+    // Hundreds of the generated entries mention the web, searches, Postgres, the weather or forecasts.
+    let generated = json!({ "count": 2_000 });
+    registries.api.post("/publish", &generated).await.ok();
+    let wanted = [
+        ("exa+web+search", "exa", "Fast web search and crawling"),
+        ("postgres", "postgres-reader", "Read-only access to tables"),
+        (
+            "weather+forecasts",
+            "open-weather",
+            "Hourly weather forecast for a city",
+        ),
+    ];
+    let entries = wanted.map(|(_, name, description)| {
+        let mut entry = entry("npm", name, "1.0.0", json!([]));
+        entry["description"] = description.into();
+        entry
+    });
+    registries.publish("active", &entries).await;
     let node = Node::start().await;
-    assert_has(&add_catalog(&node, &registries).await, &["120 servers"]);
-    for (words, expected) in [
-        ("exa+web+search", "exa"),
-        ("postgres", "postgres"),
-        ("weather+forecasts", "weather"),
-    ] {
-        assert_has(&found(&node, words).await[0].to_lowercase(), &[expected]);
+    assert_has(&add_catalog(&node, &registries).await, &["003 servers"]);
+    for (words, name, _) in wanted {
+        let found = found(&node, words).await;
+        assert!(found.len() > 10, "{words}: {found:?}");
+        assert_eq!(found[0], format!("com.example/{name}"), "{words}");
     }
 }
 

@@ -1,9 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::panic)]
 
 use std::collections::BTreeMap;
-use std::io::Read as _;
-use std::path::PathBuf;
-use std::process::Command;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -132,39 +129,84 @@ fn notes_of(report: &ImportReport) -> Vec<String> {
         .collect()
 }
 
-/// A file of the shared data, or nothing (and a loud word) where the folder is absent. CI refuses to go without.
-fn shared(file: &str) -> Option<Vec<u8>> {
-    let beside_repository = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data");
-    let folder = std::env::var_os("TROUPE_SHARED_DATA").map_or(beside_repository, PathBuf::from);
-    match std::fs::read(folder.join(file)) {
-        Ok(bytes) => Some(bytes),
-        Err(error) => {
-            let words = format!(
-                "{} cannot be read ({error}): set TROUPE_SHARED_DATA",
-                folder.join(file).display()
-            );
-            assert!(std::env::var_os("CI").is_none(), "{words}");
-            eprintln!("SKIPPED: {words}");
-            None
-        }
-    }
+/// Some words, in several scripts.
+fn words(random: &mut fastrand::Rng, count: std::ops::Range<usize>) -> String {
+    const WORDS: &str = "weather GitHub issues time search web Postgres MySQL query image files mail calendar orders maps notes \
+                         \"quoted\" C++ read/write Übersicht données поиск 天气 🚀";
+    let known: Vec<&str> = WORDS.split(' ').collect();
+    let count = random.usize(count);
+    let chosen: Vec<&str> = (0..count).map(|_| known[random.usize(..known.len())]).collect();
+    chosen.join(" ")
 }
 
-/// The catalogue of 2,120 servers, as text.
-pub(crate) fn catalogue() -> Option<String> {
-    let packed = shared("catalog-2120-servers.jsonl.gz")?;
-    let mut gunzip = Command::new("gunzip")
-        .stdin(std::process::Stdio::piped())
-        .stdout(std::process::Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut stdin = gunzip.stdin.take().unwrap();
-    let writer = std::thread::spawn(move || std::io::Write::write_all(&mut stdin, &packed).unwrap());
-    let mut text = String::new();
-    gunzip.stdout.take().unwrap().read_to_string(&mut text).unwrap();
-    writer.join().unwrap();
-    assert!(gunzip.wait().unwrap().success());
-    Some(text)
+/// A row of a catalogue. Short names repeat, and some fields are empty or too long. The first row has so many tools that their
+/// schemas do not fit into a record.
+fn catalogue_row(random: &mut fastrand::Rng, number: usize) -> serde_json::Value {
+    let count = if number == 0 { 120 } else { random.usize(..16) };
+    let tools: Vec<_> = (0..count)
+        .map(|tool| {
+            let text = json!({"type": "string", "description": words(random, 60..80)});
+            let schema = json!({"type": "object", "properties": {"text": text}, "required": ["text"]});
+            json!({"name": format!("tool_{tool}"), "description": words(random, 1..20), "inputSchema": schema})
+        })
+        .collect();
+    let short = ["mcp-server", "Weather_MCP", "notes.js", "天气"][number % 4];
+    let author = format!("@owner{number}/{short}");
+    let repository = match number % 20 {
+        1 => String::new(),
+        2 => "not published".to_owned(),
+        _ => format!("https://github.com/owner{number}/server"),
+    };
+    json!({
+        "server": format!("{number:04}.{}", author.replace('/', "_")), "name": words(random, 0..20), "author": author,
+        "description": words(random, 0..60), "repository": repository,
+        "label": (["", "Databases", "Web Search & Research"][number % 3]), "tools": tools,
+    })
+}
+
+/// A catalogue of 2,000 servers with the disorder of a public one, as JSON lines. It is the same in each run.
+pub(crate) fn catalogue() -> String {
+    let mut random = fastrand::Rng::with_seed(1);
+    let rows = (0..2_000).map(|number| catalogue_row(&mut random, number).to_string());
+    rows.collect::<Vec<_>>().join("\n")
+}
+
+/// The number of kinds of entries in [`seed_entry`].
+const SEED_KINDS: usize = 8;
+
+/// An entry in the shape that the official registry had in May 2025. The number selects its kind.
+fn seed_entry(number: usize) -> serde_json::Value {
+    let package = |registry: &str, name: &str, arguments: &[&str]| {
+        let argument = |text: &&str| match text.contains(' ') {
+            true => {
+                json!({"type": "named", "name": text, "value": text, "default": text, "is_required": true})
+            }
+            false => json!({"type": "positional", "value": text, "value_hint": text, "is_required": true}),
+        };
+        json!([{
+            "registry_name": registry, "name": name, "version": "0.4.6",
+            "package_arguments": arguments.iter().map(argument).collect::<Vec<_>>(),
+            "environment_variables": [{"name": "API_KEY", "description": "${input:apiKey}"}],
+        }])
+    };
+    let name = format!("server-{number}");
+    let mut entry = json!({
+        "name": format!("io.github.owner/{name}"), "description": "Does one thing well. ".repeat(number % 9),
+        "repository": {"url": format!("https://github.com/owner/{name}"), "source": "github", "id": number.to_string()},
+        "version_detail": {"version": "0.0.1-seed", "is_latest": true},
+    });
+    let image = format!("mcp/{name}");
+    match number % SEED_KINDS {
+        0 => entry["packages"] = package("npm", &format!("@owner/{name}"), &[]),
+        1 => entry["packages"] = package("docker", &name, &["-i", "--rm", "-e API_KEY", &image]),
+        2 => entry["packages"] = package("pypi", &name, &["--port 8000"]),
+        3 => entry["packages"] = package("pypi", &name, &["--directory <absolute_path>", "run", "main.py"]),
+        4 => entry["packages"] = package("unknown", &name, &[]),
+        5 => entry["remotes"] = json!([{"transport_type": "sse", "url": "https://h.example/sse"}]),
+        6 => {}
+        _ => entry["name"] = json!(""),
+    }
+    entry
 }
 
 fn import(format: ImportFormat, content: impl Into<String>) -> Result<(RegistryState, Plan), RegistryError> {
@@ -203,14 +245,13 @@ fn transport_text(state: &RegistryState, name: &str) -> String {
 
 #[test]
 fn the_seed_is_converted_and_what_could_not_be_is_named() {
-    let Some(bytes) = shared("registry-seed-2025-05-16.json") else {
-        return;
-    };
-    let (state, plan) = import(ImportFormat::Seed, String::from_utf8(bytes).unwrap()).unwrap();
+    const OF_EACH_KIND: usize = 50;
+    let entries: Vec<_> = (0..OF_EACH_KIND * SEED_KINDS).map(seed_entry).collect();
+    let (state, plan) = import(ImportFormat::Seed, json!(entries).to_string()).unwrap();
     let report = plan.report;
     assert_eq!(
         (report.imported, report.skipped, report.rejected.len()),
-        (464, 0, 7)
+        (350, 0, OF_EACH_KIND)
     );
     assert!(
         report
@@ -218,7 +259,7 @@ fn the_seed_is_converted_and_what_could_not_be_is_named() {
             .iter()
             .all(|rejected| rejected.reason == "the entry has no name")
     );
-    assert_eq!(state.servers().len(), 464);
+    assert_eq!(state.servers().len(), 350);
     for record in state.servers().values() {
         let manifest = &record.latest().unwrap().manifest;
         assert_eq!(manifest.validate(), Ok(()), "{}", manifest.name);
@@ -240,42 +281,36 @@ fn the_seed_is_converted_and_what_could_not_be_is_named() {
             *counts.entry(kind).or_default() += 1;
             counts
         });
-    let with_transport = state
-        .servers()
-        .values()
-        .filter(|record| record.operation.transport.is_some())
-        .count();
-    println!(
-        "packages {packages:?}; {with_transport} can be reached; {} notes",
-        report.notes.len()
-    );
-    assert_eq!(
-        packages["pypi"] + packages["npm"] + packages["oci"],
-        packages.values().sum::<usize>()
-    );
+    let expected = [("npm", 1), ("oci", 1), ("pypi", 2)];
+    let expected = expected.map(|(registry, kinds)| (registry.to_owned(), kinds * OF_EACH_KIND));
+    assert_eq!(packages, BTreeMap::from(expected));
+    let notes = notes_of(&report);
+    let left_out = notes
+        .iter()
+        .filter(|note| note.contains("names no package registry"));
+    assert_eq!(left_out.count(), OF_EACH_KIND);
 
-    let magic = &record(&state, "magic-mcp").versions[0].manifest;
-    let package = &magic.packages[0];
+    let package = &record(&state, "server-0").versions[0].manifest.packages[0];
     assert_eq!(
         (package.identifier.as_str(), package.version.as_deref()),
-        ("@21st-dev/magic", Some("0.0.46"))
+        ("@owner/server-0", Some("0.4.6"))
     );
     assert_eq!(package.environment_variables[0].name, "API_KEY");
+    let npx = transport_text(&state, "server-0");
     assert!(
-        transport_text(&state, "magic-mcp")
-            .contains(r#""command":"npx","args":["-y","@21st-dev/magic@0.0.46"]"#)
+        npx.contains(r#""command":"npx","args":["-y","@owner/server-0@0.4.6"]"#),
+        "{npx}"
     );
 
-    let dart = &record(&state, "dart-mcp-server").versions[0].manifest.packages[0];
+    let image = &record(&state, "server-1").versions[0].manifest.packages[0];
     assert_eq!(
-        (dart.registry_type.as_str(), dart.identifier.as_str()),
-        ("oci", "mcp/dart")
+        (image.registry_type.as_str(), image.identifier.as_str()),
+        ("oci", "mcp/server-1")
     );
-    let args = r#"["run","-i","--rm","-e","DART_TOKEN","mcp/dart"]"#;
+    let docker = transport_text(&state, "server-1");
     assert!(
-        transport_text(&state, "dart-mcp-server").contains(args),
-        "{}",
-        transport_text(&state, "dart-mcp-server")
+        docker.contains(r#"["run","-i","--rm","-e","API_KEY","mcp/server-1"]"#),
+        "{docker}"
     );
 }
 
@@ -356,29 +391,32 @@ fn old_arguments_fall_apart_into_flags_and_values() {
 
 #[test]
 fn the_catalogue_is_imported_with_its_tools() {
-    let Some(content) = catalogue() else { return };
-    let (state, plan) = import(ImportFormat::Catalog, content).unwrap();
-    assert_eq!((plan.report.imported, plan.report.rejected.len()), (2_120, 0));
+    let content = catalogue();
+    let (state, plan) = import(ImportFormat::Catalog, content.as_str()).unwrap();
+    assert_eq!((plan.report.imported, plan.report.rejected.len()), (2_000, 0));
     let tools: usize = state
         .servers()
         .values()
         .map(|record| record.versions[0].manifest.advertised_tools().len())
         .sum();
-    assert_eq!(tools, 17_578);
-    let exa = &record(&state, "exa").versions[0].manifest;
-    assert_eq!(
-        (exa.name.as_str(), exa.title.as_deref()),
-        ("catalog/0001.exa_exa-search", Some("Exa Search"))
+    assert_eq!(tools, content.matches("inputSchema").count());
+    let first = &record(&state, "mcp-server").versions[0].manifest;
+    assert_eq!(first.name.as_str(), "catalog/0000.owner0_mcp-server");
+    let tool = &first.advertised_tools()[0];
+    assert_eq!(tool.name, "tool_0");
+    assert!(tool.description.is_some() && tool.input_schema.is_none());
+    let mut shrunk = notes_of(&plan.report);
+    shrunk.retain(|note| note.contains("are left out, because the"));
+    assert!(
+        matches!(&*shrunk, [note] if note.contains("the schemas of the tools")),
+        "{shrunk:?}"
     );
-    assert_eq!(exa.advertised_tools()[0].name, "web_search_exa");
-    let shrunk: Vec<&str> = plan
-        .report
-        .notes
-        .iter()
-        .filter(|note| note.note.contains("are left out, because the"))
-        .map(|note| note.name.as_str())
-        .collect();
-    println!("shrunk: {shrunk:?}");
+    let short = json!({"server": "exa_search", "name": "Exa Search", "author": "exa"});
+    let (titled, _) = import(ImportFormat::Catalog, short.to_string()).unwrap();
+    assert_eq!(
+        record(&titled, "exa").versions[0].manifest.title.as_deref(),
+        Some("Exa Search")
+    );
     assert!(state.servers().values().all(|record| !record.operation.enabled));
 }
 

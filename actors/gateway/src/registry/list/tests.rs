@@ -161,9 +161,7 @@ fn bad_parameters_are_named() {
 
 #[test]
 fn a_search_of_the_whole_catalogue_finds_the_same_in_every_order() {
-    let Some(content) = import::tests::catalogue() else {
-        return;
-    };
+    let content = import::tests::catalogue();
     let source = ImportSource {
         format: Some(ImportFormat::Catalog),
         content,

@@ -351,9 +351,7 @@ async fn a_crash_loses_nothing_and_is_not_seen_by_readers() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_catalogue_is_imported_once_and_survives_a_restart() {
-    let Some(content) = crate::registry::import::tests::catalogue() else {
-        return;
-    };
+    let content = crate::registry::import::tests::catalogue();
     let bed = Bed::new().await;
     let source = ImportSource {
         format: Some(ImportFormat::Catalog),
@@ -365,7 +363,7 @@ async fn the_catalogue_is_imported_once_and_survives_a_restart() {
         .import(source.clone(), ImportContext::default(), &admin())
         .await
         .unwrap();
-    assert_eq!((report.imported, report.rejected.len()), (2_120, 0));
+    assert_eq!((report.imported, report.rejected.len()), (2_000, 0));
     let report = bed
         .registry
         .import(source, ImportContext::default(), &admin())
@@ -373,7 +371,7 @@ async fn the_catalogue_is_imported_once_and_survives_a_restart() {
         .unwrap();
     assert_eq!(
         (report.imported, report.skipped, report.skipped_names.len()),
-        (0, 2_120, 2_120)
+        (0, 2_000, 2_000)
     );
     let bed = bed.restarted().await;
     let page = bed
@@ -381,7 +379,7 @@ async fn the_catalogue_is_imported_once_and_survives_a_restart() {
         .view()
         .list(&ServerQuery::default(), &Default::default(), Audience::Others)
         .unwrap();
-    assert_eq!(page.total, 2_120);
+    assert_eq!(page.total, 2_000);
 }
 
 /// Two nodes with what stands for a log between them.
