@@ -19,6 +19,8 @@ FUZZ_FILES ?= 50000
 # The release from which test-upgrade upgrades, and its program; TROUPE_RELEASED may name one that is built already.
 RELEASED_COMMIT = 6beeb69
 RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RELEASED_COMMIT))
+# The catalogue that CATALOG_FILE names, for a benchmark's command. Asked when it is used, so that other targets need none.
+WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs CATALOG_FILE=FILE, an existing catalogue; see docs/performance.md))"
 # Asked when it is used: the setup just before may have put it there.
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
@@ -101,18 +103,19 @@ bench: ## what a proxied call costs beside nginx and HAProxy, memory, start, res
 	tests/setup nginx haproxy
 	$(CARGO) run --profile dist -- bench gateway
 
-bench-requests: build ## what searches and questions cost beside a plain request; needs setup once
-	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --bench requests
+bench-requests: ## what searches and questions cost beside a plain request; needs CATALOG_FILE, and setup once
+	$(CARGO) build --profile dist
+	$(WITH_CATALOG) TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --bench requests
 
 bench-browser: build ## how fast a long chat opens and streams, beside a short one; the console with 10,000 actors; needs setup once
 	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench.js
 	cd tests/browser && TROUPE_BIN="$(DIST_BIN)" ../in_memory node bench-console.js
 
-bench-index: ## what 17,578 tools cost: memory, search, restart; needs setup and build once; minutes
-	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture index::
+bench-index: ## what the tools of CATALOG_FILE cost: memory, search, restart; needs setup and build once; minutes
+	$(WITH_CATALOG) TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test assistant -- --ignored --nocapture index::
 
-bench-catalog: ## what a search of a catalogue, the sandbox and idle servers cost; needs setup and build once
-	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture --test-threads=1 catalog::costs
+bench-catalog: ## what a search of CATALOG_FILE, the sandbox and idle servers cost; needs setup and build once
+	$(WITH_CATALOG) TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture --test-threads=1 catalog::costs
 
 bench-setup: ## how long a setup with 500 servers, 5,000 users and 2,000 rules takes to apply; needs build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --test gateway -- --ignored --nocapture setup::large

@@ -1,21 +1,21 @@
 //! Measures a node with real parts: `make bench-requests`. Each row is a median beside a baseline that is measured in turn with
 //! it, so that other load on the machine affects both alike. No time makes the program fail.
 
-use std::io::Read;
 use std::time::{Duration, Instant};
 
 use serde_json::json;
 use troupe_tests::report::percentile;
 use troupe_tests::stage::Stage;
-use troupe_tests::{Node, NodeOptions, eventually, parts, process};
+use troupe_tests::{Node, NodeOptions, catalog_file, eventually, parts, process};
 
 const WITHIN: Duration = Duration::from_secs(120);
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() {
+    let catalogue = catalog_file::text();
     start().await;
     idle().await;
-    search().await;
+    search(&catalogue).await;
     questions().await;
 }
 
@@ -72,7 +72,7 @@ async fn idle() {
     println!("idle node: {resident_mib} MiB resident, {cpu_ms} ms of processor time in 3 s (medians of 5)");
 }
 
-async fn search() {
+async fn search(catalogue: &str) {
     const WORDS: [&str; 7] = [
         "weather",
         "github",
@@ -82,19 +82,13 @@ async fn search() {
         "file",
         "a",
     ];
-    let Some(catalogue) = parts::shared_data("catalog-2120-servers.jsonl.gz") else {
-        return;
-    };
-    let mut content = String::new();
-    flate2::read::GzDecoder::new(std::fs::File::open(catalogue).unwrap())
-        .read_to_string(&mut content)
-        .unwrap();
     let node = Node::start().await;
-    let import = json!({ "format": "catalog", "content": content });
-    node.api.post("/api/v1/servers/import", &import).await.ok();
-    eventually("2,100 servers listed", WITHIN, async || {
+    let import = json!({ "format": "catalog", "content": catalogue });
+    let report = node.api.post("/api/v1/servers/import", &import).await.ok();
+    let imported = report["imported"].as_u64().unwrap();
+    eventually("the imported servers listed", WITHIN, async || {
         let total = node.api.get("/api/v1/servers?limit=1").await.ok()["total"].as_u64()?;
-        (total > 2100).then_some(())
+        (total > imported).then_some(())
     })
     .await;
     let get = async |path: &str| {
@@ -104,8 +98,9 @@ async fn search() {
         answer.ok();
         took
     };
+    let search = format!("search in {imported} servers");
     for (name, path) in [
-        ("search in 2,120 servers", "/api/v1/servers?limit=50&search=WORD"),
+        (search.as_str(), "/api/v1/servers?limit=50&search=WORD"),
         ("the same through /v0.1", "/v0.1/servers?limit=30&search=WORD"),
         ("a page of them", "/api/v1/servers?limit=50&sort=name"),
     ] {

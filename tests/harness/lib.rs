@@ -18,7 +18,8 @@
 //! - [`mcp`]: MCP clients of both eras (rmcp); [`wire`]: the same by hand, each message to a node of choice
 //! - [`nginx`]: a reverse proxy, [`prometheus`]: metrics and alerts, both configured as the documentation shows;
 //!   [`collector`]: a stand-in for an OpenTelemetry collector; [`vault`]: a server with secrets
-//! - [`parts`]: the real MCP servers, the model and the data that tests use, and when they may be skipped
+//! - [`parts`]: the real MCP servers and the models that tests use, and when they may be skipped
+//! - [`catalog_file`]: the catalogue that the user of a benchmark provides
 //! - [`journal`], [`upstream`]: servers of the harness's own: one that writes down its life, one that outlives nodes;
 //!   [`server`]: programs of others; [`issue_tracker`]: a stand-in for a service at which each person has an account
 //! - [`events`]: event streams, read by hand; [`files`]: documents, good and bad
@@ -31,6 +32,7 @@
 
 pub mod api;
 pub mod binary;
+pub mod catalog_file;
 pub mod chromium;
 pub mod cli;
 pub mod cluster;

@@ -1,4 +1,4 @@
-//! The real parts that tests run against: MCP servers, the embedding model, catalogue data.
+//! The real parts that tests run against: MCP servers, clients, other programs and models.
 //!
 //! `tests/setup` fetches them into `tests/.cache`. A part that cannot be had on this machine has a note in
 //! `tests/.cache/skipped`; only then, and never when `CI=true`, a test may leave it out, and it says so. A part that
@@ -411,22 +411,4 @@ pub fn languages() -> Option<PathBuf> {
 pub fn photographs() -> Option<PathBuf> {
     models()?;
     fetched("vision", "pictures")
-}
-
-/// A file of the real catalogue data, which is not in the repository: in the folder that `TROUPE_SHARED_DATA` names,
-/// else in `shared/data` beside the repository.
-pub fn shared_data(name: &str) -> Option<PathBuf> {
-    let folder = match std::env::var_os("TROUPE_SHARED_DATA") {
-        Some(folder) => PathBuf::from(folder),
-        None => tests_folder().join("../../shared/data"),
-    };
-    let path = folder.join(name);
-    if path.exists() {
-        return Some(path);
-    }
-    skipped(&format!(
-        "{} is absent; TROUPE_SHARED_DATA names the folder that holds it",
-        path.display()
-    ));
-    None
 }

@@ -1,13 +1,12 @@
 //! The tool index: it knows what servers said before, follows what they say, and learns from what came of calls.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use troupe_tests::cluster::Cluster;
 use troupe_tests::report::{figure, percentile};
-use troupe_tests::{Node, NodeOptions, api::Api, eventually, parts, process};
+use troupe_tests::{Node, NodeOptions, api::Api, catalog_file, eventually, parts, process};
 
 const CHANGING: &str = env!("CARGO_BIN_EXE_changing-server");
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -131,15 +130,10 @@ const CATALOGUE_SERVERS: usize = 20;
 const CATALOGUE_WITHIN: Duration = Duration::from_secs(3_600);
 
 #[tokio::test]
-#[ignore = "makes the vectors of 17,578 tools: minutes; make bench-index"]
-async fn seventeen_thousand_tools_take_little_and_are_there_again_after_a_restart() {
-    let (Some(models), Some(catalogue)) = (
-        parts::models(),
-        parts::shared_data("catalog-2120-servers.jsonl.gz"),
-    ) else {
-        return;
-    };
-    let tools = tools_of(&catalogue);
+#[ignore = "a benchmark: make bench-index"]
+async fn the_tools_of_a_catalogue_take_little_and_are_there_again_after_a_restart() {
+    let tools = tools_of(&catalog_file::text());
+    let Some(models) = parts::models() else { return };
     let mut node = NodeOptions::default().models(models).start().await;
     let began = Instant::now();
     let mut files = Vec::new();
@@ -153,7 +147,7 @@ async fn seventeen_thousand_tools_take_little_and_are_there_again_after_a_restar
     })
     .await;
     figure(
-        "vectors of 17,578 tools",
+        &format!("vectors of {} tools", tools.len()),
         format_args!(
             "{:.0?}, {} ms of CPU",
             began.elapsed(),
@@ -211,12 +205,8 @@ async fn seventeen_thousand_tools_take_little_and_are_there_again_after_a_restar
 }
 
 /// The tools of the catalogue, a line of JSON for each. Names are made unique: several servers share them.
-fn tools_of(catalogue: &Path) -> Vec<String> {
-    let mut text = String::new();
-    flate2::read::GzDecoder::new(std::fs::File::open(catalogue).unwrap())
-        .read_to_string(&mut text)
-        .unwrap();
-    let servers = text
+fn tools_of(catalogue: &str) -> Vec<String> {
+    let servers = catalogue
         .lines()
         .map(|line| serde_json::from_str::<Value>(line).unwrap());
     let tools = servers.flat_map(|mut server| match server["tools"].take() {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use serde_json::json;
 use troupe_tests::registries::Registries;
 use troupe_tests::report::{figure, percentile};
-use troupe_tests::{Node, eventually, parts, process};
+use troupe_tests::{Node, catalog_file, eventually, parts, process};
 
 use super::idle::runs;
 use super::{PATIENCE, REACHING, add_catalog, call};
@@ -31,14 +31,12 @@ async fn timed(work: impl Future) -> Duration {
 #[tokio::test]
 #[ignore = "a benchmark"]
 async fn a_search() {
-    let (Some(file), Some(registries)) = (
-        parts::shared_data("catalog-2120-servers.jsonl.gz"),
-        Registries::start().await,
-    ) else {
+    let file = catalog_file::path();
+    let Some(registries) = Registries::start().await else {
         return;
     };
     let node = Node::start().await;
-    for count in [2_120, 30_000] {
+    for count in [catalog_file::text().lines().count(), 30_000] {
         registries
             .api
             .post("/publish", &json!({ "file": file, "count": count }))

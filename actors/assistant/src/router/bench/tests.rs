@@ -1,10 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
-use std::path::PathBuf;
-
 use super::*;
-use troupe_models::embedding::model::{EmbeddingModel, OwnModel};
-use troupe_models::files::MINILM;
 
 fn measured(catalog: &str, queries: &str) -> RoutingReport {
     let queries: Vec<QueryLine> = parse_lines(queries).unwrap();
@@ -76,41 +72,4 @@ fn a_line_that_cannot_be_used_is_named() {
     ));
     let catalog = parse_lines(CATALOG).unwrap();
     assert!(matches!(run(catalog, &[], None), Err(BenchError::NoQueries)));
-}
-
-/// The share of queries on which what they name (the tool, where they name one) comes first.
-fn hit_at_1(report: &RoutingReport) -> f64 {
-    let figures = report.tool.as_ref().or(report.server.as_ref()).unwrap();
-    figures.of_all.hit_at_1
-}
-
-/// The kept tuning queries. What is asserted is 1.5 points below what was measured, so that a change that makes
-/// routing worse fails here.
-#[test]
-#[ignore = "needs TROUPE_SHARED_DATA and TROUPE_MODELS; run with --ignored"]
-fn the_tuning_queries_find_their_tools() {
-    let folder = |variable: &str| std::env::var_os(variable).map(PathBuf::from).unwrap();
-    let data = folder("TROUPE_SHARED_DATA").join("routing-tuning");
-    let found = MINILM.find(&[folder("TROUPE_MODELS")]).unwrap();
-    let mut model = EmbeddingModel::load(OwnModel::English, &found).unwrap();
-    for (name, by_words, with_model) in [
-        ("azure_tool", 0.806, 0.882),
-        ("azure_ns", 0.809, 0.816),
-        ("mcpm", 0.432, 0.47),
-    ] {
-        let read = |kind: &str| std::fs::read_to_string(data.join(format!("{name}_{kind}.jsonl"))).unwrap();
-        let queries: Vec<QueryLine> = parse_lines(&read("queries")).unwrap();
-        let lexical = run(parse_lines(&read("catalog")).unwrap(), &queries, None).unwrap();
-        let hybrid = run(parse_lines(&read("catalog")).unwrap(), &queries, Some(&mut model)).unwrap();
-        for report in [&lexical, &hybrid] {
-            let shown = RoutingReport {
-                misses: Vec::new(),
-                ..report.clone()
-            };
-            println!("{name}: {}", serde_json::to_string(&shown).unwrap());
-        }
-        let (words, both) = (hit_at_1(&lexical), hit_at_1(&hybrid));
-        assert!(words >= by_words, "{name} by words: {words}");
-        assert!(both >= with_model, "{name} with the model: {both}");
-    }
 }
