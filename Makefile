@@ -142,10 +142,12 @@ lint: ## formatting, clippy, licences and advisories
 	$(CARGO) clippy --workspace --all-targets -- -D warnings
 	$(MAKE) --no-print-directory deny
 
-deny: ## licences, advisories, sources of every dependency
+deny: ## licences, advisories, sources of every dependency; with ADVISORIES=required, unreachable advisories are an error
 	tests/setup deny
 	$(DENY) --all-features check bans licenses sources --hide-inclusion-graph --allow duplicate
-	@if $(DENY) fetch db 2>/dev/null; then \
+	@if [ "$(ADVISORIES)" = required ]; then \
+	    $(DENY) --all-features check advisories --hide-inclusion-graph; \
+	elif $(DENY) fetch db 2>/dev/null; then \
 	    $(DENY) --all-features check advisories --disable-fetch --hide-inclusion-graph; \
 	else \
 	    echo "advisories: NOT CHECKED: their database could not be fetched from this network"; \

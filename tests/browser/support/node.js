@@ -79,10 +79,12 @@ export async function freePort() {
 /** Where photographs are. */
 export const PICTURES = join(CACHE, "pictures");
 
-/** The reason why `tests/setup` skipped a part, such as `speech`; false if the part is installed. */
+/** The reason why `tests/setup` skipped a part, such as `speech`; false if the part is installed. In CI a skipped part is an error. */
 export function whyAbsent(part) {
   const note = join(CACHE, "skipped", part);
-  return existsSync(note) && `${part}: ${readFileSync(note, "utf8").trim()}`;
+  const reason = existsSync(note) && `${part}: ${readFileSync(note, "utf8").trim()}`;
+  if (reason && process.env.CI === "true") throw new Error(`CI must not skip ${reason}`);
+  return reason;
 }
 
 export class TroupeNode {

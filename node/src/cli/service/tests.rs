@@ -57,6 +57,9 @@ fn the_unit_names_program_settings_and_data() {
 #[test]
 fn systemd_accepts_the_unit() {
     if program::on_path("systemd-analyze").is_empty() {
+        let reason = "systemd-analyze was not found: run tests/setup systemd";
+        assert!(!env::var("CI").is_ok_and(|ci| ci == "true"), "{reason}");
+        eprintln!("SKIPPED systemd_accepts_the_unit: {reason}");
         return;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -174,7 +174,10 @@ fn the_database_file_is_written_synchronously() {
     use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
     let folder = tempfile::tempdir_in("/var/tmp").unwrap();
     let probe = std::fs::File::create(folder.path().join("probe")).unwrap();
-    if ioctl_setflags(&probe, IFlags::SYNC).is_err() {
+    if let Err(error) = ioctl_setflags(&probe, IFlags::SYNC) {
+        let reason = format!("the filesystem of /var/tmp has no synchronous files: {error}");
+        assert!(!std::env::var("CI").is_ok_and(|ci| ci == "true"), "{reason}");
+        eprintln!("SKIPPED the_database_file_is_written_synchronously: {reason}");
         return;
     }
     drop(Store::open(folder.path()).unwrap());
