@@ -1,17 +1,18 @@
 //! The `troupe` program: starts a node, or sends commands to a running one. A library, so that Cargo compiles this crate
-//! while `troupe-actors` is still being compiled; `main.rs` only calls [`main`].
+//! while those below it are still being compiled; `main.rs` only calls [`main`].
 //!
 //! # Layout
 //! - `bench`: benchmarks;
 //! - `cli`: the command line;
-//! - `tree`: the supervision tree, which is the node.
+//! - `tree`: the supervision tree, which is the node; `stored_trees`: the list of what it stores.
 //!
 //! Settings are in `troupe-config`, the port for people and clients in `troupe-edge`.
 
 #![forbid(unsafe_code)]
 
+mod stored_trees;
 mod bench;
-mod cli;
+pub mod cli;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -19,7 +20,7 @@ mod tree;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use troupe_actors::{pipeline::onnx, sandbox};
+use troupe_models::onnx;
 
 /// How long the process waits at its end for a model that is being loaded.
 const MODELS_END_WITHIN: Duration = Duration::from_secs(5);
@@ -28,9 +29,9 @@ const MODELS_END_WITHIN: Duration = Duration::from_secs(5);
 pub fn main() -> ExitCode {
     // Before anything else: each start of a server waits for this, and it needs a process with one thread.
     if let [_, command, socket] = &std::env::args_os().take(4).collect::<Vec<_>>()[..]
-        && command == sandbox::COMMAND
+        && command == troupe_sandbox::COMMAND
     {
-        return sandbox::serve(&socket.to_string_lossy());
+        return troupe_sandbox::serve(&socket.to_string_lossy());
     }
     // Fails only if a provider is installed already, which serves as well.
     let _ = rustls::crypto::ring::default_provider().install_default();

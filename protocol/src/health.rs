@@ -1,6 +1,6 @@
 //! How registered servers fare.
 //!
-//! Probing and judging them lives in `troupe_actors::health`.
+//! Probing and judging them lives in `troupe_connections::health`.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -24,13 +24,17 @@
 //! - [`openai`]: the shapes of the OpenAI API
 //! - [`model`]: the models that a node uses; [`language_model`]: the one that answers questions
 //! - [`api`]: the remaining shapes of the administration API
-//! - [`json_error`]: errors of JSON documents in words; [`pattern`]: names with `*`
+//! - [`json_error`]: errors of JSON documents in words; [`pattern`]: names with `*`; [`condition`]: arguments in conditions of
+//!   rules; [`command_paths`]: paths in command lines; [`node_log`]: the log of a node
 //! - [`text`]: texts that are shown where there is little room; [`address`]: URLs that lead to this machine
 //! - [`retry`]: the pauses between attempts of clients and supervisors
 //! - [`wire`]: the binary encoding of messages between nodes
 
 #![warn(missing_docs)] // these texts become the API description and the TypeScript types
 
+pub mod node_log;
+pub mod condition;
+pub mod command_paths;
 pub mod access;
 pub mod address;
 pub mod api;

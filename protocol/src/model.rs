@@ -3,6 +3,9 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+/// The name of the model that judges which sentences and rows answer a question.
+pub const RERANKER_NAME: &str = "ms-marco-minilm-l6-v2";
+
 /// All models that a node uses, and their folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]

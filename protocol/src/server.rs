@@ -14,7 +14,7 @@
 //! - [`account`]: the accounts that people and programs have at servers
 //! - [`catalog`]: servers that can be installed; [`sandbox`]: the isolation of processes
 //!
-//! Storing, searching and importing live in `troupe_actors::registry`; how servers fare in [`crate::health`].
+//! Storing, searching and importing live in `troupe_registry`; how servers fare in [`crate::health`].
 
 pub mod account;
 pub mod audience;

@@ -18,15 +18,12 @@ use troupe_protocol::cluster::{ClusterFormat, Member, MemberState, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
-
-use super::identity::{
-    Applicant, ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, KeyFingerprint, Refusal,
-    TokenHash,
-};
-use super::link::ServiceError;
-use super::log::{LogError, LogHandle, MemberCommand, MemberRefusal};
 use troupe_runtime::Deadline;
-use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, Versioned, WriteError};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, Versioned, WriteError};
+
+use crate::identity::{Applicant, ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, KeyFingerprint, Refusal, TokenHash};
+use crate::link::ServiceError;
+use crate::log::{LogError, LogHandle, MemberCommand, MemberRefusal};
 
 /// How long letting a newcomer in may take.
 const ADMIT_WITHIN: Duration = Duration::from_secs(8);

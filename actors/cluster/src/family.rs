@@ -13,25 +13,23 @@ use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERS
 use troupe_protocol::cluster::{Epoch, Member, MemberState, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
-
-use super::admission::Admission;
-use super::context::{ClusterContext, Reach};
-use super::dispatcher::{Answerer, EntityContext, EntityService, ObserveService, ObserveTopic, encode};
-use super::entrance::{self, EntranceParts, MembersOnly};
-use super::handle::ClusterHandle;
-use super::identity::{
-    Applicant, ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, NodeRecord,
-};
-use super::lease::{self, LeaseHandle, LeaseHolder, LeaseParts, LeaseService, LeaseTiming};
-use super::link::{self, HttpStream, LinkSettings, LinksHandle, NodeLinks, NodePort, Service};
-use super::log::{self, LogError, LogHandle, LogSettings};
-use super::membership::{self, DetectionTiming, MembershipHandle};
-use super::placement;
-use super::propagation::{self, Replication};
-use super::reception::Reception;
-use super::trust::Trust;
-use troupe_runtime::store::{Store, StoreError, TypedTree};
+use troupe_store::{Store, StoreError, TypedTree};
 use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System};
+
+use crate::admission::Admission;
+use crate::context::{ClusterContext, Reach};
+use crate::dispatcher::{Answerer, EntityContext, EntityService, ObserveService, ObserveTopic, encode};
+use crate::entrance::{self, EntranceParts, MembersOnly};
+use crate::handle::ClusterHandle;
+use crate::identity::{Applicant, ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, NodeRecord};
+use crate::lease::{self, LeaseHandle, LeaseHolder, LeaseParts, LeaseService, LeaseTiming};
+use crate::link::{self, HttpStream, LinkSettings, LinksHandle, NodeLinks, NodePort, Service};
+use crate::log::{self, LogError, LogHandle, LogSettings};
+use crate::membership::{self, DetectionTiming, MembershipHandle};
+use crate::placement;
+use crate::propagation::{self, Replication};
+use crate::reception::Reception;
+use crate::trust::Trust;
 
 /// What a node brings into its cluster.
 pub struct ClusterParts {

@@ -71,7 +71,7 @@ pub use propagation::with_unconfirmed_nodes;
 pub use timing::Timing;
 pub use view::{ActorLocation, Nowhere};
 
-use troupe_runtime::store::{Store, StoreError};
+use troupe_store::{Store, StoreError};
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {

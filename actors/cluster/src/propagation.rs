@@ -18,15 +18,15 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use troupe_protocol::cluster::{MemberState, NodeName};
 use troupe_protocol::error::Code;
-
-use super::context::{ClusterContext, RefreshView};
-use super::handle::ClusterHandle;
-use super::host::{EntityContext, ObserveTopic, decode, encode};
-use super::link::ServiceError;
-use super::log::LogHandle;
 use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::{LogIndex, ReplicatedWrites};
-use troupe_runtime::store::{RecordBatch, WriteError};
+use troupe_store::replicated::{LogIndex, ReplicatedWrites};
+use troupe_store::{RecordBatch, WriteError};
+
+use crate::context::{ClusterContext, RefreshView};
+use crate::handle::ClusterHandle;
+use crate::host::{EntityContext, ObserveTopic, decode, encode};
+use crate::link::ServiceError;
+use crate::log::LogHandle;
 
 /// Longest wait for a node that does not answer. It is declared down soon after, and then no longer asked.
 const SHOWN_WITHIN: Duration = Duration::from_millis(500);

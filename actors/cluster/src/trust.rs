@@ -11,12 +11,12 @@ use std::time::Duration;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
-use troupe_runtime::store::{RecordBatch, Store, StoreError, TypedTree};
+use troupe_store::{RecordBatch, Store, StoreError, TypedTree};
 
-use super::handle::ClusterHandle;
-use super::lease::is_sole_voter;
-use super::lease_clock::running_ns;
-use super::log::{Command, LogError};
+use crate::handle::ClusterHandle;
+use crate::lease::is_sole_voter;
+use crate::lease_clock::running_ns;
+use crate::log::{Command, LogError};
 
 const TREE: &str = "cluster_trust";
 const KEY: &str = "caught_up_at";

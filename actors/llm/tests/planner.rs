@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use troupe_actors::router::bench::parse_lines;
+use troupe_assistant::router::bench::parse_lines;
 use troupe_llm::LanguageModel;
 use troupe_llm::engine::{Engine, EngineError, Speaker};
 use troupe_phrasebook::routing::planner::RulesPlanner;

@@ -111,7 +111,7 @@ pub const VIT: ModelRequirement = ModelRequirement {
 /// Which sentences and rows answer a question: a cross-encoder, as its publisher has it.
 pub const RERANKER: ModelRequirement = ModelRequirement {
     job: "answering questions about documents",
-    folder: "ms-marco-minilm-l6-v2",
+    folder: troupe_protocol::model::RERANKER_NAME,
     files: &PUBLISHED_FOR_TEXTS,
     on_request: false,
 };

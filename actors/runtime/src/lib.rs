@@ -1,4 +1,4 @@
-//! The layer over ractor that every actor goes through; and the [`store`].
+//! The layer over ractor that every actor goes through.
 //!
 //! ractor gives tasks with links, signals before messages, and panics caught. It gives no bound on a mailbox, no look
 //! inside, no restart strategy and no way to follow a request; those are here, once, so that every actor has them:
@@ -26,7 +26,6 @@ pub mod dead_letters;
 pub mod deadline;
 pub mod metrics;
 mod opaque;
-pub mod store;
 #[cfg(any(test, feature = "testkit"))]
 pub mod testkit;
 pub mod timers;

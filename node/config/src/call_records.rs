@@ -1,9 +1,9 @@
 //! `[call_records]`: the record of calls.
 
 use serde::{Deserialize, Serialize};
-use troupe_actors::call_records::{ArgumentPolicy, CallRecordSettings, Retention};
+use troupe_policy::call_records::{ArgumentPolicy, CallRecordSettings, Retention};
 
-use super::{Bounded, HOUR_MS, MIB};
+use crate::{Bounded, HOUR_MS, MIB};
 
 /// `[call_records]`
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

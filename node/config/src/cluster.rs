@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
-use troupe_actors::cluster::Timing;
+use troupe_cluster::Timing;
 
-use super::{Bounded, BoundedOrZero, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS, socket_address};
+use crate::{Bounded, BoundedOrZero, HOUR_MS, KIB, MIB, MINUTE_MS, SECOND_MS, socket_address};
 
 /// Default address for other nodes.
 pub const CLUSTER_LISTEN_DEFAULT: SocketAddr =

@@ -1,10 +1,10 @@
 //! `[console]`: the history of calls, and events.
 
 use serde::{Deserialize, Serialize};
-use troupe_actors::events::Webhook;
-use troupe_actors::history::ErrorMessages;
+use troupe_monitoring::events::Webhook;
+use troupe_monitoring::history::ErrorMessages;
 
-use super::{ConfigError, HttpUrl};
+use crate::{ConfigError, HttpUrl};
 
 /// `[console]`
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -2,7 +2,9 @@
 
 use std::{ops::Range, path::Path};
 
-use super::wording::{in_words, unknown_setting};
+use troupe_protocol::text::line_and_column;
+
+use crate::wording::{in_words, unknown_setting};
 
 /// An invalid configuration. `Display` is one line for people.
 #[derive(Debug, thiserror::Error, PartialEq)]
@@ -51,16 +53,6 @@ impl ConfigError {
             what,
         }
     }
-}
-
-/// The line and column of a byte in a text, both counted from 1.
-pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
-    let before = text.get(..offset).unwrap_or(text);
-    let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);
-    (
-        before.matches('\n').count() + 1,
-        before[line_start..].chars().count() + 1,
-    )
 }
 
 /// `edge.listen is "nowhere", but must be …`, or only the message if the error concerns no setting.

@@ -9,11 +9,13 @@ use std::{
 use http::uri::Authority;
 use secrecy::SecretString;
 use toml::{Table, Value};
+use troupe_protocol::text::nearest;
+use troupe_machine::data_dir_default;
 
 use super::{
     ClusterConfig, Config, ConfigError, EdgeConfig, ListenChoice, LogFilter, LogFormat, NameChoice, address,
     paths, secrets,
-    wording::{in_words, nearest},
+    wording::in_words,
 };
 
 /// The default settings file, used if it exists.
@@ -372,40 +374,9 @@ impl Config {
     /// When neither a setting nor the environment names a folder.
     pub fn data_dir(&self) -> Result<PathBuf, ConfigError> {
         if self.node.data.is_empty() {
-            data_dir_default()
+            data_dir_default().map_err(|error| ConfigError::Conflict(error.to_string()))
         } else {
             Ok(PathBuf::from(&self.node.data))
         }
     }
-}
-
-/// `$XDG_DATA_HOME/troupe`, else the platform's folder below the home folder.
-///
-/// # Errors
-/// When the environment names no home folder.
-pub fn data_dir_default() -> Result<PathBuf, ConfigError> {
-    let folder_of = |name: &str| {
-        env::var_os(name)
-            .filter(|value| !value.is_empty())
-            .map(PathBuf::from)
-    };
-    if let Some(data_home) = folder_of("XDG_DATA_HOME") {
-        return Ok(data_home.join("troupe"));
-    }
-    let home = env::home_dir()
-        .filter(|home| !home.as_os_str().is_empty())
-        .ok_or_else(|| {
-            ConfigError::Conflict(
-                "cannot choose a data folder, because HOME is not set; set the folder with --data DIR"
-                    .to_owned(),
-            )
-        })?;
-    let below_home = if cfg!(target_os = "macos") {
-        "Library/Application Support/troupe"
-    } else if cfg!(windows) {
-        "AppData/Local/troupe"
-    } else {
-        ".local/share/troupe"
-    };
-    Ok(home.join(below_home))
 }

@@ -1,9 +1,9 @@
 //! `[speech]`, `[vision]` and `[embedding]`: endpoints that replace the node's own models.
 
 use serde::{Deserialize, Serialize};
-use troupe_actors::pipeline::embedding::OwnModel;
+use troupe_models::embedding::OwnModel;
 
-use super::{Bounded, HttpUrl, MINUTE_MS, Price, SECOND_MS, SpokenLanguage};
+use crate::{Bounded, HttpUrl, MINUTE_MS, Price, SECOND_MS, SpokenLanguage};
 
 /// `[speech]`
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

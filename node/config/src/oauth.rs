@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_actors::access::issuer::{Introspection, Provider};
+use troupe_identity::issuer::{Introspection, Provider};
 use troupe_protocol::access::Role;
 use url::Url;
 

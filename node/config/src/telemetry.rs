@@ -1,9 +1,9 @@
 //! `[telemetry]`: export of traces, metrics and logs.
 
 use serde::{Deserialize, Deserializer, Serialize, de};
-use troupe_actors::telemetry::{self, Resolved, Signal, TelemetryChoice};
+use troupe_telemetry::{Resolved, Signal, TelemetryChoice};
 
-use super::{ConfigError, HttpUrl, read_key_file};
+use crate::{ConfigError, HttpUrl, read_key_file};
 
 /// `[telemetry]`
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ impl TelemetryConfig {
             signals: self.signals.clone(),
             sample_ratio: Some(self.sample_ratio.0).filter(|ratio| *ratio < 1.0),
         };
-        Ok(telemetry::resolve(&choice, |name| std::env::var(name).ok()))
+        Ok(troupe_telemetry::resolve(&choice, |name| std::env::var(name).ok()))
     }
 }
 

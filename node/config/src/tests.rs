@@ -2,9 +2,11 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use troupe_actors::pipeline::embedding::OwnModel;
+use troupe_models::embedding::OwnModel;
+use troupe_protocol::text::nearest;
 
-use super::{Config, ConfigError, Flags, load, load::parse, nearest, read_secret_file};
+use crate::{Config, ConfigError, Flags, read_secret_file};
+use crate::load::{self, parse};
 
 const SHIPPED: &str = include_str!("../../../cluster.toml");
 const SIGN_IN_PAGE: &str = include_str!("../../../docs/sign-in.md");

@@ -1,7 +1,7 @@
 //! Texts with a fixed form. They are parsed while the file is read, so that errors name their place.
 
 use serde::{Deserialize, Deserializer, Serialize, de};
-use troupe_actors::pipeline::speech::language::Language;
+use troupe_models::speech::language::Language;
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::language_model::ModelApi;
 
@@ -234,7 +234,7 @@ mod tests {
             "hyper",
             "ort",
             "troupe",
-            "info,troupe_gateway::health=debug",
+            "info,troupe_connections::health=debug",
             "3",
         ] {
             assert!(LogFilter::parse(filter).is_ok(), "{filter}");

@@ -4,10 +4,10 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use secrecy::ExposeSecret;
 use serde::{Deserialize, Serialize};
-use troupe_actors::acme::{AcmeSettings, ChallengeKind, ExternalAccount};
+use troupe_certificates::{AcmeSettings, ChallengeKind, ExternalAccount};
 use url::Host;
 
-use super::{ConfigError, HttpUrl, read_key_file};
+use crate::{ConfigError, HttpUrl, read_key_file};
 
 /// `[edge.tls]`
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]

@@ -1,8 +1,9 @@
 //! Messages of parsers, rewritten for people.
 
 use toml::{Table, Value};
+use troupe_protocol::text::nearest;
 
-use super::Config;
+use crate::Config;
 
 /// Describes what is valid: `must be a whole number, such as 30000`, with the default of the setting as an example. Other
 /// messages stay as they are.
@@ -74,14 +75,4 @@ fn default_of(setting: &str) -> Option<String> {
         || default.as_array().is_some_and(Vec::is_empty);
     let is_example = !is_empty && !default.is_table() && !default.is_bool();
     is_example.then(|| default.to_string())
-}
-
-/// The candidate that is most similar to `word`, if any is similar enough.
-pub fn nearest<'a>(word: &str, candidates: impl Iterator<Item = &'a str>) -> Option<&'a str> {
-    const LIKENESS_MIN: f64 = 0.8;
-    candidates
-        .map(|candidate| (strsim::jaro_winkler(word, candidate), candidate))
-        .filter(|(likeness, _)| *likeness >= LIKENESS_MIN)
-        .max_by(|(left, _), (right, _)| left.total_cmp(right))
-        .map(|(_, candidate)| candidate)
 }

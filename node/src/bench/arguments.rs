@@ -3,18 +3,17 @@
 use std::{fmt::Write as _, path::PathBuf, process::ExitCode, sync::Arc, time::Duration};
 
 use clap::Args;
-use troupe_actors::chat::{ChatClient, EndpointSettings};
-use troupe_actors::router::bench::parse_lines;
+use troupe_assistant::chat::{ChatClient, EndpointSettings};
+use troupe_assistant::router::bench::parse_lines;
 use troupe_phrasebook::routing::planner::bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine};
 use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
 use url::Url;
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
+use troupe_config::read_key_file;
 
 use super::endpoint_planner::EndpointPlanner;
-use crate::{
-    cli::{error::CliError, output::Output},
-    tree::embedded_planner,
-};
-use troupe_config::read_key_file;
+use crate::tree::embedded_planner;
 
 /// Timeout of one question.
 const QUESTION_WITHIN: Duration = Duration::from_secs(60);

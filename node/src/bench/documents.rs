@@ -4,15 +4,14 @@
 use std::{process::ExitCode, time::Instant};
 
 use clap::Args;
-use troupe_actors::documents::{
-    index::{PassageText, SearchQuery, Segment, Vectors, search},
-    passages::PassageLocation,
-};
-use troupe_actors::router::index::dense::whole;
+use troupe_assistant::documents::index::{PassageText, SearchQuery, Segment, Vectors, search};
+use troupe_assistant::documents::passages::PassageLocation;
+use troupe_assistant::router::index::dense::whole;
 use troupe_bench::report::{Limit, Report, limits_table};
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
 
 use super::{retrieval::RetrievalArgs, show};
-use crate::cli::{error::CliError, output::Output};
 
 /// Passages of one document.
 const PER_DOCUMENT: usize = 100;

@@ -9,12 +9,9 @@ use std::sync::Arc;
 use futures::future::BoxFuture;
 use serde_json::Value;
 use troupe_protocol::routing::PlannerKind;
-
-use troupe_actors::chat::{
-    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool,
-};
-use troupe_actors::runtime::Deadline;
-use troupe_actors::tools::schema;
+use troupe_assistant::chat::{ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool};
+use troupe_runtime::Deadline;
+use troupe_assistant::tools::schema;
 use troupe_phrasebook::routing::planner::{
     Filled, Plan, PlanRequest, Planner, RulesPlanner, ValueSource, repair,
 };

@@ -19,7 +19,7 @@ use std::{
 
 use clap::Subcommand;
 use serde_json::Value;
-use troupe_actors::pipeline::files::folders_to_search;
+use troupe_models::files::folders_to_search;
 use troupe_bench::{
     BenchError,
     cluster::{self, ClusterArgs},
@@ -28,12 +28,9 @@ use troupe_bench::{
     gateway::{self, GatewayArgs},
     report::{Report, Section},
 };
-
-use crate::cli::{
-    error::CliError,
-    output::{Output, Table},
-};
-use troupe_config::data_dir_default;
+use troupe_client::error::CliError;
+use troupe_client::output::{Output, Table};
+use troupe_machine::data_dir_default;
 
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {

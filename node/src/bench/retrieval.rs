@@ -7,17 +7,17 @@ use std::{
 };
 
 use clap::Args;
-use troupe_actors::{
-    documents::bench::{self, RetrievalFigures, RetrievalReport, RowsFile},
-    pipeline::{files::RERANKER, reranking::CrossEncoder},
-    router::bench::Embed,
-};
+use troupe_assistant::documents::bench::{self, RetrievalFigures, RetrievalReport, RowsFile};
+use troupe_models::files::RERANKER;
+use troupe_models::reranking::CrossEncoder;
+use troupe_assistant::router::bench::Embed;
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
 
 use super::{
     model_folders,
     routing::{model, times_in_words},
 };
-use crate::cli::{error::CliError, output::Output};
 
 /// The files, all three or none.
 #[derive(Debug, Args)]

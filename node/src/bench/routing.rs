@@ -10,22 +10,21 @@ use std::{
 
 use clap::Args;
 use tokio::runtime::Handle;
-use troupe_actors::{
-    pipeline::{
-        embedding::{Embedder, Vector, endpoint::EndpointSettings, model::EmbeddingModel},
-        endpoint::{Address, usage::Prices},
-    },
-    router::bench::{
-        self, CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures, figures::Scores,
-    },
-};
+use troupe_models::embedding::{Embedder, Vector};
+use troupe_models::embedding::endpoint::EndpointSettings;
+use troupe_models::embedding::model::EmbeddingModel;
+use troupe_models::endpoint::Address;
+use troupe_models::endpoint::usage::Prices;
+use troupe_assistant::router::bench::{self, CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures};
+use troupe_assistant::router::bench::figures::Scores;
 use troupe_protocol::routing::ModelState;
 use url::Url;
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
+use troupe_config::{EmbeddingConfig, read_key_file};
 
 use super::calls::{self, Remembering};
 use super::model_folders;
-use crate::cli::{error::CliError, output::Output};
-use troupe_config::{EmbeddingConfig, read_key_file};
 
 /// Timeout of a request to an endpoint.
 const REQUEST_WITHIN: Duration = Duration::from_secs(60);

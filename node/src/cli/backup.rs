@@ -10,22 +10,17 @@ use std::{
 use clap::Args;
 use http::{HeaderMap, HeaderValue};
 use serde_json::json;
-use troupe_actors::{
-    backup::{Contents, Examined, examine, read_header},
-    vault::BackupKey,
-};
+use troupe_backup::{Contents, Examined, examine, read_header};
+use troupe_secrets::vault::BackupKey;
 use troupe_protocol::{
     access::SecretName,
     api::{BACKUP_KEY_HEADER, Restored},
     time::Timestamp,
 };
-
-use super::{
-    Target,
-    client::Client,
-    error::CliError,
-    output::{Output, counted},
-};
+use troupe_client::Target;
+use troupe_client::client::Client;
+use troupe_client::error::CliError;
+use troupe_client::output::{Output, counted};
 use troupe_config::read_secret_file;
 
 /// `troupe backup verify FILE` checks a backup; `troupe backup verify` writes one to the file `verify`.

@@ -15,25 +15,21 @@ use std::{
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use troupe_actors::{
-    pipeline::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT},
-    store::{Store, StoreError},
-    upstream::programs::install_hint,
-};
+use troupe_models::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT};
+use troupe_store::{Store, StoreError};
+use troupe_outbound::programs::install_hint;
 use troupe_phrasebook::routing::planner::file;
 use troupe_protocol::routing::ModelState;
-
-use super::{
-    Target,
-    client::{self, ADMIN_KEY_FILE, Client, NODE_FILE, NodeFile},
-    error::CliError,
-    model,
-    output::{Output, Table, counted},
-};
-use crate::tree::{HAS_ENGINE, model_folders};
+use troupe_client::Target;
+use troupe_client::client::{self, ADMIN_KEY_FILE, Client, NODE_FILE, NodeFile};
+use troupe_client::error::CliError;
+use troupe_client::output::{Output, Table, counted};
 use troupe_config as config;
 use troupe_config::{CLUSTER_LISTEN_DEFAULT, Config, Flags};
-use troupe_edge::tls::CertificateFiles;
+use troupe_edge::certificates::CertificateFiles;
+
+use super::model;
+use crate::tree::{HAS_ENGINE, model_folders};
 
 /// Commands that registered servers often start with.
 const TOOLS: [(&str, &str); 4] = [

@@ -3,7 +3,7 @@
 use tracing_subscriber::EnvFilter;
 
 /// Libraries that log only if the filter names them. openraft repeats several errors per second while a follower is down, without
-/// the reason, which [`troupe_actors::cluster`] logs once; ractor_cluster warns about each connection that a stopping node
+/// the reason, which [`troupe_cluster`] logs once; ractor_cluster warns about each connection that a stopping node
 /// closes; rmcp logs login responses of servers at `debug`; rustls_platform_verifier logs an error for each rejected certificate,
 /// which the failed request reports, too; genai logs the responses of providers, which may quote conversations.
 const LIBRARIES_FILTER: &str =
@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn module_names_of_version_0_1_still_work() {
-        let health = "info,troupe_actors::health=debug";
+        let health = "info,troupe_connections::health=debug";
         assert!(is_logged!(health, "troupe_gateway::health::probe", Level::DEBUG));
         assert!(!is_logged!(health, "troupe_gateway::upstream", Level::DEBUG));
         assert!(is_logged!(

@@ -9,7 +9,7 @@ use tracing_subscriber::{
     field::RecordFields,
     fmt::{FormatFields, format::Writer},
 };
-use troupe_actors::sensitive;
+use troupe_secrets::sensitive;
 use troupe_protocol::text::Escaped;
 
 /// Formats the fields of events and spans: the message as it is, the others as `name=value`.

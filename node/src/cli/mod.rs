@@ -1,71 +1,48 @@
-//! The command line. `troupe up` (the default) starts a node. All other commands use the HTTP API of a running node, so both
-//! offer the same functions.
+//! The command line. `troupe up` (the default) starts a node. The commands that talk to a running node are in `troupe-client`.
 //!
 //! # Layout
-//! - this file: commands and flags; one file per family of commands; `help`: their groups in `--help`, and shell completions;
-//! - `client`: finds the node and its key, and sends requests; `error`: error messages and exit codes;
-//! - `output`: tables and text for people, JSON for programs;
-//! - `program`, `text_file`: for commands that edit configuration files of other programs.
+//! - this file: the list of commands; `help`: their groups in `--help`, and shell completions; `separator`: advice on `--`
+//! - `up`, `demo`: start nodes; `recovery`, `rejoin`, `members`: what goes on while one runs
+//! - `log_filter`, `log_format`, `log_layer`: its logger
+//! - `stop`, `service`, `doctor`, `model`, `backup`, `node_recover`: commands that need the settings or the code of a node
+//! - `readers`: what the other commands need of that code
 
-mod access;
-mod account;
-mod actor;
-mod approval;
-mod ask;
-mod audit;
+mod separator;
+mod readers;
+pub mod members;
+mod log_layer;
 mod backup;
-mod call;
-mod catalog;
-pub mod client;
-mod client_config;
-mod connect;
 mod demo;
 mod doctor;
-mod document;
-pub mod error;
-mod event;
-mod guard;
-mod held_tools;
 mod help;
-mod key;
-mod language_model;
-mod limit;
-mod log;
 mod log_filter;
 mod log_format;
 mod model;
-mod node;
-mod node_leave;
 mod node_recover;
-pub mod output;
-mod program;
-mod record;
 mod recovery;
 mod rejoin;
-mod screen;
-mod secret;
-mod server;
 mod service;
-mod setup;
-mod status;
 mod stop;
-mod text_file;
-mod tool;
-mod tool_details;
-mod unknown_names;
 mod up;
-mod user;
-mod virtual_server;
 
 use std::{path::PathBuf, process::ExitCode};
 
 use clap::{Args, CommandFactory, Parser, Subcommand, error::ErrorKind};
-use troupe_actors::{builtin::calculator, documents::parser_process, sandbox, upstream::orphans};
+use troupe_assistant::builtin::calculator;
+use troupe_assistant::documents::parser_process;
+use troupe_connections::upstream::orphans;
+use troupe_client::client::Client;
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
+use troupe_client::{Target, unknown_names};
+use troupe_client::access::{self, approval, audit, guard, key, limit, user};
+use troupe_client::assistant::{ask, document, language_model, screen};
+use troupe_client::cluster::{actor, call, event, log, node, record, status};
+use troupe_client::mcp_clients::{client_config, connect};
+use troupe_client::servers::{account, catalog, secret, server, setup, tool, virtual_server};
 
 use crate::bench::{self, BenchCommand};
-use client::Client;
-use error::CliError;
-use output::Output;
+use readers::NodeReaders;
 
 const AFTER_HELP: &str = "\
 Without a command, `troupe` starts a node, like `troupe up`.
@@ -78,9 +55,6 @@ Exit codes:
   3  no running node was found
   4  the API key is missing or invalid, or its role does not permit the command";
 
-/// Heading of the options that every command has.
-const GENERAL_OPTIONS: &str = "General options";
-
 /// Troupe: a gateway to MCP servers that answers questions with their tools.
 #[derive(Debug, Parser)]
 #[command(name = "troupe", version, about = "Gateway and registry for MCP servers, with an assistant that calls their tools to answer questions.", after_help = AFTER_HELP, args_conflicts_with_subcommands = false)]
@@ -89,31 +63,6 @@ pub struct Cli {
     target: Target,
     #[command(subcommand)]
     command: Option<Command>,
-}
-
-/// The node that commands talk to, and the output format.
-#[derive(Debug, Clone, Args)]
-pub struct Target {
-    /// Data folder of the node. It contains the node's address and API key [default: ~/.local/share/troupe; if only the
-    /// system service runs, /var/lib/troupe].
-    #[arg(long, global = true, env = "TROUPE_DATA", value_name = "DIR", help_heading = GENERAL_OPTIONS)]
-    pub data: Option<PathBuf>,
-    /// URL of the node, such as http://127.0.0.1:7500 [default: read from the data folder].
-    #[arg(long, global = true, env = "TROUPE_NODE", value_name = "URL", help_heading = GENERAL_OPTIONS)]
-    pub node: Option<String>,
-    /// API key for the node [default: the key in the data folder; with --node but no --data: no key].
-    #[arg(
-        long,
-        global = true,
-        env = "TROUPE_KEY",
-        value_name = "KEY",
-        hide_env_values = true,
-        help_heading = GENERAL_OPTIONS
-    )]
-    pub key: Option<String>,
-    /// Print JSON instead of text and tables.
-    #[arg(long, global = true, help_heading = GENERAL_OPTIONS)]
-    pub json: bool,
 }
 
 #[derive(Debug, Subcommand)]
@@ -288,7 +237,7 @@ pub fn run() -> ExitCode {
         Some(Command::Doctor(args)) => in_runtime(doctor::run(&cli.target, args, output)),
         Some(Command::Model(command)) => in_runtime(model::run(&cli.target, command, output)),
         Some(Command::ReadDocument { kind }) => {
-            sandbox::restrict_to_streams();
+            troupe_sandbox::restrict_to_streams();
             let is_known = parser_process::serve_process(&kind);
             return if is_known {
                 ExitCode::SUCCESS
@@ -298,7 +247,7 @@ pub fn run() -> ExitCode {
         }
         Some(Command::Export(setup::ExportArgs { schema: true })) => return setup::print_schema(),
         Some(Command::Calculate) => {
-            sandbox::restrict_to_streams();
+            troupe_sandbox::restrict_to_streams();
             return calculator::serve_process();
         }
         Some(Command::DemoServer { name }) => in_runtime(demo::server::run(&name)),
@@ -340,7 +289,7 @@ fn wrong_line(error: &clap::Error) -> ExitCode {
     let words = std::env::args_os().skip(1);
     let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
     if error.kind() == ErrorKind::UnknownArgument
-        && let Some(line) = server::separator::with_separator(&Cli::command(), &words)
+        && let Some(line) = separator::with_separator(&Cli::command(), &words)
     {
         eprintln!("\ntip: put `--` before the command that starts the server:\n  {line}");
     }
@@ -352,7 +301,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
     let outcome = match command {
         Command::Status => status::run(&client, output).await,
         Command::Log(args) => log::run(&client, args, output).await,
-        Command::Server(command) => server::run(&client, *command, output).await,
+        Command::Server(command) => server::run(&client, &NodeReaders, *command, output).await,
         Command::Export(_) => setup::export(&client, output).await,
         Command::Apply(args) => setup::apply(&client, args, output).await,
         Command::Catalog(command) => catalog::run(&client, *command, output).await,
@@ -369,7 +318,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         Command::Key(command) => key::run(&client, target, command, output).await,
         Command::User(command) => user::run(&client, command, output).await,
         Command::Group(command) => user::run_group(&client, command, output).await,
-        Command::Access(command) => access::run(&client, command, output).await,
+        Command::Access(command) => access::run(&client, &NodeReaders, command, output).await,
         Command::Account(command) => account::run(&client, command, output).await,
         Command::Approval(command) => approval::run(&client, command, output).await,
         Command::Guard(command) => guard::run(&client, command, output).await,

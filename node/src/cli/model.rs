@@ -1,7 +1,6 @@
 //! `troupe model`: the models that nodes on this machine use. A running node lists its own models; without one, the settings of the
 //! command name the folders.
 
-pub mod offer;
 
 use std::{
     io::{self, IsTerminal, Write as _},
@@ -12,21 +11,19 @@ use std::{
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use troupe_actors::pipeline::models::{FetchError, Models};
+use troupe_models::models::{FetchError, Models};
 use troupe_protocol::{
     error::Coded,
     model::{FetchStep, ModelInfo, ModelShelf},
 };
-
-use super::{
-    Target,
-    client::Client,
-    error::CliError,
-    output::{Output, Table},
-};
-use crate::tree;
+use troupe_client::Target;
+use troupe_client::client::Client;
+use troupe_client::error::CliError;
+use troupe_client::output::{Output, Table};
 use troupe_config as config;
 use troupe_config::{Config, Flags};
+
+use crate::tree;
 
 const MB: f64 = 1_000_000.0;
 /// How long the list waits for the running node.

@@ -4,23 +4,17 @@ use std::{path::Path, process::ExitCode};
 
 use clap::Args;
 use serde_json::json;
-use troupe_actors::{
-    access::removal_of_node_keys,
-    audit::{self, NewAuditEvent},
-    cluster::{identity::NodeRecord, log::Recovery},
-    store::{Store, StoreError},
-};
+use troupe_identity::access::removal_of_node_keys;
+use troupe_policy::audit::{self, NewAuditEvent};
+use troupe_cluster::identity::NodeRecord;
+use troupe_cluster::log::Recovery;
+use troupe_store::{Store, StoreError};
 use troupe_protocol::{access::Principal, cluster::NodeName};
-
-use super::{Target, error::CliError, output::Output};
-use troupe_config::data_dir_default;
-
-#[derive(Debug, Args)]
-pub struct RecoverArgs {
-    /// Confirm that the other nodes are permanently lost. Their machines can rejoin only with empty data folders.
-    #[arg(long)]
-    forget_other_nodes: bool,
-}
+use troupe_client::Target;
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
+use troupe_machine::data_dir_default;
+use troupe_client::cluster::node::RecoverArgs;
 
 pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<ExitCode, CliError> {
     let data = match &target.data {

@@ -7,11 +7,12 @@
 use std::{env, os::unix::process::CommandExt, path::Path, process::Command, time::Duration};
 
 use secrecy::SecretString;
-use troupe_actors::store::{StoreError, files};
-
-use super::{error::CliError, rejoin};
-use crate::tree::{Node, StartError};
+use troupe_store::{StoreError, files};
+use troupe_client::error::CliError;
 use troupe_config::Config;
+
+use super::rejoin;
+use crate::tree::{Node, StartError};
 
 /// Interval at which the disk is tested.
 const TRY_EVERY: Duration = Duration::from_secs(1);

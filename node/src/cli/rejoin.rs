@@ -6,9 +6,8 @@
 
 use std::{fs, io, path::Path};
 
-use troupe_actors::store::files;
-
-use super::error::CliError;
+use troupe_store::files;
+use troupe_client::error::CliError;
 
 /// Folder with the data of the removed member. The next removal replaces it.
 const FORMER: &str = "former";

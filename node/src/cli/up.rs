@@ -15,28 +15,23 @@ use secrecy::{ExposeSecret, SecretString};
 use tokio::task::JoinSet;
 use tracing::Subscriber;
 use tracing_subscriber::{fmt, layer::SubscriberExt, util::SubscriberInitExt};
-use troupe_actors::{
-    access::FirstStart,
-    cluster::identity::{ClusterIdentity, NodeRecord},
-    sensitive,
-    telemetry::LogLayer,
-};
+use troupe_identity::access::FirstStart;
+use troupe_cluster::identity::{ClusterIdentity, NodeRecord};
+use troupe_secrets::sensitive;
+use troupe_telemetry::LogLayer;
 use troupe_protocol::{error::Code, observe::ExitReason};
-
-use super::{
-    Target,
-    client::{NODE_FILE, NodeFile},
-    connect::members,
-    error::CliError,
-    log::KeptLines,
-    log_filter,
-    log_format::{EscapedFields, JsonLines},
-    recovery,
-};
-use crate::tree::{Node, REMOVED};
+use troupe_client::Target;
+use troupe_client::client::{NODE_FILE, NodeFile};
+use troupe_client::error::CliError;
 use troupe_config as config;
-use troupe_config::{Config, Flags, LogConfig, LogFormat, data_dir_default};
+use troupe_config::{Config, Flags, LogConfig, LogFormat};
+use troupe_machine::data_dir_default;
 use troupe_edge::address::login_url;
+
+use super::{members, log_filter, recovery};
+use super::log_layer::KeptLines;
+use super::log_format::{EscapedFields, JsonLines};
+use crate::tree::{Node, REMOVED};
 
 /// Time to stop the actors, after work was handed over and calls have finished. Service managers kill the process a little later
 /// (`STOP_MARGIN_S` in `service`).
@@ -71,7 +66,7 @@ pub struct UpArgs {
     #[arg(long)]
     open: bool,
     /// Log level: off, error, warn, info, debug or trace. To set another level for one module, append MODULE=LEVEL
-    /// after a comma: info,troupe_gateway::health=debug [default: info].
+    /// after a comma: info,troupe_connections::health=debug [default: info].
     #[arg(long, env = "TROUPE_LOG", value_name = "FILTER")]
     log: Option<String>,
     /// Log format [default: human].
@@ -359,7 +354,7 @@ impl NodeFileGuard {
         fs::write(&path, text)
             .map_err(|error| CliError::Failed(format!("cannot write {}: {error}", path.display())))?;
         let mut storing = JoinSet::new();
-        storing.spawn(members::store(node.data.clone(), node.state.clone()));
+        storing.spawn(members::store(node.data.clone(), node.state.edge.clone()));
         Ok(Self {
             path,
             _members: storing,

@@ -4,12 +4,10 @@ use std::{collections::BTreeSet, convert::Infallible};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
+use troupe_edge_api::rest::openapi;
+use troupe_edge::rules::{Access, RULES};
 
 use super::*;
-use troupe_edge::{
-    api::openapi,
-    rules::{Access, RULES},
-};
 
 #[tokio::test]
 async fn mcp_responses_do_not_depend_on_the_router() {

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use troupe_edge_api::rest::openapi;
+
 use super::*;
-use troupe_edge::api::openapi;
 
 #[test]
 fn references_in_the_api_description_exist() {
@@ -137,7 +138,7 @@ async fn registration_and_removal_of_a_server_are_audited() {
     bed.node
         .state
         .audit_log
-        .flush(troupe_actors::runtime::Deadline::within(
+        .flush(troupe_runtime::Deadline::within(
             std::time::Duration::from_secs(60),
         ))
         .await

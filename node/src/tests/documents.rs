@@ -17,7 +17,7 @@ async fn administrators_see_private_documents_only_on_an_audited_request() {
     let id = given.json()["id"].as_str().unwrap().to_owned();
     let one = format!("/api/v1/documents/{id}");
     let file = format!("{one}/file");
-    let blob = troupe_actors::store::BlobId::of(TEXT.as_bytes());
+    let blob = troupe_store::BlobId::of(TEXT.as_bytes());
     bed.get("/api/v1/documents?all=true").await.problem(403, "T4002");
     bed.get(&format!("{file}?all=true")).await.problem(403, "T4002");
 

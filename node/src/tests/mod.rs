@@ -25,14 +25,16 @@ use http_body_util::BodyExt;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 use tower::ServiceExt;
-use troupe_actors::runtime::Deadline;
+use troupe_runtime::Deadline;
 use troupe_protocol::error::Problem;
-
-use crate::tree::Node;
 use troupe_config::{Config, NameChoice};
+use troupe_edge::port::Port;
+
+use crate::tree::{Node, services};
 
 struct Bed {
     node: Node,
+    port: Port,
     router: Router,
     key: String,
     host: String,
@@ -110,8 +112,10 @@ impl Bed {
         let node = Node::start(config, join).await.unwrap();
         let key = node.first_start.as_ref().unwrap().key.expose_secret().to_owned();
         let host = node.state.config.edge.listen.to_string();
+        let port = services::port(&node.state);
         Self {
-            router: troupe_edge::router(node.state.clone()),
+            router: port.pages.router(),
+            port,
             node,
             key,
             host,
@@ -135,8 +139,7 @@ impl Bed {
     }
 
     async fn send(&self, request: Request<Body>) -> Answer {
-        let port = troupe_edge::Port::new(self.node.state.clone(), self.router.clone().into());
-        let response = port.answer(([127, 0, 0, 1], 9).into(), request).await;
+        let response = self.port.answer(([127, 0, 0, 1], 9).into(), request).await;
         Answer::read(response).await
     }
 

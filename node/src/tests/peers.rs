@@ -4,11 +4,11 @@
 
 use futures::stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
-use troupe_actors::runtime::testkit::eventually;
+use troupe_runtime::testkit::eventually;
 use troupe_protocol::{access::Principal, id::NodeId};
+use troupe_edge::peer;
 
 use super::*;
-use troupe_edge::peer;
 
 const SOON: Duration = Duration::from_secs(60);
 

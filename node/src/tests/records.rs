@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use troupe_actors::{store::Store, trees};
+use troupe_store::Store;
 use troupe_protocol::record::TreeScope;
 
+use crate::stored_trees;
 use super::*;
 
 const LATER_SCHEMA: u16 = 99;
@@ -14,7 +15,7 @@ const KEY: &str = "next-year";
 async fn write_later_records(data: &Path) -> Vec<&'static str> {
     let known = {
         let store = Store::open(data).unwrap();
-        trees::open(&store).unwrap();
+        stored_trees::open(&store).unwrap();
         store.known_trees()
     };
     let store = Store::open(data).unwrap();

@@ -3,12 +3,10 @@
 use std::fmt::Write as _;
 
 use troupe_protocol::access::Role;
+use troupe_edge_api::rest::openapi;
+use troupe_edge::rules::{Access, RULES, Rule};
 
 use super::*;
-use troupe_edge::{
-    api::openapi,
-    rules::{Access, RULES, Rule},
-};
 
 const MARK: &str =
     "<!-- generated from node/edge/src/rules.rs: TROUPE_TEST_WRITE=1 cargo test -p troupe roles_page -->\n";

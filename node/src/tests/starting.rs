@@ -5,8 +5,8 @@ use std::time::Duration;
 use axum::body::Body;
 use http::{Method, StatusCode, header};
 use serde_json::json;
-use troupe_actors::access::AccessMessage;
-use troupe_actors::runtime::{ActorPath, Mailbox};
+use troupe_identity::access::AccessMessage;
+use troupe_runtime::{ActorPath, Mailbox};
 
 use super::Bed;
 

@@ -113,7 +113,7 @@ async fn plain_http_works_only_within_the_machine() {
     let state = &bed.node.state;
     let from_elsewhere = async |request: http::request::Builder| {
         let request = request.header(header::HOST, NAME).body(Body::empty()).unwrap();
-        Answer::read(troupe_edge::tls::plain_http::answer(state, &request)).await
+        Answer::read(troupe_edge::port::tls::plain_http::answer(state, &request)).await
     };
     let page = from_elsewhere(Request::get("/chat?a=b")).await;
     assert_eq!(page.status, StatusCode::TEMPORARY_REDIRECT);

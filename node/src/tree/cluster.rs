@@ -4,25 +4,21 @@ use std::{path::Path, time::Duration};
 
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
-use troupe_actors::{
-    cluster::{
-        self, ClusterHandle, ClusterParts, ClusterStartError, StartedCluster,
-        formation::{self, FormationParts},
-        identity::{ClusterIdentity, EnrolError, JoinSecretSource, JoinString, NewNode, NodeRecord},
-        link::{LinksHandle, NodePort},
-        log::LogHandle,
-    },
-    runtime::{ActorPath, Deadline, System},
-    store::Store,
-    trees::{NODE_ID_TREE, NODE_SCHEMA},
-};
+use troupe_cluster::{ClusterHandle, ClusterParts, ClusterStartError, StartedCluster};
+use troupe_cluster::formation::{self, FormationParts};
+use troupe_cluster::identity::{ClusterIdentity, EnrolError, JoinSecretSource, JoinString, NewNode, NodeRecord};
+use troupe_cluster::link::{LinksHandle, NodePort};
+use troupe_cluster::log::LogHandle;
+use troupe_runtime::{ActorPath, Deadline, System};
+use troupe_store::Store;
 use troupe_protocol::{
     cluster::{ClusterFormat, Epoch, LinkState, MemberState, Membership, NodeName},
     id::NodeId,
 };
-
-use super::{StartError, settings};
 use troupe_config::{Config, ConfigError};
+
+use crate::stored_trees::{NODE_ID_TREE, NODE_SCHEMA};
+use super::{StartError, settings};
 
 /// Timeout of one attempt of a new node to receive the state of its cluster.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -112,7 +108,7 @@ pub async fn enter(entrance: Entrance<'_>) -> Result<Entered, StartError> {
         isolation_max: config.cluster.isolation_ms_max.millis(),
         settings: settings::cluster(&config.cluster),
     };
-    let started = cluster::start(parts).await?;
+    let started = troupe_cluster::start(parts).await?;
     if let Some(join) = join.filter(|_| was_member) {
         refuse_other_cluster(&started.identity, &join, data)?;
     }

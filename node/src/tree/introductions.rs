@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use troupe_actors::{
-    builtin::{SERVER_NAME, tools::DESCRIPTION},
-    conversation::model_services::{Introduction, IntroductionLookup},
-    registry::RegistryHandle,
-    router::KeptTools,
-    store::Store,
-    upstream::UpstreamsHandle,
-};
+use troupe_assistant::builtin::SERVER_NAME;
+use troupe_assistant::builtin::tools::DESCRIPTION;
+use troupe_assistant::conversation::model_services::{Introduction, IntroductionLookup};
+use troupe_registry::RegistryHandle;
+use troupe_assistant::router::KeptTools;
+use troupe_store::Store;
+use troupe_connections::upstream::UpstreamsHandle;
 
 /// Guards apply to instructions as they do at `/mcp`.
 pub fn lookup(registry: RegistryHandle, upstreams: &UpstreamsHandle, store: &Store) -> IntroductionLookup {

@@ -2,20 +2,17 @@
 
 use std::path::{Path, PathBuf};
 
-use troupe_actors::{
-    pipeline::{
-        embedding::{self, Embedder},
-        endpoint::{Address, usage::Prices},
-        files::{folder_to_fill, folders_to_search},
-        models::{ModelSettings, Models},
-        speech::{self, Speech},
-        vision::{self, Vision},
-    },
-    store::Store,
-};
+use troupe_models::embedding::{self, Embedder};
+use troupe_models::endpoint::Address;
+use troupe_models::endpoint::usage::Prices;
+use troupe_models::files::{folder_to_fill, folders_to_search};
+use troupe_models::models::{ModelSettings, Models};
+use troupe_models::speech::{self, Speech};
+use troupe_models::vision::{self, Vision};
+use troupe_store::Store;
+use troupe_config::{Config, read_key_file};
 
 use super::StartError;
-use troupe_config::{Config, read_key_file};
 
 /// Speech recognition and output: the local models, and the endpoint if one is configured.
 pub fn speech(config: &Config, store: &Store) -> Result<Speech, StartError> {

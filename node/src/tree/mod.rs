@@ -22,7 +22,7 @@ mod ports;
 mod routing;
 mod screen;
 mod sealer;
-mod services;
+pub(crate) mod services;
 mod settings;
 mod sources;
 mod telemetry;
@@ -33,19 +33,16 @@ use std::path::{Path, PathBuf};
 
 use secrecy::SecretString;
 use tokio::time::Instant;
-use troupe_actors::{
-    access::{self, FirstStart},
-    cluster::{StartedCluster, identity::NodeRecord, log::LogHandle},
-    conversation, registry,
-    runtime::{
-        ActorPath, ChildSpec, Deadline, Root, Strategy, SupervisorHandle, SupervisorSpec, System,
-        SystemConfig,
-    },
-    store::{DataFolder, Store, StoreError},
-    trees,
-    upstream::orphans,
-    vault,
-};
+use troupe_identity::access::{self, FirstStart};
+use troupe_cluster::StartedCluster;
+use troupe_cluster::identity::NodeRecord;
+use troupe_cluster::log::LogHandle;
+use troupe_assistant::conversation;
+use troupe_runtime::{ActorPath, ChildSpec, Deadline, Root, Strategy, SupervisorHandle, SupervisorSpec, System, SystemConfig};
+use troupe_store::{DataFolder, Store, StoreError};
+use crate::stored_trees;
+use troupe_connections::upstream::orphans;
+use troupe_secrets::vault;
 use troupe_protocol::{cluster::NodeName, observe::ExitReason};
 
 pub use embedded_model::{HAS_ENGINE, embedded_planner};
@@ -55,14 +52,14 @@ pub use media::{model_folders, models};
 use cluster::{Entered, Entrance};
 use services::ServiceDependencies;
 use troupe_config::Config;
-use troupe_edge::EdgeState;
+use troupe_edge_api::ApiState;
 
 /// Start timeout of a child of the root. A child may still rebuild its state afterwards.
 const CHILD_START_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(30);
 
 pub struct Node {
-    /// The state of the edge: settings and handles.
-    pub state: EdgeState,
+    /// The settings, and the handles of all services.
+    pub state: ApiState,
     pub data: PathBuf,
     /// The administrator key that this start has created: the first one of the cluster, or that of a machine that has joined.
     pub first_start: Option<FirstStart>,
@@ -133,12 +130,11 @@ impl Node {
                 store: &store,
                 cluster,
                 cluster_key: identity.cluster_key(),
-                peer_streams: http,
                 node_name,
                 generation: record.generation,
                 listener,
             };
-            let (state, children) = services::build(config, ground).await?;
+            let (state, children) = services::build(config, &ground, http).await?;
             start_all(&supervisor, children).await?;
             Ok((state, first_start))
         };
@@ -239,7 +235,7 @@ async fn open_store(data: &Path, name: Option<NodeName>) -> Result<(Store, Optio
     // Recovery after a crash reads the whole log, so it does not run on the runtime's threads.
     let store = tokio::task::spawn_blocking(move || {
         let store = Store::open_in(folder)?;
-        trees::open(&store)?;
+        stored_trees::open(&store)?;
         store.inspect_in_background();
         Ok::<_, StoreError>(store)
     });
@@ -259,7 +255,7 @@ async fn prepare(
     has_joined: bool,
 ) -> Result<Option<FirstStart>, StartError> {
     if !has_joined {
-        let replicated = [registry::TREES, vault::TREES, access::TREES, conversation::TREES].concat();
+        let replicated = [troupe_registry::TREES, vault::TREES, access::TREES, conversation::TREES].concat();
         store.adopt_former_trees(&replicated).await?;
         if let Some(first) = access::prepare(store).await? {
             return Ok(Some(first));

@@ -2,21 +2,19 @@
 
 use std::sync::Arc;
 
-use troupe_actors::{
-    conversation::ToolCaller,
-    pipeline::vision::Vision,
-    router::RouterHandle,
-    runtime::{ActorPath, ChildSpec, System},
-    screen::{
-        self, Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source, cdp::Cdp,
-        reader::RuntimeSettings, servers::Servers,
-    },
-    store::Store,
-};
+use troupe_assistant::conversation::ToolCaller;
+use troupe_models::vision::Vision;
+use troupe_assistant::router::RouterHandle;
+use troupe_runtime::{ActorPath, ChildSpec, System};
+use troupe_assistant::screen::{self, Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source};
+use troupe_assistant::screen::cdp::Cdp;
+use troupe_assistant::screen::reader::RuntimeSettings;
+use troupe_assistant::screen::servers::Servers;
+use troupe_store::Store;
 use troupe_protocol::{access::Role, id::NodeId};
+use troupe_config::{Config, GlazyrConfig, ScreenSource, read_key_file};
 
 use super::StartError;
-use troupe_config::{Config, GlazyrConfig, ScreenSource, read_key_file};
 
 /// The dependencies of the screen reader.
 pub struct ScreenDependencies<'a> {

@@ -2,11 +2,9 @@
 
 use futures::future::BoxFuture;
 use secrecy::SecretString;
-use troupe_actors::{
-    registry::{RegistryError, SecretSealer},
-    store::RecordBatch,
-    vault::{VaultError, VaultHandle},
-};
+use troupe_registry::{RegistryError, SecretSealer};
+use troupe_store::RecordBatch;
+use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_protocol::{access::SecretName, error::Coded};
 
 /// Seals the registry's secrets in the vault.

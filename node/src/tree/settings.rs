@@ -2,28 +2,22 @@
 
 use std::{path::Path, sync::Arc};
 
-use troupe_actors::{
-    access::issuer::{IssuerSettings, OwnClient, Provider},
-    backup::ScheduleSettings,
-    cluster::{
-        ClusterSettings,
-        identity::{JoinSecretSource, JoinSecrets},
-    },
-    conversation::{ApprovalPolicy, ConversationSettings, TurnLimits},
-    health::HealthSettings,
-    policy::PolicyHandle,
-    runtime::Intensity,
-    sandbox::{Launcher, OWN_PROGRAM},
-    session::SessionLimits,
-    upstream::{
-        Installations, ProcessLimits, ServerFiles, TokenExchange, UpstreamSettings, orphans::OrphanGuard,
-    },
-    vault::{ClusterKey, KeySource},
-};
-
+use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
+use troupe_backup::ScheduleSettings;
+use troupe_cluster::ClusterSettings;
+use troupe_cluster::identity::{JoinSecretSource, JoinSecrets};
+use troupe_assistant::conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
+use troupe_connections::health::HealthSettings;
+use troupe_policy::PolicyHandle;
+use troupe_runtime::Intensity;
+use troupe_sandbox::{Launcher, OWN_PROGRAM};
+use troupe_calls::SessionLimits;
+use troupe_connections::upstream::{Installations, ProcessLimits, ServerFiles, TokenExchange, UpstreamSettings};
+use troupe_connections::upstream::orphans::OrphanGuard;
+use troupe_secrets::vault::{ClusterKey, KeySource};
 use secrecy::ExposeSecret;
 use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_file, read_secret_file};
-use troupe_edge::api::accounts::CALLBACK_PATH;
+use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
 use url::Url;
 
 /// Restart limits of the root's children.

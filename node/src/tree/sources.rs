@@ -5,16 +5,12 @@ use std::{sync::Arc, time::Duration};
 use futures::{StreamExt, future::BoxFuture, stream::BoxStream};
 use secrecy::SecretString;
 use tokio_stream::wrappers::BroadcastStream;
-use troupe_actors::{
-    openapi::{DocumentError, Documents},
-    registry::{self, RegistryEvent, RegistryHandle},
-    runtime::Deadline,
-    upstream::{
-        ConnectOptions, KeptFiles, RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange,
-        ServerSource,
-    },
-    vault::VaultHandle,
-};
+use troupe_adapters::openapi::{DocumentError, Documents};
+use troupe_registry::{RegistryEvent, RegistryHandle};
+use troupe_runtime::Deadline;
+use troupe_outbound::{ConnectOptions, KeptFiles};
+use troupe_connections::upstream::{RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource};
+use troupe_secrets::vault::VaultHandle;
 use troupe_protocol::{
     access::{SecretName, SecretTemplate},
     error::{Code, Coded},
@@ -227,7 +223,7 @@ fn is_of_account(secret: &SecretName) -> bool {
 
 /// The secret that holds a server's login; the registry forgets it with the server.
 fn login_secret(server: &ServerName) -> Result<SecretName, SecretFailure> {
-    registry::login_secret(server).map_err(|error| failure(&error))
+    troupe_registry::login_secret(server).map_err(|error| failure(&error))
 }
 
 fn failure(error: &impl Coded) -> SecretFailure {

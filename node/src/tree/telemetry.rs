@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use troupe_actors::{
-    runtime::{ActorPath, ChildSpec, System},
-    telemetry::{self, NodeIdentity, TelemetryHandle},
-};
+use troupe_runtime::{ActorPath, ChildSpec, System};
+use troupe_telemetry::{NodeIdentity, TelemetryHandle};
 use troupe_config::TelemetryConfig;
-use troupe_edge::{EdgeState, metrics};
+use troupe_edge_api::{ApiState, metrics};
 use troupe_protocol::{cluster::NodeName, id::NodeId};
 
 use super::StartError;
@@ -30,14 +28,14 @@ pub fn child(
         id,
         name: name.to_string(),
     };
-    let built = telemetry::actor(system, top.child("telemetry"), settings, &node);
+    let built = troupe_telemetry::actor(system, top.child("telemetry"), settings, &node);
     let built =
         built.map_err(|error| StartError::Tree(format!("the telemetry export failed to start ({error})")))?;
     Ok(Some(built))
 }
 
 /// Exports what `/metrics` shows.
-pub fn read_metrics(exporter: &TelemetryHandle, state: &EdgeState) {
+pub fn read_metrics(exporter: &TelemetryHandle, state: &ApiState) {
     let state = state.downgrade();
     exporter.read_metrics_with(Arc::new(move || {
         let state = state.upgrade();

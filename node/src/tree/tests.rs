@@ -4,15 +4,15 @@
 
 use std::time::Duration;
 
-use troupe_actors::runtime::testkit::{Crash, crash, eventually};
-use troupe_actors::runtime::{ActorPath, Deadline};
+use troupe_runtime::testkit::{Crash, crash, eventually};
+use troupe_runtime::{ActorPath, Deadline};
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::id::ActorId;
 use troupe_protocol::observe::{ActorReport, ActorStatus, ExitReason};
+use troupe_config::{Bounded, Config};
 
 use super::Node;
-use troupe_config::{Bounded, Config};
 
 const SOON: Duration = Duration::from_secs(60);
 

@@ -311,6 +311,11 @@ pub struct NewAccessRule {
 }
 
 impl NewAccessRule {
+    /// Whether the rule closes this server to callers whom no allow rule covers.
+    pub fn closes(&self, server: &str) -> bool {
+        self.effect == RuleEffect::Allow && crate::pattern::matches_any(&self.servers, server)
+    }
+
     /// A rule for whole servers.
     pub fn new(effect: RuleEffect, callers: Vec<RuleCaller>, servers: Vec<String>) -> Self {
         Self {

@@ -4,10 +4,10 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use troupe_outbound::BuiltinError;
 
 use super::server::structured;
 use crate::words::places;
-use troupe_gateway::upstream::BuiltinError;
 
 /// Arguments of `current_time`.
 #[derive(Deserialize)]

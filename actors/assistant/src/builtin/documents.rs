@@ -4,13 +4,13 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
+use troupe_outbound::BuiltinError;
+use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failed, failure, read, said, structured};
 use crate::documents::{DocumentError, DocumentsHandle, Search, SearchResult, quoting};
 use crate::tools::results::{CONFIDENCE, SHORT_ANSWER};
 use crate::words::analysis;
-use troupe_gateway::upstream::BuiltinError;
-use troupe_runtime::Deadline;
 
 /// Passages that are found when no limit is named.
 const PASSAGES_DEFAULT: u32 = 5;

@@ -10,9 +10,14 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::mcp::{Era, ToolDescriptor};
+use troupe_protocol::mcp::{Era, ToolDescriptor, names};
 use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
+use troupe_registry::{Health, RegistryHandle};
+use troupe_calls::translation::instructions::ServerInstructions;
+use troupe_outbound::{BuiltinError, BuiltinServer};
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_runtime::Deadline;
 
 use super::calculator::Calculator;
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
@@ -23,11 +28,6 @@ use crate::documents::DocumentsHandle;
 use crate::router::RouterHandle;
 use crate::screen::GlazyrHandle;
 use crate::tools::{Arguments, schema};
-use troupe_gateway::registry::{Health, RegistryHandle};
-use troupe_gateway::session::instructions::ServerInstructions;
-use troupe_gateway::session::names;
-use troupe_gateway::upstream::{BuiltinError, BuiltinServer, UpstreamsHandle};
-use troupe_runtime::Deadline;
 
 /// The revision of MCP in which the built-in server answers.
 const PROTOCOL_VERSION: &str = "2026-07-28";

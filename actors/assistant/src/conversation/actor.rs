@@ -9,6 +9,8 @@ use tokio::task::AbortHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
+use troupe_store::WriteError;
+use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 
 use super::eviction::Activity;
 use super::messages::{Answer, ConversationMessage};
@@ -17,8 +19,6 @@ use super::shared::{ConversationContext, EventSender};
 use super::state::{ConversationState, Effect};
 use super::steps::holding::Held;
 use super::write_failures::UnwrittenEnd;
-use troupe_runtime::store::WriteError;
-use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 
 /// The actor of one conversation.
 pub(super) struct ConversationActor {

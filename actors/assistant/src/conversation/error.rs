@@ -3,11 +3,11 @@
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::server::ServerName;
+use troupe_store::{StoreError, WriteError};
+use troupe_runtime::{AskError, StartChildError};
 
 use super::eviction::AWAKE_MAX;
 use crate::chat::models::NotConnected;
-use troupe_runtime::store::{StoreError, WriteError};
-use troupe_runtime::{AskError, StartChildError};
 
 /// Why a conversation could not do what was asked.
 #[derive(Debug, thiserror::Error)]

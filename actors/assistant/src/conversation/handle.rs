@@ -12,6 +12,10 @@ use troupe_protocol::id::{ActorPath, ConversationId, CorrelationId, TurnId};
 use troupe_protocol::text::with_visible_marks;
 use troupe_protocol::wire::AsJson;
 use ulid::Ulid;
+use troupe_cluster::ClusterHandle;
+use troupe_registry::VirtualServersHandle;
+use troupe_store::Store;
+use troupe_runtime::{ChildSpec, Intensity, Mailbox, SupervisorSpec, System, trace};
 
 use super::calling::toolbox::ToolboxServices;
 use super::error::ConversationError;
@@ -28,10 +32,6 @@ use crate::calls::ToolCaller;
 use crate::responder::Responder;
 use crate::router::RouterHandle;
 use crate::screen::Eyes;
-use troupe_cluster::ClusterHandle;
-use troupe_gateway::registry::VirtualServersHandle;
-use troupe_runtime::store::Store;
-use troupe_runtime::{ChildSpec, Intensity, Mailbox, SupervisorSpec, System, trace};
 
 /// How long an actor may take to answer, its start included.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(10);

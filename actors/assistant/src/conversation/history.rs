@@ -3,11 +3,11 @@
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
 use ulid::Ulid;
+use troupe_store::WriteError;
 
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{Entry, Reading, Reply, Transcript};
 use super::{ConversationsHandle, TurnPosition};
-use troupe_runtime::store::WriteError;
 
 /// The newest messages that are kept of a client's history: more than any model reads.
 const HISTORY_BYTES_MAX: usize = 4 * 1024 * 1024;

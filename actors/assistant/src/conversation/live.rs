@@ -6,6 +6,10 @@ use std::time::Duration;
 use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::ConversationId;
+use troupe_store::replicated::nudge;
+use troupe_runtime::{
+    AskError, ChildSpec, Deadline, Mailbox, Message, Reply, Restart, SendError, StartChildError,
+};
 
 use super::actor::ConversationActor;
 use super::error::ConversationError;
@@ -14,10 +18,6 @@ use super::handle::{ANSWER_WITHIN, ConversationsHandle};
 use super::keeper::KeeperMessage;
 use super::messages::ConversationMessage;
 use super::storage::record::ConversationKind;
-use troupe_runtime::store::replicated::nudge;
-use troupe_runtime::{
-    AskError, ChildSpec, Deadline, Mailbox, Message, Reply, Restart, SendError, StartChildError,
-};
 
 /// Messages that wait for one conversation.
 pub(super) const MAILBOX_MESSAGES_MAX: u32 = 64;

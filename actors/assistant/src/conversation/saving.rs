@@ -11,6 +11,8 @@ use troupe_protocol::id::ConversationId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
+use troupe_store::replicated::Versioned;
+use troupe_store::{StoreError, WriteError};
 
 use super::ephemeral::expiry;
 use super::error::ConversationError;
@@ -18,8 +20,6 @@ use super::handle::{ConversationsHandle, valid_title};
 use super::shared::SAVING_LOCKS;
 use super::storage::ToSave;
 use super::storage::record::{ConversationKind, ConversationRecord, EphemeralConversation, Owner};
-use troupe_runtime::store::replicated::Versioned;
-use troupe_runtime::store::{StoreError, WriteError};
 
 /// Attempts to save a conversation while other nodes save conversations of the same owner.
 const SAVE_TRIES: u32 = 16;

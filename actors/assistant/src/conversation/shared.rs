@@ -10,6 +10,9 @@ use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::conversation::{ConversationEvent, Scope};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::ConversationId;
+use troupe_store::StoreError;
+use troupe_store::replicated::{TreeChange, TreeFeed};
+use troupe_runtime::{Deadline, Mailbox, SupervisorHandle, System};
 
 use super::calling::approval::ApprovalPolicy;
 use super::calling::scope;
@@ -22,9 +25,6 @@ use super::storage::ConversationTrees;
 use super::storage::record::ConversationRecord;
 use crate::calls::ToolCaller;
 use crate::router::RouterHandle;
-use troupe_runtime::store::StoreError;
-use troupe_runtime::store::replicated::{TreeChange, TreeFeed};
-use troupe_runtime::{Deadline, Mailbox, SupervisorHandle, System};
 
 /// Events that a slow watcher may be behind before it has to read the conversation again.
 const EVENTS_MAX: usize = 256;

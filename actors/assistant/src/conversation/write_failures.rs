@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowEvent;
+use troupe_runtime::Context;
+use troupe_store::WriteError;
 
 use super::ConversationMessage;
 use super::actor::ConversationActor;
-use troupe_runtime::Context;
-use troupe_runtime::store::WriteError;
 
 /// The pause before the next attempt to store the end of a turn.
 pub(super) const WRITE_AGAIN_AFTER: Duration = Duration::from_secs(5);

@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use troupe_protocol::error::Problem;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::RecordChange;
+use troupe_store::{BlobId, StoreError};
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
 use super::record::{DOCUMENTS_TREE, DocumentRecord, Stage};
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::RecordChange;
-use troupe_runtime::store::{BlobId, StoreError};
 
 /// A document in a backup.
 pub struct BackedUp(DocumentRecord);

@@ -7,6 +7,10 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{Attachment, DocumentId};
+use troupe_reading::tables::remarks;
+use troupe_reading::{Kind, ReadError};
+use troupe_runtime::Deadline;
+use troupe_store::BlobId;
 
 use super::error::DocumentError;
 use super::excerpt::Excerpt;
@@ -15,10 +19,6 @@ use super::record::Stage;
 use super::view::Entry;
 use crate::chat::Picture;
 use crate::conversation::model_services::{AttachmentReader, Presented};
-use troupe_reading::tables::remarks;
-use troupe_reading::{Kind, ReadError};
-use troupe_runtime::Deadline;
-use troupe_runtime::store::BlobId;
 
 /// Longest wait for the text of a picture, which is of use without.
 const RECOGNISED_WITHIN: Duration = Duration::from_secs(20);

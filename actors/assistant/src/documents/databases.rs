@@ -7,10 +7,9 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-
 use troupe_reading::sql::database::Database;
 use troupe_reading::sql::query::QueryError;
-use troupe_runtime::store::BlobId;
+use troupe_store::BlobId;
 
 /// Databases that are kept, and their size together. The latest one stays whatever its size.
 const DATABASES_MAX: usize = 256;

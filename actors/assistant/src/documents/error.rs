@@ -2,11 +2,11 @@
 
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::error::{Code, Coded};
-
-use super::upload::NAME_BYTES_MAX;
 use troupe_reading::sql::query::QueryError;
 use troupe_reading::{ENCODING_EXAMPLES, KindError, ReadError};
-use troupe_runtime::store::{StoreError, WriteError};
+use troupe_store::{StoreError, WriteError};
+
+use super::upload::NAME_BYTES_MAX;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DocumentError {

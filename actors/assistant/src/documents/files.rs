@@ -22,13 +22,13 @@ use tokio::sync::Notify;
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
-
-use super::error::DocumentError;
-use crate::screen::frames::Frames;
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_runtime::Deadline;
-use troupe_runtime::store::{BlobId, Blobs, Store, StoreError, TypedTree};
+use troupe_store::{BlobId, Blobs, Store, StoreError, TypedTree};
+
+use super::error::DocumentError;
+use crate::screen::frames::Frames;
 
 const TREE: &str = "document_files";
 const SCHEMA_VERSION: u16 = 1;

@@ -10,6 +10,11 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::document::{Attachment, Collection, CollectionName, Document, DocumentId};
 use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_cluster::ClusterHandle;
+use troupe_models::embedding::Embedder;
+use troupe_models::reranking::Reranker;
+use troupe_store::{BlobId, Store, StoreError};
+use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 
 use super::Documents;
 use super::databases::Databases;
@@ -21,11 +26,6 @@ use super::record::{CollectionRecord, DocumentRecord, DocumentTrees};
 use super::upload::Uploads;
 use super::view::{Entry, Segments, View};
 use super::work::{ReadPicture, Tools};
-use troupe_cluster::ClusterHandle;
-use troupe_models::embedding::Embedder;
-use troupe_models::reranking::Reranker;
-use troupe_runtime::store::{BlobId, Store, StoreError};
-use troupe_runtime::{ChildSpec, Deadline, Mailbox, System};
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;
 /// How long a request waits until the view shows its own write.

@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use troupe_runtime::store::BlobId;
-
-use super::error::DocumentError;
-use super::handle::DocumentsHandle;
-use super::querying::TableSource;
-use super::view::Entry;
+use troupe_store::BlobId;
 use troupe_reading::sql::columns::ColumnType;
 use troupe_reading::sql::database::{Database, Table};
 use troupe_reading::sql::names;
 use troupe_reading::sql::query::{self, Bound, QUERY_WITHIN, QueryError};
 use troupe_reading::{Kind, as_markdown};
+
+use super::error::DocumentError;
+use super::handle::DocumentsHandle;
+use super::querying::TableSource;
+use super::view::Entry;
 
 /// Tables of a list that come with the passage in which they begin.
 const PASSAGES_MAX: usize = 64;

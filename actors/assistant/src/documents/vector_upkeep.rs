@@ -9,15 +9,15 @@ use std::time::{Duration, Instant};
 
 use qdrant_client::QdrantError;
 use troupe_protocol::cluster::{Address, EntityKind};
+use troupe_cluster::ActorLocation;
+use troupe_runtime::Deadline;
+use troupe_store::BlobId;
 
 use super::DocumentError;
 use super::handle::{DocumentsContext, FETCH_WITHIN};
 use super::index::Segment;
 use super::meaning::qdrant::{BACKOFF, CollectionError, QdrantIndex, SegmentKey, in_words, requested_pause};
 use super::record::DocumentRecord;
-use troupe_cluster::ActorLocation;
-use troupe_runtime::Deadline;
-use troupe_runtime::store::BlobId;
 
 /// How often the server's content is checked while no document changes.
 const LOOK_EVERY: Duration = Duration::from_secs(30);

@@ -8,10 +8,10 @@ use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId};
 use troupe_protocol::text::with_visible_marks;
 use troupe_protocol::time::Timestamp;
+use troupe_store::BlobId;
 
 use super::index::Segment;
 use super::record::{Changed, CollectionRecord, Derived, DocumentRecord, Stage};
-use troupe_runtime::store::BlobId;
 
 /// A document, and its passages if this node has loaded them.
 #[derive(Debug, Clone)]

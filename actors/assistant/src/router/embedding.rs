@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use troupe_models::embedding::{EmbedError, Embedder};
 
 use super::index::dense::QuantizedVector;
 use super::index::{Catalog, Vectors};
 use super::storage::{RouterStorage, WorkShare};
 use crate::tools::document::ContentHash;
-use troupe_models::embedding::{EmbedError, Embedder};
 
 /// Vectors that are written and handed over together.
 const TOGETHER_MAX: usize = 64;
@@ -157,7 +157,7 @@ mod tests {
 
     use super::*;
     use troupe_models::embedding::OwnModel;
-    use troupe_runtime::store::Store;
+    use troupe_store::Store;
 
     fn text(text: &str) -> Text {
         (ContentHash::of(text), text.to_owned())

@@ -57,7 +57,7 @@ use messages::RouterContext;
 use sources::ToolChange;
 use state::{Effect, Recall, RouterState};
 use troupe_models::embedding::Embedder;
-use troupe_runtime::store::{Store, TreeFeed};
+use troupe_store::{Store, TreeFeed};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, SendError, System};
 
 /// Opens the trees of this family, for the list of all trees.

@@ -12,15 +12,15 @@ use troupe_protocol::health::HealthStatus;
 use troupe_protocol::mcp::{ListKind, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, Transport};
 use troupe_protocol::upstream::UpstreamState;
+use troupe_connections::health::HealthHandle;
+use troupe_policy::Action;
+use troupe_registry::{RegistryEvent, RegistryHandle};
+use troupe_calls::translation::instructions::ServerInstructions;
+use troupe_connections::upstream::{UpstreamEvent, UpstreamsHandle};
+use troupe_runtime::Deadline;
 
 use super::sources::{AccountTools, LiveServer, ToolChange, ToolSource};
 use super::storage::KeptTools;
-use troupe_gateway::health::HealthHandle;
-use troupe_gateway::policy::Action;
-use troupe_gateway::registry::{RegistryEvent, RegistryHandle};
-use troupe_gateway::session::instructions::ServerInstructions;
-use troupe_gateway::upstream::{UpstreamEvent, UpstreamsHandle};
-use troupe_runtime::Deadline;
 
 /// A node without a majority still reads the tools.
 const KEEP_WITHIN: Duration = Duration::from_secs(1);

@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_protocol::server::ServerName;
+use troupe_runtime::Context;
+use troupe_store::replicated::nudge;
 
 use super::index::Catalog;
 use super::sources::ToolChange;
@@ -15,8 +17,6 @@ use super::state::Recall;
 use super::storage::KeptTools;
 use super::{Router, RouterMessage, tell, work};
 use crate::tools::document::ServerDocument;
-use troupe_runtime::Context;
-use troupe_runtime::store::replicated::nudge;
 
 /// The pause before tools are kept that could not be.
 const KEEP_AGAIN_AFTER: Duration = Duration::from_secs(30);

@@ -3,10 +3,10 @@
 
 use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
+use troupe_connections::health::HealthHandle;
 
 use super::outcomes::Outcomes;
 use crate::tools::document::ToolDocument;
-use troupe_gateway::health::HealthHandle;
 
 /// From this latency on a server is slow, in milliseconds; there it loses half of what a degraded one does.
 const SLOW_MS: f64 = 1_000.0;

@@ -1,10 +1,10 @@
 //! Errors of reading a screen or accepting a picture of one.
 
 use troupe_protocol::error::{Code, Coded};
+use troupe_runtime::AskError;
+use troupe_store::{StoreError, WriteError};
 
 use super::source::SourceError;
-use troupe_runtime::AskError;
-use troupe_runtime::store::{StoreError, WriteError};
 
 /// Errors of reading a screen or accepting a picture of one.
 ///

@@ -6,9 +6,9 @@ use std::collections::HashSet;
 
 use bytes::{Bytes, BytesMut};
 use troupe_protocol::screen::ScreenFrame;
+use troupe_store::{BlobId, Store, StoreError, TypedTree};
 
 use super::observation::Picture;
-use troupe_runtime::store::{BlobId, Store, StoreError, TypedTree};
 
 const FRAMES_TREE: &str = "glazyr.frames";
 const SCHEMA_VERSION: u16 = 1;

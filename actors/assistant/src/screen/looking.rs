@@ -5,6 +5,7 @@ use std::time::Instant;
 
 use troupe_protocol::screen::ScreenContext;
 use troupe_protocol::time::Timestamp;
+use troupe_store::WriteError;
 
 use super::context::{self, Capture};
 use super::joint::Progress;
@@ -12,7 +13,6 @@ use super::messages::{SENT, TAKEN, frame_key};
 use super::observation::Observation;
 use super::source::{Look, Sighting, SourceError};
 use super::{ConnectorContext, GlazyrError};
-use troupe_runtime::store::WriteError;
 
 impl ConnectorContext {
     /// Whether this node looks at screens.

@@ -55,8 +55,8 @@ use frames::Frames;
 use joint::JointLooks;
 use shared::SharedScreens;
 use state::GlazyrState;
-use troupe_gateway::upstream::http_client;
-use troupe_runtime::store::{Store, StoreError};
+use troupe_outbound::http_client;
+use troupe_store::{Store, StoreError};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
 
 /// Opens the trees of this family, for the list of all trees.

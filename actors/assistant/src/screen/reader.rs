@@ -10,11 +10,11 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 use troupe_protocol::screen::ScreenRect;
 use url::Url;
+use troupe_outbound::http_client::{self, in_words};
+use troupe_models::vision::{Priority, Vision};
 
 use super::context::beginning;
 use super::observation::{Observation, Part, Picture};
-use troupe_gateway::upstream::http_client::{self, in_words};
-use troupe_models::vision::{Priority, Vision};
 
 /// The runtime's own header for its key.
 const KEY: HeaderName = HeaderName::from_static("x-glazyr-api-key");

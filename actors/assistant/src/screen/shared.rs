@@ -10,9 +10,9 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
 use troupe_protocol::time::Timestamp;
+use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
 
 use super::source::{Look, Sighting, Source, SourceError};
-use troupe_runtime::store::{ReplicatedTree, Store, StoreError, WriteError};
 
 /// The name of this source.
 pub const NAME: &str = "screen-share";

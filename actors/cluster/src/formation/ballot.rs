@@ -4,10 +4,10 @@ use std::path::{Path, PathBuf};
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use troupe_store::files;
 
 use super::state::Formation;
 use crate::identity::{IdentityError, NewNode};
-use troupe_runtime::store::files;
 
 /// In the data folder.
 const FILE: &str = "cluster/vote.json";
@@ -94,6 +94,6 @@ mod tests {
 
     #[test]
     fn the_file_keeps_its_format() {
-        troupe_runtime::store::pinned::assert_json::<StoredVote>("data/cluster/vote.json");
+        troupe_store::pinned::assert_json::<StoredVote>("data/cluster/vote.json");
     }
 }

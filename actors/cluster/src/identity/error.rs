@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use troupe_protocol::error::{Code, Coded};
+use troupe_store::StoreError;
 
 use super::join::JoinStringError;
-use troupe_runtime::store::StoreError;
 
 /// Why an identity cannot be made, kept or used.
 #[derive(Debug, thiserror::Error)]

@@ -42,7 +42,7 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 use zeroize::Zeroizing;
 
-use troupe_runtime::store::files;
+use troupe_store::files;
 
 pub use enrol::{Applicant, ENROL_WITHIN, EnrolDesk, EnrolGrant, KeyFingerprint, Refusal, answer_applicant};
 pub use error::{EnrolError, IdentityError};

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::{Generation, NodeName};
 use troupe_protocol::id::NodeId;
 use ulid::Ulid;
+use troupe_store::files;
 
 use super::{FOLDER, IdentityError};
-use troupe_runtime::store::files;
 
 const FILE: &str = "node.json";
 /// The longest part of a host name in a node's name, in bytes.
@@ -154,6 +154,6 @@ mod tests {
 
     #[test]
     fn the_file_keeps_its_format() {
-        troupe_runtime::store::pinned::assert_json::<NodeRecord>("data/cluster/node.json");
+        troupe_store::pinned::assert_json::<NodeRecord>("data/cluster/node.json");
     }
 }

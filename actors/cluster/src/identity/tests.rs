@@ -325,5 +325,5 @@ fn invalid_join_strings_have_distinct_errors() {
 
 #[test]
 fn the_identity_keeps_its_format() {
-    troupe_runtime::store::pinned::assert_json::<Stored>("data/cluster/identity.json");
+    troupe_store::pinned::assert_json::<Stored>("data/cluster/identity.json");
 }

@@ -21,6 +21,9 @@ use troupe_protocol::cluster::Epoch;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, RECORD_BATCH_CHANGES_MAX, RecordChange, ReplicatedSnapshot, records_of_chunk};
+use troupe_store::{RecordBatch, StoreError};
 
 use super::command::Command;
 use super::core::Core;
@@ -29,11 +32,6 @@ use super::forward;
 use super::image::{ImageError, ImageReader, ImageWriter};
 use super::machine::{OWN_TREES, number};
 use super::raft::LogId;
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::{
-    RECORD_BATCH_BYTES_MAX, RECORD_BATCH_CHANGES_MAX, RecordChange, ReplicatedSnapshot, records_of_chunk,
-};
-use troupe_runtime::store::{RecordBatch, StoreError};
 
 /// Writes that wait for the log while the next ones are found out.
 const BATCHES_READY_MAX: usize = 4;

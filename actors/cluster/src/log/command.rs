@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::id::NodeId;
-
-use troupe_runtime::store::RecordBatch;
+use troupe_store::RecordBatch;
 
 /// One write: it happens on all nodes at the same place in the same order, or nowhere.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

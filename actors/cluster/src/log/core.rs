@@ -12,6 +12,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use troupe_protocol::cluster::{LogStatus, Membership};
 use troupe_protocol::id::NodeId;
+use troupe_store::Store;
 
 use super::alive::Alive;
 use super::backup::Restores;
@@ -29,7 +30,6 @@ use super::repair::Repair;
 use super::stand::OwnStalls;
 use super::transport::RaftTransport;
 use super::voice::{Voice, candidate_of};
-use troupe_runtime::store::Store;
 
 /// The leader, if there is one, and its term.
 pub type Leader = Option<(NodeId, Term)>;

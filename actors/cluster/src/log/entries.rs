@@ -13,9 +13,9 @@ use openraft::storage::{LogFlushed, RaftLogStorage};
 use openraft::{LogState, OptionalSend, RaftLogId, RaftLogReader};
 use parking_lot::Mutex;
 use troupe_protocol::wire;
+use troupe_store::{Durable, RawLog, Store, StoreError};
 
 use super::raft::{LogId, RaftEntry, StorageError, StorageIOError, Types, Vote};
-use troupe_runtime::store::{Durable, RawLog, Store, StoreError};
 
 const LOG: &str = "log";
 const VOTE: &str = "vote";

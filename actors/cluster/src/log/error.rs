@@ -3,10 +3,10 @@
 use thiserror::Error;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
+use troupe_store::replicated::Conflict;
+use troupe_store::{StoreError, WriteError};
 
 use super::command::MemberRefusal;
-use troupe_runtime::store::replicated::Conflict;
-use troupe_runtime::store::{StoreError, WriteError};
 
 /// Why a command was not written, or may not have been.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]

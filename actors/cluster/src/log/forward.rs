@@ -9,6 +9,8 @@ use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire as encoding;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::Conflict;
 
 use super::command::{Command, Outcome, Request, RequestId, Written};
 use super::core::Core;
@@ -16,8 +18,6 @@ use super::error::LogError;
 use super::serve;
 use super::transport::TransportError;
 use super::wire::{LeaderAnswer, LogRequest};
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::Conflict;
 
 /// The pause before a request is handed over again: half of this and a random part of the other half.
 const PAUSE: Duration = Duration::from_millis(40);

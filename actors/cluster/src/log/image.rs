@@ -8,13 +8,12 @@
 //! Numbers are little-endian. The checksum at the end detects a truncated, extended or changed file.
 //!
 //! In format 1, each chunk holds records as the store's snapshots produce them. In format 2, the first byte of a chunk says
-//! what it holds (`troupe_actors::backup`).
+//! what it holds (`troupe_backup`).
 
 use std::io::{self, Read, Write};
 
 use sha2::{Digest, Sha256};
-
-use troupe_runtime::store::replicated::SNAPSHOT_CHUNK_BYTES_MAX;
+use troupe_store::replicated::SNAPSHOT_CHUNK_BYTES_MAX;
 
 const MAGIC: &[u8; 6] = b"TROUPE";
 /// Every chunk holds records: snapshots, and backups of release 0.1.

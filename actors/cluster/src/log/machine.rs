@@ -15,14 +15,14 @@ use tokio::sync::watch;
 use troupe_protocol::cluster::{ClusterFormat, Membership};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::wire;
+use troupe_store::replicated::{LogIndex, ReplicatedSnapshot};
+use troupe_store::{ReplicatedState, ReplicatedTree, Store, StoreError};
 
 use super::digest::{Comparison, Digest, Digests};
 use super::entries::{EntriesError, LogEntries};
 use super::raft::{LogId, SnapshotMeta, StoredMembership};
 use super::requests::{RequestRecord, Requests};
 use super::snapshot::{SnapshotError, SnapshotFile, Snapshots};
-use troupe_runtime::store::replicated::{LogIndex, ReplicatedSnapshot};
-use troupe_runtime::store::{ReplicatedState, ReplicatedTree, Store, StoreError};
 
 /// Replicated trees that are the log's own: no part of a backup.
 pub const OWN_TREES: [&str; 4] = [MEMBERSHIP_TREE, CONFIGURATION_TREE, REQUESTS_TREE, DIGEST_TREE];

@@ -225,7 +225,7 @@ mod tests {
     use troupe_protocol::time::Timestamp;
 
     use super::*;
-    use troupe_runtime::store::{RecordBatch, Store};
+    use troupe_store::{RecordBatch, Store};
 
     fn id(number: u128) -> NodeId {
         NodeId::from_ulid(ulid::Ulid(number))

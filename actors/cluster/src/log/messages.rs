@@ -10,6 +10,9 @@ use tokio::sync::watch;
 use troupe_protocol::cluster::{ClusterWarning, LogStatus, Membership};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::LogIndex;
+use troupe_store::{RecordBatch, ReplicatedWrites, Store, WriteError};
 
 use super::backup::{self, BackupHeader, Restored, Spared};
 use super::command::{Command, MemberCommand, Term, Written};
@@ -20,9 +23,6 @@ use super::serve::Confirmation;
 use super::state::{self, Exchange};
 use super::transport::RaftTransport;
 use super::{alive, compaction, forward, hand_over, propose, reconcile, repair, serve, stand};
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::LogIndex;
-use troupe_runtime::store::{RecordBatch, ReplicatedWrites, Store, WriteError};
 
 /// The log of this node. Cheap to clone.
 #[derive(Clone)]

@@ -74,7 +74,7 @@ pub use serve::Confirmation;
 pub(crate) use state::voters_wanted;
 pub use transport::{Nowhere, RaftTransport, TransportError};
 
-use troupe_runtime::store::Store;
+use troupe_store::Store;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Message, System,
 };

@@ -11,13 +11,13 @@ use openraft::storage::RaftLogStorage;
 use openraft::{CommittedLeaderId, EntryPayload, Membership as Configuration};
 use troupe_protocol::cluster::{Member, MemberState, Membership, Role};
 use troupe_protocol::id::NodeId;
+use troupe_store::{RecordBatch, Store, StoreError};
 
 use super::command::{Command, Entry, MemberCommand, Request, RequestId};
 use super::entries::LogEntries;
 use super::machine::{Machine, number};
 use super::members;
 use super::raft::{LogId, RaftEntry, RaftNode, Vote};
-use troupe_runtime::store::{RecordBatch, Store, StoreError};
 
 /// Why a node cannot go on alone.
 #[derive(Debug, thiserror::Error)]

@@ -127,7 +127,7 @@ mod tests {
     use super::super::command::MemberRefusal;
     use super::super::propose::ENTRY_REQUESTS_MAX;
     use super::*;
-    use troupe_runtime::store::{KEY_BYTES_MAX, RecordBatch, Store};
+    use troupe_store::{KEY_BYTES_MAX, RecordBatch, Store};
 
     #[test]
     fn a_request_is_remembered_for_so_many_entries() {

@@ -14,11 +14,11 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use troupe_protocol::wire;
+use troupe_store::replicated::ReplicatedSnapshot;
+use troupe_store::{StoreError, files};
 
 use super::image::{ImageError, ImageReader, ImageWriter};
 use super::raft::{LogId, Snapshot, SnapshotMeta};
-use troupe_runtime::store::replicated::ReplicatedSnapshot;
-use troupe_runtime::store::{StoreError, files};
 
 const FOLDER: [&str; 2] = ["cluster", "log"];
 const CURRENT: &str = "snapshot";

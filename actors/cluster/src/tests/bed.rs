@@ -21,7 +21,7 @@ use crate::identity::{JoinString, NodeRecord};
 use crate::link::{LinksHandle, NodePort, Peer, Service};
 use crate::timing::unhurried;
 use crate::{ClusterError, ClusterHandle, ClusterParts, start};
-use troupe_runtime::store::{Store, StoreError};
+use troupe_store::{Store, StoreError};
 use troupe_runtime::testkit::PATIENCE;
 pub use troupe_runtime::testkit::soon;
 use troupe_runtime::{Deadline, Root, SupervisorSpec, System, SystemConfig};

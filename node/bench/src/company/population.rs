@@ -6,7 +6,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::Method;
 use serde_json::{Value, json};
 use troupe_protocol::mcp::Era;
-use troupe_runtime::store::{Change, Store};
+use troupe_store::{Change, Store};
 use troupe_testbed::process::command_line;
 use ulid::Ulid;
 

@@ -7,7 +7,7 @@
 use std::{hint::black_box, path::Path, time::Duration};
 
 use serde::Serialize;
-use troupe_gateway::policy::{CallMeter, CallOutcome, CallSource, FinishedCall};
+use troupe_policy::{CallMeter, CallOutcome, CallSource, FinishedCall};
 use troupe_protocol::{mcp::method, server::ServerName, time::Timestamp};
 use troupe_testbed::process::thread_cpu_time;
 

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use troupe_client::error::CliError;
 
 use super::failed;
-use crate::cli::error::CliError;
 
 /// Values by the names of their columns or arguments.
 pub type Fields = Map<String, Value>;

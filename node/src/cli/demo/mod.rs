@@ -23,14 +23,12 @@ use std::{
 use clap::{CommandFactory, parser::ValueSource};
 use serde_json::json;
 use tokio::{process::Command, time::Instant};
+use troupe_client::client::Client;
+use troupe_client::error::CliError;
+use troupe_client::output::{Output, quoted};
 
-use super::{
-    Cli,
-    client::Client,
-    error::CliError,
-    output::{Output, quoted},
-    up::stop_signal,
-};
+use super::Cli;
+use super::up::stop_signal;
 use examples::Examples;
 use nodes::{NAMES, Nodes, RESTART_AFTER};
 use sandbox::Sandbox;

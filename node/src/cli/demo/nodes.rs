@@ -16,9 +16,11 @@ use troupe_testbed::{
     address::lasting_address,
     node::{NodeCommand, wait_ready},
 };
+use troupe_client::Target;
+use troupe_client::client::Client;
+use troupe_client::error::CliError;
 
 use super::{OUTPUT, STEP_TIMEOUT, failed, sandbox::Sandbox};
-use crate::cli::{Target, client::Client, error::CliError};
 
 /// The first node serves the console and the commands.
 pub const NAMES: [&str; 3] = ["alpha", "beta", "gamma"];

@@ -9,12 +9,12 @@ use troupe_protocol::{
     jsonrpc::code,
     mcp::{ProtocolVersion, method},
 };
+use troupe_client::error::CliError;
 
 use super::{
     examples::{Examples, Fields, Server, Tool},
     failed,
 };
-use crate::cli::error::CliError;
 
 /// The command of the program that runs an example server; hidden from people.
 pub const COMMAND: &str = "demo-server";

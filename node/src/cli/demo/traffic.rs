@@ -8,12 +8,13 @@ use std::{
 use futures::future::join_all;
 use serde_json::{Value, json};
 use troupe_protocol::error::Code;
+use troupe_client::client::Client;
+use troupe_client::error::CliError;
 
 use super::{
     examples::{Call, Examples},
     nodes::{NAMES, Nodes},
 };
-use crate::cli::{client::Client, error::CliError};
 
 pub struct Traffic<'a> {
     examples: &'a Examples,

@@ -1,11 +1,12 @@
 //! The restrictions that a sandbox has on this machine.
 
-use troupe_actors::sandbox::{Launcher, OWN_PROGRAM};
+use troupe_sandbox::{Launcher, OWN_PROGRAM};
 use troupe_config::Config;
 use troupe_protocol::server::Restriction;
+use troupe_client::Target;
+use troupe_client::client::Client;
 
 use super::{Check, Verdict};
-use crate::cli::{Target, client::Client};
 
 /// The running node tries them, because a service or container may have other rights than this command.
 pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> {

@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use troupe_actors::secret_sources::SecretSources;
+use troupe_secrets::secret_sources::SecretSources;
 use troupe_config::Config;
 use troupe_protocol::{
     access::SecretSourceInfo,
     api::Page,
     cluster::{ClusterStatus, MemberState},
 };
+use troupe_client::Target;
+use troupe_client::client::Client;
 
 use super::{Check, Verdict};
-use crate::cli::{Target, client::Client};
 
 /// A check for each source. The running node asks them, because its user may read more files than the user of the command.
 pub(super) async fn check(node: Option<&Target>, config: &Config) -> Vec<Check> {

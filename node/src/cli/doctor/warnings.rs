@@ -1,9 +1,10 @@
 //! What the running node has measured of its machine and its network.
 
 use troupe_protocol::api::Warning;
+use troupe_client::Target;
+use troupe_client::client::Client;
 
 use super::{Check, Verdict};
-use crate::cli::{Target, client::Client};
 
 /// The codes of such warnings in the status, and the names of their checks.
 const CHECKS: [(&str, &str); 3] = [

@@ -5,8 +5,10 @@ use std::process::ExitCode;
 use clap::{Args, Command, CommandFactory};
 use clap_complete::aot::{Shell, generate};
 use serde_json::{Value, json};
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
 
-use crate::cli::{Cli, error::CliError, output::Output};
+use crate::cli::Cli;
 
 const INSTALL: &str = "\
 To install the completions, add this line to the file of your shell, then open a new shell:

@@ -24,16 +24,14 @@ use self::{
     systemd::Systemd,
     unit::{ACCOUNT, SYSTEM_DATA, Scope, Unit},
 };
-use super::{
-    Target,
-    client::{NODE_FILE, NodeFile},
-    error::CliError,
-    output::{Output, Table},
-    program,
-    text_file::{Access, TextFile},
-};
+use troupe_client::{Target, program};
+use troupe_client::client::{NODE_FILE, NodeFile};
+use troupe_client::error::CliError;
+use troupe_client::output::{Output, Table};
+use troupe_client::text_file::{Access, TextFile};
 use troupe_config as config;
-use troupe_config::{Config, Flags, data_dir_default};
+use troupe_config::{Config, Flags};
+use troupe_machine::data_dir_default;
 
 const SYSTEM_CONFIG: &str = "/etc/troupe/cluster.toml";
 /// The content of a new settings file.

@@ -8,8 +8,9 @@ use std::{
     process::{Command, Stdio},
 };
 
+use troupe_client::error::CliError;
+
 use super::unit::{SYSTEM_DATA, Scope};
-use crate::cli::error::CliError;
 
 pub const SERVICE: &str = "troupe.service";
 

@@ -22,15 +22,13 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::Instant;
+use troupe_client::Target;
+use troupe_client::client::{self, NODE_FILE, NodeFile};
+use troupe_client::error::CliError;
+use troupe_client::output::Output;
+use troupe_config::{self as config, Flags};
 
 use self::process::{Process, lock_holder};
-use super::{
-    Target,
-    client::{self, NODE_FILE, NodeFile},
-    error::CliError,
-    output::Output,
-};
-use troupe_config::{self as config, Flags};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 

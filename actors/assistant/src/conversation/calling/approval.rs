@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use serde_json::value::to_raw_value;
-use troupe_gateway::policy::{self, Action, PolicyHandle};
+use troupe_policy::{Action, PolicyHandle};
 use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::approval::{Approval, ApprovalRule};
 use troupe_protocol::error::Code;
@@ -60,7 +60,7 @@ impl ApprovalPolicy {
         let action = Action::Tool {
             name: &tool.name,
             annotations: tool.hints.annotations,
-            arguments: policy::Arguments::Given(Some(&arguments)),
+            arguments: troupe_policy::Arguments::Given(Some(&arguments)),
         };
         let caller = &Principal {
             via: self.via.clone(),

@@ -16,15 +16,14 @@ use troupe_protocol::error::Code;
 use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
+use troupe_registry::virtual_servers::view;
+use troupe_registry::{VirtualServer, VirtualServersHandle};
+use troupe_runtime::Deadline;
 
-use crate::calls::ProgressReport;
-use crate::calls::{CallFailure, ToolCaller};
+use crate::calls::{ProgressReport, CallFailure, ToolCaller};
 use crate::router::{RouterHandle, ToolLens};
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;
-use troupe_gateway::registry::virtual_servers::view;
-use troupe_gateway::registry::{VirtualServer, VirtualServersHandle};
-use troupe_runtime::Deadline;
 
 /// The router and the caller for turns of this scope. A virtual server that is gone has no tools.
 pub(in crate::conversation) fn within(

@@ -4,11 +4,11 @@ use serde_json::Value;
 use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::TurnId;
+use troupe_policy::guards::CHANGED_KEY;
 
 use super::sight::Glance;
 use crate::tools::form::Submission;
 use crate::tools::{Arguments, results};
-use troupe_gateway::guards::CHANGED_KEY;
 
 /// What is to be done, in order.
 #[derive(Debug, Clone, PartialEq)]

@@ -7,14 +7,14 @@ use std::sync::Arc;
 use troupe_protocol::conversation::{Conversation, ConversationEvent, ConversationSummary, Turn};
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::trace::Outcome;
+use troupe_runtime::Actor;
+use troupe_store::WriteError;
 
 use super::actor::ConversationActor;
 use super::now;
 use super::state::wording;
 use super::storage::contents::PreparedContent;
 use super::storage::record::{ConversationRecord, Unfinished};
-use troupe_runtime::Actor;
-use troupe_runtime::store::WriteError;
 
 impl ConversationActor {
     /// Stores these steps after those that are held, applies them, and publishes all to watchers.

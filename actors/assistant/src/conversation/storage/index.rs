@@ -1,10 +1,10 @@
 //! Conversations by kind and owner, in the order of their last use. On the disk of each node: there may be millions.
 
 use troupe_protocol::id::ConversationId;
+use troupe_store::replicated::Index;
+use troupe_store::{ReplicatedTree, StoreError};
 
 use super::record::{ConversationKind, ConversationRecord, Owner};
-use troupe_runtime::store::replicated::Index;
-use troupe_runtime::store::{ReplicatedTree, StoreError};
 
 /// The prefix of conversations whose summary counts no turn.
 const WITHOUT_TURNS: &str = "empty/";

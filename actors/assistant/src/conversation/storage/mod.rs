@@ -15,13 +15,13 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{ConversationId, TurnId};
+use troupe_runtime::Deadline;
+use troupe_store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use contents::{Contents, PreparedContent};
 use index::ConversationIndex;
 use record::{ConversationRecord, LastSaved, Owner, Unfinished};
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::{RecordVersion, TreeFeed, Versioned, WRITE_WITHIN};
-use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 const CONVERSATIONS_TREE: &str = "conversations";
 const STEPS_TREE: &str = "conversation.steps";

@@ -1,9 +1,9 @@
 //! Steps that share a write. Time stands still until nothing else can go on, so no wait ends by chance.
 
 use troupe_protocol::approval::Approval;
+use troupe_store::replicated::testkit::{join, part};
 
 use super::*;
-use troupe_runtime::store::replicated::testkit::{join, part};
 
 const QUESTION: &str = "what time is it in Tokyo?";
 

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::join_all;
+use troupe_store::TreeChange;
 
 use super::*;
 use crate::conversation::storage::ConversationTrees;
 use crate::conversation::storage::record::{ConversationRecord, Owner, Unfinished};
-use troupe_runtime::store::TreeChange;
 
 const QUESTION: &str = "what time is it in Tokyo?";
 

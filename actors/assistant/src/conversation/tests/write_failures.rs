@@ -2,11 +2,11 @@
 
 use troupe_protocol::conversation::Conversation;
 use troupe_protocol::id::CorrelationId;
+use troupe_store::replicated::testkit::{Together, join, part};
 
 use super::*;
 use crate::conversation::storage::ConversationTrees;
 use crate::conversation::storage::record::Unfinished;
-use troupe_runtime::store::replicated::testkit::{Together, join, part};
 
 const QUESTION: &str = "what time is it in Tokyo?";
 

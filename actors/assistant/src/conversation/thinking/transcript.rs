@@ -274,7 +274,7 @@ mod tests {
 
     use super::*;
     use crate::conversation::storage::contents::ContentName;
-    use troupe_runtime::store::Store;
+    use troupe_store::Store;
 
     const BUDGET: Budget = Budget { bytes: 10_000 };
 

@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use futures::stream::{self, StreamExt, TryStreamExt};
+use troupe_store::{BlobId, StoreError};
 
 use super::Files;
 use crate::documents::DocumentError;
-use troupe_runtime::store::{BlobId, StoreError};
 
 /// Blobs that are registered at the same time: their entries are synced together.
 const REGISTERED_TOGETHER: usize = 64;

@@ -18,7 +18,7 @@ pub use qdrant::QdrantSettings;
 
 use super::index::{PassageMatch, SearchQuery, Segment, search};
 use qdrant::QdrantIndex;
-use troupe_runtime::store::BlobId;
+use troupe_store::BlobId;
 
 /// A segment that is searched, and the blob that it was read from.
 #[derive(Clone)]

@@ -26,10 +26,10 @@ use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::retry::Backoff;
 use url::Url;
 use uuid::Uuid;
+use troupe_store::BlobId;
 
 use super::{PassageIndex, Searched, all};
 use crate::documents::index::{CANDIDATES, Near, PassageMatch, SearchQuery, Segment, Worded};
-use troupe_runtime::store::BlobId;
 
 /// Longest time for anything but a search.
 const REQUEST_WITHIN: Duration = Duration::from_secs(30);

@@ -5,7 +5,7 @@
 //! - `statements`: a text as sentences, lines and rows; `terms`: the words of a question, and whether a text has them
 //! - here: the best statement, the confidence in it, and the answer in words
 
-mod statements;
+pub(super) mod statements;
 mod terms;
 #[cfg(test)]
 mod tests;

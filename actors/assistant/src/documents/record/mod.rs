@@ -8,10 +8,9 @@ use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId, DocumentStatus};
 use troupe_protocol::error::Problem;
 use troupe_protocol::time::Timestamp;
-
 use troupe_models::embedding::OwnModel;
 use troupe_reading::Kind;
-use troupe_runtime::store::BlobId;
+use troupe_store::BlobId;
 
 pub use trees::{Changed, DOCUMENTS_TREE, DocumentTrees};
 

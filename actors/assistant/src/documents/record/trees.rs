@@ -3,8 +3,8 @@
 use troupe_protocol::document::{CollectionName, DocumentId};
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::{RecordKey, WRITE_WITHIN};
-use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
+use troupe_store::replicated::{RecordKey, WRITE_WITHIN};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
 use super::{CollectionRecord, DocumentRecord, Stage};
 

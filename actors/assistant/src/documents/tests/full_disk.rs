@@ -2,10 +2,10 @@
 
 use futures::future::BoxFuture;
 use troupe_protocol::id::NodeId;
+use troupe_cluster::testkit::Net;
+use troupe_store::replicated::testkit::join;
 
 use super::*;
-use troupe_cluster::testkit::Net;
-use troupe_runtime::store::replicated::testkit::join;
 
 /// Brings a blob from any of these stores.
 struct AnyOf(Vec<Store>);

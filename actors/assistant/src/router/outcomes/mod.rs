@@ -25,13 +25,13 @@ use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::routing::ToolOutcomes;
 use troupe_protocol::time::Timestamp;
+use troupe_store::replicated::nudge;
+use troupe_store::{Store, WriteError};
+use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, System};
 
 use state::{Follower, Outcome, ToolName};
 use storage::KeptOutcomes;
 use tally::Tally;
-use troupe_runtime::store::replicated::nudge;
-use troupe_runtime::store::{Store, WriteError};
-use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, System};
 
 /// Opens the tree of outcomes.
 pub(super) fn open_tree(store: &Store) {

@@ -6,14 +6,14 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeFeed, WriteError};
 
 use super::View;
 use super::state::ToolName;
 use super::tally::Tally;
 use crate::tools::document::ContentHash;
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::WRITE_WITHIN;
-use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, TreeFeed, WriteError};
 
 const TREE: &str = "router_outcomes";
 const SCHEMA_VERSION: u16 = 1;

@@ -2,11 +2,11 @@
 
 use serde_json::json;
 use troupe_protocol::event::FlowStep;
+use troupe_runtime::SystemConfig;
+use troupe_store::replicated::testkit::{join, part};
+use troupe_runtime::testkit::{PATIENCE, eventually, start};
 
 use super::*;
-use troupe_runtime::SystemConfig;
-use troupe_runtime::store::replicated::testkit::{join, part};
-use troupe_runtime::testkit::{PATIENCE, eventually, start};
 
 fn events(conversation: ulid::Ulid, steps: Vec<FlowStep>) -> Vec<FlowEvent> {
     let event = json!({

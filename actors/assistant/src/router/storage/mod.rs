@@ -11,8 +11,9 @@ pub mod vectors;
 
 use std::sync::Arc;
 
+use troupe_store::Store;
+
 use crate::tools::document::ContentHash;
-use troupe_runtime::store::Store;
 
 pub use tools::KeptTools;
 pub use vectors::KeptVectors;

@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::ServerName;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, TreeChange, TreeFeed, WriteError};
 
 use crate::tools::document::{ContentHash, InputSchema, ToolDocument, ToolHints};
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
-use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, TreeChange, TreeFeed, WriteError};
 
 const TREE: &str = "router_tools";
 const INSTRUCTIONS_TREE: &str = "router_instructions";

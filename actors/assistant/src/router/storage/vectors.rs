@@ -8,12 +8,12 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
+use troupe_runtime::Deadline;
+use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
 use crate::router::index::dense::QuantizedVector;
 use crate::tools::document::ContentHash;
-use troupe_runtime::Deadline;
-use troupe_runtime::store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
-use troupe_runtime::store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
 
 const TREE: &str = "router_vectors";
 const SCHEMA_VERSION: u16 = 1;

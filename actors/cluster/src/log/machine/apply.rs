@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use openraft::EntryPayload;
 use troupe_protocol::wire;
+use troupe_store::replicated::{Entries, LogIndex};
+use troupe_store::{RECORD_BYTES_MAX, RecordBatch, StoreError};
 
 use super::{Inner, MachineError, ONLY_KEY, number};
 use crate::log::command::{Command, Outcome, Request, RequestId};
 use crate::log::members;
 use crate::log::raft::{Outcomes, RaftEntry, StoredMembership};
 use crate::log::requests::{Requests, record_key};
-use troupe_runtime::store::replicated::{Entries, LogIndex};
-use troupe_runtime::store::{RECORD_BYTES_MAX, RecordBatch, StoreError};
 
 /// What the entries of one batch may change, in bytes. The store takes batches of up to 2 MiB at once, and the state machine adds
 /// records of its own. A single entry writes less, but may replace or remove more: then the store applies it in steps.
@@ -179,7 +179,7 @@ fn batches<T>(entries: Vec<T>, bytes_of: impl Fn(&T) -> usize) -> Vec<Vec<T>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use troupe_runtime::store::RecordChange;
+    use troupe_store::RecordChange;
 
     #[test]
     fn removals_count_with_the_size_that_a_record_may_have() {

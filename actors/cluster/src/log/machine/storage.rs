@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use openraft::storage::RaftStateMachine;
 use openraft::{OptionalSend, RaftSnapshotBuilder};
+use troupe_store::StoreError;
+use troupe_store::replicated::ReplicatedSnapshot;
 
 use super::{Machine, MachineError};
 use crate::log::raft::{
     LogId, Outcomes, RaftEntry, Snapshot, SnapshotMeta, StorageError, StorageIOError, StoredMembership, Types,
 };
 use crate::log::snapshot::{SnapshotError, SnapshotFile};
-use troupe_runtime::store::StoreError;
-use troupe_runtime::store::replicated::ReplicatedSnapshot;
 
 impl RaftStateMachine<Types> for Machine {
     type SnapshotBuilder = Builder;

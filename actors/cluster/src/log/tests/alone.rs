@@ -2,13 +2,13 @@
 
 use troupe_protocol::cluster::{Epoch, Role};
 use troupe_protocol::error::Coded;
+use troupe_store::RecordBatch;
 
 use super::super::command::{Outcome, Request, RequestId};
 use super::super::propose::Proposed;
 use super::super::requests::REMEMBERED_ENTRIES;
 use super::super::*;
 use super::world::{World, id, member, unhurried, unless_it_hangs, within};
-use troupe_runtime::store::RecordBatch;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn writes_are_visible_at_once_and_after_a_restart() {

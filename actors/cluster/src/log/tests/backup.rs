@@ -4,10 +4,10 @@ use std::io::{Read, Seek, Write};
 
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::time::Timestamp;
+use troupe_store::RecordBatch;
 
 use super::super::*;
 use super::world::{World, unhurried, within};
-use troupe_runtime::store::RecordBatch;
 
 fn now() -> Timestamp {
     Timestamp::from_unix_ms(1_800_000_000_000)

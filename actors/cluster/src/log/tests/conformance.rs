@@ -3,11 +3,11 @@
 use openraft::storage::{RaftSnapshotBuilder, RaftStateMachine};
 use openraft::testing::{StoreBuilder, Suite};
 use tempfile::TempDir;
+use troupe_store::Store;
 
 use super::super::entries::LogEntries;
 use super::super::machine::Machine;
 use super::super::raft::{StorageError, Types};
-use troupe_runtime::store::Store;
 
 struct InNewFolder;
 

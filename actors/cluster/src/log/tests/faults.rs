@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
+use troupe_runtime::testkit::PATIENCE;
 
 use super::super::*;
 use super::world::{Node, World, eventually, id, unhurried, unless_it_hangs};
-use troupe_runtime::testkit::PATIENCE;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_dead_leader_is_replaced_without_loss_of_acknowledged_writes() {
@@ -127,7 +127,7 @@ async fn nothing_acknowledged_is_lost_and_nothing_happens_twice() {
                             return;
                         }
                         let key = format!("{round}-{number}-{writer}-{count:05}");
-                        let mut batch = troupe_runtime::store::RecordBatch::default();
+                        let mut batch = troupe_store::RecordBatch::default();
                         // If the batch were applied twice, the guard would report a conflict to the writer.
                         values.guard_into(&mut batch, &key, None);
                         values.put_into(&mut batch, &key, &"value".to_owned()).unwrap();

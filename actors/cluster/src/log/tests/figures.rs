@@ -4,11 +4,11 @@ use std::time::Instant;
 
 use futures::future::BoxFuture;
 use tokio::task::JoinSet;
+use troupe_runtime::Deadline;
+use troupe_store::{RecordBatch, Store, TypedTree};
 
 use super::super::*;
 use super::world::World;
-use troupe_runtime::Deadline;
-use troupe_runtime::store::{RecordBatch, Store, TypedTree};
 
 type Put = std::sync::Arc<dyn Fn(String) -> BoxFuture<'static, ()> + Send + Sync>;
 

@@ -3,6 +3,8 @@
 use std::sync::mpsc::{SyncSender, sync_channel};
 
 use openraft::storage::RaftLogStorage;
+use troupe_store::replicated::LogIndex;
+use troupe_store::{Store, StoreError};
 
 use super::super::entries::LogEntries;
 use super::super::machine::Machine;
@@ -12,8 +14,6 @@ use super::super::snapshot::Snapshots;
 use super::super::wire::{SnapshotAnswer, SnapshotPart};
 use super::super::*;
 use super::world::{World, eventually, id, open_when_free, unhurried};
-use troupe_runtime::store::replicated::LogIndex;
-use troupe_runtime::store::{Store, StoreError};
 
 const PART_BYTES: usize = 128 * 1024;
 

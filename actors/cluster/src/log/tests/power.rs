@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use futures::future::join_all;
+use troupe_store::power_cut::{Recording, cuts_wanted, seed};
 
 use super::super::LogSettings;
 use super::world::{World, unhurried};
-use troupe_runtime::store::power_cut::{Recording, cuts_wanted, seed};
 
 const FOLDER_VARIABLE: &str = "TROUPE_LOG_POWER_FOLDER";
 const NODES: u128 = 3;

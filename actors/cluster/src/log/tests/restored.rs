@@ -4,12 +4,12 @@ use std::time::{Duration, Instant};
 
 use troupe_protocol::cluster::ClusterWarning;
 use troupe_protocol::wire as encoding;
+use troupe_store::{RecordBatch, ReplicatedTree};
 
 use super::super::digest::Digest;
 use super::super::wire::LogRequest;
 use super::super::*;
 use super::world::{Node, World, eventually, id, open_when_free, unhurried};
-use troupe_runtime::store::{RecordBatch, ReplicatedTree};
 
 /// How many times all disks are put back.
 const TRIALS_VARIABLE: &str = "TROUPE_RESTORE_TRIALS";
@@ -174,7 +174,7 @@ async fn a_difference_that_no_log_shows_is_found_and_repaired() {
             .unwrap();
         digests.put_into(&mut changes, "now", &digest).unwrap();
         let position = state.applied().unwrap().unwrap();
-        let index = troupe_runtime::store::replicated::LogIndex(digest.entry);
+        let index = troupe_store::replicated::LogIndex(digest.entry);
         state.apply(&position, vec![(index, changes)]).unwrap()[0]
             .clone()
             .unwrap();

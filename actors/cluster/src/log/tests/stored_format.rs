@@ -1,4 +1,4 @@
-//! The binary forms of what the log stores, pinned in `troupe_runtime::store::pinned`.
+//! The binary forms of what the log stores, pinned in `troupe_store::pinned`.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +7,13 @@ use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
+use troupe_store::pinned::{assert_binary, assert_json, assert_text};
+use troupe_store::{RecordBatch, Store};
 
 use crate::log::backup::BackupHeader;
 use crate::log::command::{Command, Entry, MemberCommand, Request, RequestId};
 use crate::log::image::ImageWriter;
 use crate::log::raft::{LogId, RaftEntry, RaftNode, SnapshotMeta, StoredMembership, Types, Vote};
-use troupe_runtime::store::pinned::{assert_binary, assert_json, assert_text};
-use troupe_runtime::store::{RecordBatch, Store};
 
 fn node(number: u128) -> NodeId {
     NodeId::from_ulid(Ulid(number))

@@ -12,12 +12,12 @@ use tokio_util::sync::CancellationToken;
 use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::{ReplicatedTree, Store, StoreError};
+use troupe_runtime::testkit::PATIENCE;
 
 use super::super::*;
 use super::faulty_network::{MemoryTransport, Network, RunningLog};
-use troupe_runtime::Deadline;
-use troupe_runtime::store::{ReplicatedTree, Store, StoreError};
-use troupe_runtime::testkit::PATIENCE;
 
 /// A wait that takes longer than this ends the test process.
 const HANGS_AFTER: Duration = Duration::from_secs(240);
@@ -83,7 +83,7 @@ impl Node {
     }
 
     pub async fn put_within(&self, key: &str, value: &str, seconds: u64) -> Result<Written, LogError> {
-        let mut batch = troupe_runtime::store::RecordBatch::default();
+        let mut batch = troupe_store::RecordBatch::default();
         self.values().put_into(&mut batch, key, &value.to_owned())?;
         self.log.write(Command::Records(batch), within(seconds)).await
     }

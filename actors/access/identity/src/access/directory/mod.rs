@@ -1,0 +1,311 @@
+//! Users, groups and access rules: what the access actor keeps beside keys and sessions.
+//!
+//! # Layout
+//! - [`state`]: users, groups and rules, and which changes are possible; pure
+//! - [`proofs`]: what authorization servers last stated about accounts; pure
+//! - [`accounts`]: how statements reach the actor, and the check of a key's owner
+//! - [`setup`]: many changes as one batch
+//! - [`storage`]: the records
+//! - [`messages`]: messages to the actor, and the handle's methods
+//! - here: how the actor carries out a change
+
+mod accounts;
+mod messages;
+mod proofs;
+mod setup;
+mod state;
+mod storage;
+#[cfg(test)]
+mod tests;
+
+use secrecy::SecretString;
+use troupe_protocol::access::{
+    AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId,
+    User, UserPatch,
+};
+
+pub use accounts::Noted;
+pub(super) use accounts::Reported;
+pub use messages::DirectoryMessage;
+pub(super) use proofs::{ProofRecord, Standing};
+pub use proofs::{ProofTerms, Statement};
+pub use setup::DirectoryDraft;
+pub use state::INVITATION_TTL;
+pub(super) use state::{Directory, InvitationRecord};
+pub(super) use storage::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE};
+
+use troupe_store::RecordBatch;
+
+use super::state::AccessState;
+use super::storage::AccessTrees;
+use super::token::{Token, TokenKind};
+use super::{Access, AccessError, now};
+
+impl Access {
+    pub(super) async fn handle_directory(&mut self, message: DirectoryMessage) {
+        match message {
+            DirectoryMessage::CreateUser { new, by, reply } => reply.send(self.create_user(new, &by).await),
+            DirectoryMessage::ChangeUser { name, patch, reply } => {
+                reply.send(self.change_user(&name, &patch).await);
+            }
+            DirectoryMessage::RemoveUser { name, reply } => reply.send(self.remove_user(&name).await),
+            DirectoryMessage::Invite { name, reply } => reply.send(self.invite(&name).await),
+            DirectoryMessage::LinkAccount { name, account, reply } => {
+                reply.send(self.link_account(&name, &account).await);
+            }
+            DirectoryMessage::UnlinkAccount { name, account, reply } => {
+                reply.send(self.unlink_account(&name, &account).await);
+            }
+            DirectoryMessage::PutGroup { new, by, reply } => reply.send(self.put_group(new, &by).await),
+            DirectoryMessage::RemoveGroup { name, reply } => reply.send(self.remove_group(&name).await),
+            DirectoryMessage::AddRule {
+                new,
+                opens,
+                is_dry_run,
+                by,
+                reply,
+            } => reply.send(self.add_rule(new, &opens, is_dry_run, &by).await),
+            DirectoryMessage::SetDefault { new, reply } => reply.send(self.set_default(new).await),
+            DirectoryMessage::ForgetServer { name, reply } => reply.send(self.forget_server(&name).await),
+            DirectoryMessage::RemoveRule { id, reply } => reply.send(self.remove_rule(id).await),
+            DirectoryMessage::Meet { report, reply } => reply.send(self.meet(&report).await),
+        }
+    }
+
+    async fn create_user(&mut self, new: NewUser, by: &Principal) -> Result<User, AccessError> {
+        self.change(|access, batch| {
+            let user = access.state.directory().new_user(&new, &by.name, now())?;
+            access.kept.directory.put_new_user(batch, &user)?;
+            Ok(user)
+        })
+        .await
+    }
+
+    async fn change_user(&mut self, name: &str, patch: &UserPatch) -> Result<User, AccessError> {
+        self.change(|access, batch| {
+            let user = access.state.directory().changed_user(name, patch)?;
+            access.kept.replace_user(&access.state, batch, &user)?;
+            Ok(user)
+        })
+        .await
+    }
+
+    async fn remove_user(&mut self, name: &str) -> Result<User, AccessError> {
+        self.change(|access, batch| access.kept.remove_user(&access.state, batch, name))
+            .await
+    }
+
+    async fn invite(&mut self, name: &str) -> Result<SecretString, AccessError> {
+        let token = Token::generate(TokenKind::LoginCode)?;
+        self.change(|access, batch| {
+            let user = access.state.directory().user_named(name)?;
+            if user.is_deactivated {
+                return Err(AccessError::Deactivated {
+                    name: name.to_owned(),
+                });
+            }
+            let invitation = InvitationRecord {
+                hash: token.hash(),
+                user_id: user.id,
+                created_at: now(),
+            };
+            access.kept.directory.require_user(batch, user.id)?;
+            access.kept.directory.put_invitation(batch, &invitation)?;
+            for hash in access.state.directory().outdated_invitations(user.id, now()) {
+                access.kept.directory.remove_invitation(batch, hash);
+            }
+            Ok(())
+        })
+        .await?;
+        Ok(token.into_secret())
+    }
+
+    /// Removes the account's own user in the same write. Its keys and sessions then belong to the other user, by the link.
+    async fn link_account(&mut self, name: &str, account: &str) -> Result<User, AccessError> {
+        self.change(|access, batch| {
+            let (user, linked) = access.state.directory().linked(name, account)?;
+            if user.role != Role::Admin {
+                access.kept.keep_an_admin(&access.state, batch, &linked)?;
+            }
+            access.kept.directory.require_user(batch, linked.id)?;
+            access.kept.directory.remove_user(batch, &linked);
+            access.kept.directory.replace_user(batch, &user)?;
+            Ok(user)
+        })
+        .await
+    }
+
+    async fn unlink_account(&mut self, name: &str, account: &str) -> Result<User, AccessError> {
+        self.change(|access, batch| {
+            let user = access.state.directory().without_account(name, account)?;
+            access.kept.directory.replace_user(batch, &user)?;
+            Ok(user)
+        })
+        .await
+    }
+
+    async fn put_group(&mut self, new: NewGroup, by: &Principal) -> Result<Group, AccessError> {
+        self.change(|access, batch| {
+            let group = access.state.directory().group(&new, &by.name, now())?;
+            access.kept.directory.put_group(batch, &group)?;
+            Ok(group)
+        })
+        .await
+    }
+
+    async fn remove_group(&mut self, name: &str) -> Result<(), AccessError> {
+        self.change(|access, batch| access.kept.remove_group(&access.state, batch, name).map(drop))
+            .await
+    }
+
+    async fn add_rule(
+        &mut self,
+        new: NewAccessRule,
+        opens: &[String],
+        is_dry_run: bool,
+        by: &Principal,
+    ) -> Result<AccessRule, AccessError> {
+        let is_checked = |server: &String| by.may(Role::Admin) || new.servers.contains(server);
+        self.change(|access, batch| {
+            let key_names = access.state.key_names();
+            let rule = access
+                .state
+                .directory()
+                .new_rule(&new, &key_names, &by.name, now())?;
+            // Owners have been checked for the servers of the new rule only.
+            let is_foreign = |known: &&AccessRule| !known.definition.servers.iter().all(is_checked);
+            if let Some(known) = access.state.directory().rules.get(&rule.id).filter(is_foreign) {
+                let name = known
+                    .definition
+                    .name
+                    .clone()
+                    .unwrap_or_else(|| known.id.to_string());
+                return Err(AccessError::Rule(format!(
+                    "the rule {name} is also about other servers; choose another name, or remove that rule"
+                )));
+            }
+            let rule = state::opening(rule, opens);
+            if !is_dry_run {
+                access.kept.directory.put_rule(batch, &rule)?;
+            }
+            Ok(rule)
+        })
+        .await
+    }
+
+    async fn remove_rule(&mut self, id: RuleId) -> Result<AccessRule, AccessError> {
+        self.change(|access, batch| {
+            let rule = access.state.directory().rule(id)?.clone();
+            access.kept.directory.remove_rule(batch, id);
+            Ok(rule)
+        })
+        .await
+    }
+
+    async fn set_default(&mut self, new: AccessDefault) -> Result<AccessDefault, AccessError> {
+        self.change(|access, batch| {
+            let current = &access.state.directory().default;
+            if current.closed == new.closed {
+                return Ok(current.clone());
+            }
+            access.kept.directory.put_default(batch, &new)?;
+            Ok(new.clone())
+        })
+        .await
+    }
+
+    async fn forget_server(&mut self, name: &str) -> Result<(), AccessError> {
+        self.change(|access, batch| {
+            let mut default = access.state.directory().default.clone();
+            if let Some(at) = default.open_servers.iter().position(|open| open == name) {
+                default.open_servers.remove(at);
+                access.kept.directory.put_default(batch, &default)?;
+            }
+            for group in access.state.directory().without_server(name) {
+                access.kept.directory.put_group(batch, &group)?;
+            }
+            Ok(())
+        })
+        .await
+    }
+}
+
+/// Changes that touch several trees.
+impl AccessTrees {
+    fn keep_an_admin(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        without: &User,
+    ) -> Result<(), AccessError> {
+        state
+            .admin_without(without.id)?
+            .map_or(Ok(()), |id| self.keep_key(batch, id))
+    }
+
+    fn replace_user(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        user: &User,
+    ) -> Result<(), AccessError> {
+        if user.is_deactivated || user.role != Role::Admin {
+            self.keep_an_admin(state, batch, user)?;
+        }
+        if user.is_deactivated {
+            // For good: an activation must not sign in a browser that is in other hands.
+            let (_, sessions, _) = state.belongings(user.id);
+            for hash in sessions {
+                self.remove_session(batch, hash);
+            }
+        }
+        self.directory.replace_user(batch, user)
+    }
+
+    /// Also removes the user's keys and sessions.
+    fn remove_user(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        name: &str,
+    ) -> Result<User, AccessError> {
+        let user = state.directory().user_named(name)?.clone();
+        state
+            .directory()
+            .check_unnamed(&RuleCaller::User(name.to_owned()))?;
+        self.keep_an_admin(state, batch, &user)?;
+        let (keys, sessions, codes) = state.belongings(user.id);
+        for key in &keys {
+            self.remove_key(batch, key);
+        }
+        for hash in sessions {
+            self.remove_session(batch, hash);
+        }
+        for hash in codes {
+            self.remove_code(batch, hash);
+        }
+        for proof in state.directory().proofs_of(&user) {
+            self.directory.remove_proof(batch, proof.account);
+        }
+        self.directory.remove_user(batch, &user);
+        Ok(user)
+    }
+
+    /// Returns the former members.
+    fn remove_group(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        name: &str,
+    ) -> Result<Vec<User>, AccessError> {
+        let members = state.directory().without_group(name)?;
+        state
+            .directory()
+            .check_unnamed(&RuleCaller::Group(name.to_owned()))?;
+        for user in &members {
+            self.directory.replace_user(batch, user)?;
+        }
+        self.directory.remove_group(batch, name);
+        Ok(members)
+    }
+}

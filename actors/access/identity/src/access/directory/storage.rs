@@ -1,0 +1,278 @@
+//! The replicated records of users, groups, rules and invitations, and the batches that change them.
+
+use troupe_protocol::access::{
+    AccessDefault, AccessRule, Group, RuleApprover, RuleCaller, RuleId, User, UserId,
+};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
+
+use super::proofs::{Met, ProofRecord};
+use super::state::{Directory, InvitationRecord};
+use crate::access::AccessError;
+use crate::access::token::TokenHash;
+
+/// The trees of this family.
+pub(in crate::access) const DIRECTORY_TREES: [&str; 7] = [
+    RULES_TREE,
+    USERS_TREE,
+    USER_NAMES_TREE,
+    GROUPS_TREE,
+    INVITATIONS_TREE,
+    DEFAULT_TREE,
+    PROOFS_TREE,
+];
+const RULES_TREE: &str = "access_rules";
+const USERS_TREE: &str = "users";
+/// The user that has a name, so that two nodes cannot create users of the same name.
+const USER_NAMES_TREE: &str = "user_names";
+const GROUPS_TREE: &str = "groups";
+const INVITATIONS_TREE: &str = "user_invitations";
+const DEFAULT_TREE: &str = "access_default";
+/// The key of the only record in that tree.
+const DEFAULT_KEY: &str = "servers";
+pub(in crate::access) const PROOFS_TREE: &str = "account_proofs";
+const SCHEMA: u16 = 1;
+
+#[derive(Clone)]
+pub(in crate::access) struct DirectoryTrees {
+    rules: ReplicatedTree<AccessRule>,
+    users: ReplicatedTree<User>,
+    names: ReplicatedTree<UserId>,
+    groups: ReplicatedTree<Group>,
+    invitations: ReplicatedTree<InvitationRecord>,
+    default: ReplicatedTree<AccessDefault>,
+    proofs: ReplicatedTree<ProofRecord>,
+}
+
+impl DirectoryTrees {
+    pub fn open(store: &Store) -> Self {
+        Self {
+            rules: store.replicated(RULES_TREE, SCHEMA),
+            users: store.replicated(USERS_TREE, SCHEMA),
+            names: store.replicated(USER_NAMES_TREE, SCHEMA),
+            groups: store.replicated(GROUPS_TREE, SCHEMA),
+            invitations: store.replicated(INVITATIONS_TREE, SCHEMA),
+            default: store.replicated(DEFAULT_TREE, SCHEMA),
+            proofs: store.replicated(PROOFS_TREE, SCHEMA),
+        }
+    }
+
+    pub fn read(&self) -> Result<Directory, StoreError> {
+        let mut directory = Directory::default();
+        for record in self.rules.scan_prefix("") {
+            let rule = record?.1;
+            directory.rules.insert(rule.id, rule);
+        }
+        for record in self.users.scan_prefix("") {
+            directory.take_user(record?.1);
+        }
+        for record in self.groups.scan_prefix("") {
+            let group = record?.1;
+            directory.groups.insert(group.name.clone(), group);
+        }
+        for record in self.invitations.scan_prefix("") {
+            let invitation = record?.1;
+            directory.invitations.insert(invitation.hash, invitation);
+        }
+        self.take(DEFAULT_TREE, DEFAULT_KEY, &mut directory)?;
+        for record in self.proofs.scan_prefix("") {
+            let proof = record?.1;
+            directory.proofs.insert(proof.account, proof);
+        }
+        Ok(directory)
+    }
+
+    /// Takes a record that has changed.
+    pub fn take(&self, tree: &str, key: &str, directory: &mut Directory) -> Result<(), StoreError> {
+        match tree {
+            RULES_TREE => match (self.rules.get(key)?, key.parse()) {
+                (Some(rule), _) => drop(directory.rules.insert(rule.id, rule)),
+                (None, Ok(id)) => drop(directory.rules.remove(&id)),
+                (None, Err(_)) => {}
+            },
+            USERS_TREE => match (self.users.get(key)?, key.parse()) {
+                (Some(user), _) => directory.take_user(user),
+                (None, Ok(id)) => directory.drop_user(id),
+                (None, Err(_)) => {}
+            },
+            GROUPS_TREE => match self.groups.get(key)? {
+                Some(group) => drop(directory.groups.insert(group.name.clone(), group)),
+                None => drop(directory.groups.remove(key)),
+            },
+            INVITATIONS_TREE => match (self.invitations.get(key)?, TokenHash::from_hex(key)) {
+                (Some(invitation), _) => drop(directory.invitations.insert(invitation.hash, invitation)),
+                (None, Some(hash)) => drop(directory.invitations.remove(&hash)),
+                (None, None) => {}
+            },
+            DEFAULT_TREE => directory.default = self.default.get(DEFAULT_KEY)?.unwrap_or_default(),
+            PROOFS_TREE => match (self.proofs.get(key)?, key.parse()) {
+                (Some(proof), _) => drop(directory.proofs.insert(proof.account, proof)),
+                (None, Ok(id)) => drop(directory.proofs.remove(&id)),
+                (None, Err(_)) => {}
+            },
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Creates a user, unless another user has the name.
+    pub fn put_new_user(&self, batch: &mut RecordBatch, user: &User) -> Result<(), StoreError> {
+        self.names.guard_into(batch, &user.name, None);
+        self.names.put_into(batch, &user.name, &user.id)?;
+        self.users.put_into(batch, &user.id.to_string(), user)
+    }
+
+    /// Stores what follows from a statement about an account, unless another node does so at the same time. `before` is the account's
+    /// user until now.
+    pub fn put_met(
+        &self,
+        batch: &mut RecordBatch,
+        met: &Met,
+        before: Option<&User>,
+    ) -> Result<(), AccessError> {
+        match before {
+            None => self.put_new_user(batch, &met.user)?,
+            Some(before) if *before == met.user => self.require_user(batch, before.id)?,
+            Some(_) => self.replace_user(batch, &met.user)?,
+        }
+        let key = met.proof.account.to_string();
+        let known = self.proofs.get_versioned(&key)?;
+        self.proofs
+            .guard_into(batch, &key, known.map(|known| known.version));
+        self.proofs.put_into(batch, &key, &met.proof)?;
+        Ok(())
+    }
+
+    /// Changes a user unless another node does so at the same time.
+    pub fn replace_user(&self, batch: &mut RecordBatch, user: &User) -> Result<(), AccessError> {
+        self.require_user(batch, user.id)?;
+        Ok(self.users.put_into(batch, &user.id.to_string(), user)?)
+    }
+
+    /// Makes a batch fail if a user changes meanwhile.
+    pub fn require_user(&self, batch: &mut RecordBatch, id: UserId) -> Result<(), AccessError> {
+        let key = id.to_string();
+        let known = self.users.get_versioned(&key)?;
+        let known = known.ok_or_else(|| AccessError::UserNotFound { name: key.clone() })?;
+        self.users.guard_into(batch, &key, Some(known.version));
+        Ok(())
+    }
+
+    /// All users, and whether each holds its name: a restored backup may bring a second user of the same name.
+    pub fn names_held(&self) -> Result<Vec<(User, bool)>, StoreError> {
+        let users = self.users.scan_prefix("").map(|record| {
+            let user = record?.1;
+            let holder = self.names.get(&user.name)?.filter(|holder| *holder != user.id);
+            let other = match holder {
+                Some(holder) => self.users.get(&holder.to_string())?,
+                None => None,
+            };
+            let holds_name = other.is_none_or(|other| other.name != user.name);
+            Ok((user, holds_name))
+        });
+        users.collect()
+    }
+
+    /// Renames a user that does not hold its name.
+    pub fn rename_user(&self, batch: &mut RecordBatch, user: &User, name: String) -> Result<(), AccessError> {
+        let renamed = User { name, ..user.clone() };
+        // A restore may have left the name with a user that is gone.
+        let holder = self.names.get_versioned(&renamed.name)?;
+        self.names
+            .guard_into(batch, &renamed.name, holder.map(|holder| holder.version));
+        self.names.put_into(batch, &renamed.name, &renamed.id)?;
+        self.replace_user(batch, &renamed)
+    }
+
+    /// The records of a user, by tree and key.
+    pub fn records_of(user: &User) -> [(String, String); 2] {
+        [
+            (USERS_TREE.to_owned(), user.id.to_string()),
+            (USER_NAMES_TREE.to_owned(), user.name.clone()),
+        ]
+    }
+
+    pub fn remove_user(&self, batch: &mut RecordBatch, user: &User) {
+        self.users.remove_into(batch, &user.id.to_string());
+        self.names.remove_into(batch, &user.name);
+    }
+
+    pub fn remove_proof(&self, batch: &mut RecordBatch, account: UserId) {
+        self.proofs.remove_into(batch, &account.to_string());
+    }
+
+    pub fn put_group(&self, batch: &mut RecordBatch, group: &Group) -> Result<(), StoreError> {
+        self.groups.put_into(batch, &group.name, group)
+    }
+
+    pub fn remove_group(&self, batch: &mut RecordBatch, name: &str) {
+        self.groups.remove_into(batch, name);
+    }
+
+    pub fn put_rule(&self, batch: &mut RecordBatch, rule: &AccessRule) -> Result<(), StoreError> {
+        self.rules.put_into(batch, &rule.id.to_string(), rule)
+    }
+
+    pub fn remove_rule(&self, batch: &mut RecordBatch, id: RuleId) {
+        self.rules.remove_into(batch, &id.to_string());
+    }
+
+    /// Replaces the default, unless another node does so at the same time.
+    pub fn put_default(&self, batch: &mut RecordBatch, default: &AccessDefault) -> Result<(), StoreError> {
+        let known = self.default.get_versioned(DEFAULT_KEY)?;
+        self.default
+            .guard_into(batch, DEFAULT_KEY, known.map(|known| known.version));
+        self.default.put_into(batch, DEFAULT_KEY, default)
+    }
+
+    /// Lets the rules for one caller apply to another instead: a batch for each rule.
+    pub fn moved_rules(&self, from: &RuleCaller, to: &RuleCaller) -> Result<Vec<RecordBatch>, StoreError> {
+        let mut moved = Vec::new();
+        for record in self.rules.scan_versioned("") {
+            let (id, mut rule) = record?;
+            let definition = &mut rule.value.definition;
+            if !definition.named().any(|named| named == from) {
+                continue;
+            }
+            let approvers = definition
+                .approvers
+                .iter_mut()
+                .filter_map(|approver| match approver {
+                    RuleApprover::Caller => None,
+                    RuleApprover::Other(other) => Some(other),
+                });
+            let named = definition.callers.iter_mut().chain(approvers);
+            for caller in named.filter(|caller| **caller == *from) {
+                caller.clone_from(to);
+            }
+            let mut batch = RecordBatch::default();
+            self.rules.guard_into(&mut batch, &id, Some(rule.version));
+            self.rules.put_into(&mut batch, &id, &rule.value)?;
+            moved.push(batch);
+        }
+        Ok(moved)
+    }
+
+    pub fn put_invitation(
+        &self,
+        batch: &mut RecordBatch,
+        invitation: &InvitationRecord,
+    ) -> Result<(), StoreError> {
+        self.invitations
+            .put_into(batch, &invitation.hash.to_hex(), invitation)
+    }
+
+    pub fn remove_invitation(&self, batch: &mut RecordBatch, hash: TokenHash) {
+        self.invitations.remove_into(batch, &hash.to_hex());
+    }
+
+    /// Removes an invitation, with a batch that fails if the invitation is used meanwhile. Returns whether the invitation exists now.
+    pub fn use_up_invitation(&self, batch: &mut RecordBatch, hash: TokenHash) -> Result<bool, StoreError> {
+        let key = hash.to_hex();
+        let Some(known) = self.invitations.get_versioned(&key)? else {
+            return Ok(false);
+        };
+        self.invitations.guard_into(batch, &key, Some(known.version));
+        self.invitations.remove_into(batch, &key);
+        Ok(true)
+    }
+}

@@ -1,0 +1,411 @@
+//! API keys, one-time login codes and browser sessions; users, groups and access rules ([`directory`]); tokens of authorization servers
+//! ([`issuer`]).
+//!
+//! A key is 32 random bytes. Only its SHA-256 is stored, so neither the store nor the duration of a look-up reveals a key. An immutable
+//! view ([`AccessView`]) authenticates requests without a message to the actor. The actor changes keys and sessions, stores them, and
+//! then publishes the next view.
+//!
+//! [`prepare`] creates the first administrator key of a cluster, and [`prepare_joined`] an administrator key for each node that joins.
+//! Both are in the file `admin.key`, which only its owner can read. The edge decides what a role may do.
+//!
+//! State: replicated (`kept`). A change returns once all reachable nodes apply the change: a new key then works at each of them, and a
+//! revoked key at none. The last use of a key is local. The last use of a session is replicated now and then, so that no session expires
+//! that is used at another node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use secrecy::SecretString;
+use serde_json::json;
+use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
+use troupe_protocol::capacity::Capacity;
+use troupe_protocol::cluster::NodeName;
+use troupe_protocol::time::Timestamp;
+
+use troupe_policy::{Policy, PolicyHandle};
+use troupe_store::replicated::nudge;
+use troupe_store::{RecordBatch, Store, StoreError, TreeFeed, WriteError};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
+
+pub mod directory;
+mod error;
+mod first_start;
+mod messages;
+mod own_keys;
+mod restored;
+mod rotation;
+mod session;
+mod state;
+mod storage;
+pub(crate) mod token;
+mod view;
+
+#[cfg(test)]
+mod tests;
+
+pub use directory::{DirectoryDraft, INVITATION_TTL, Noted, ProofTerms, Statement};
+pub use error::AccessError;
+pub use first_start::{FirstStart, prepare, prepare_joined};
+pub use messages::{AccessHandle, AccessMessage};
+pub use restored::{RenamedKey, keys_of_other_nodes, removal_of_node_keys, rename_duplicates};
+pub use session::{SESSION_AGE_MAX, SESSION_IDLE_MAX};
+pub use state::{LOGIN_CODE_TTL, LOGIN_CODES_MAX};
+pub use storage::TREES;
+pub use view::{AccessCounts, AccessView};
+
+use session::SessionOwner;
+use state::{AccessState, Expired};
+use storage::AccessTrees;
+use token::{Token, TokenHash, TokenKind};
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) -> Result<(), StoreError> {
+    first_start::given(store)?;
+    AccessTrees::open(store).map(drop)
+}
+
+const MAILBOX_MESSAGES_MAX: u32 = 1024;
+/// Interval at which times of last use are stored and expired records are removed.
+const TIDY_EVERY: Duration = Duration::from_secs(60);
+const TIDY_FIRST_AFTER: Duration = Duration::from_secs(10);
+/// The most attempts at a change that conflicts with changes of other nodes.
+const DECISIONS_MAX: u32 = 8;
+
+/// The handle, and how to start the actor. Call [`prepare`] before.
+///
+/// # Errors
+/// When the store cannot open or read the keys.
+pub fn actor(
+    system: &System,
+    path: ActorPath,
+    store: &Store,
+    capacity: Capacity,
+) -> Result<(AccessHandle, ChildSpec), AccessError> {
+    let mut kept = AccessTrees::open(store)?;
+    kept.capacity = capacity;
+    let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
+    // Published before the actor starts, so that keys work while the node starts.
+    let mut first = kept.read()?;
+    let policy = PolicyHandle::default();
+    first
+        .take_policy()
+        .map(Policy::new)
+        .into_iter()
+        .for_each(|first| policy.publish(first));
+    let view = Arc::new(ArcSwap::from_pointee(first.view(&AccessView::default())));
+    let handle = AccessHandle::new(mailbox.clone(), Arc::clone(&view), policy.clone(), kept.clone());
+    let factory = move || Access {
+        feed: kept.follow(),
+        kept: kept.clone(),
+        view: Arc::clone(&view),
+        policy: policy.clone(),
+        state: AccessState::default(),
+    };
+    Ok((handle, ChildSpec::actor(mailbox, factory)))
+}
+
+pub(crate) fn now() -> Timestamp {
+    jiff::Timestamp::now().into()
+}
+
+struct Access {
+    kept: AccessTrees,
+    feed: TreeFeed,
+    view: Arc<ArcSwap<AccessView>>,
+    policy: PolicyHandle,
+    state: AccessState,
+}
+
+impl Actor for Access {
+    type Message = AccessMessage;
+    const KIND: &'static str = "access";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let nudges = nudge(self.kept.follow(), ctx.mailbox().clone(), || {
+            AccessMessage::CatchUp
+        });
+        ctx.spawn("follow the replicated keys", nudges);
+        self.state = self.kept.read()?;
+        self.publish();
+        // Later, because a node without a majority could not write now.
+        let _timer = ctx.send_after(TIDY_FIRST_AFTER, AccessMessage::Tidy);
+        Ok(())
+    }
+
+    async fn handle(&mut self, message: AccessMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+        match message {
+            AccessMessage::CreateKey { new, by, reply } => reply.send(self.create_key(new, by).await),
+            AccessMessage::RevokeKey { id, reply } => reply.send(self.revoke_key(id).await),
+            AccessMessage::RotateKey { id, overlap, reply } => {
+                reply.send(self.rotate_key(id, overlap).await);
+            }
+            AccessMessage::RevokeKeysOfNode { node, reply } => {
+                reply.send(self.revoke_keys_of_node(&node).await);
+            }
+            AccessMessage::MintLoginCode { principal, reply } => {
+                reply.send(self.mint_login_code(&principal).await);
+            }
+            AccessMessage::Redeem { code, reply } => reply.send(self.redeem(code).await),
+            AccessMessage::OpenSession { principal, reply } => {
+                reply.send(self.open_session(&principal).await)
+            }
+            AccessMessage::CloseSession { token, reply } => reply.send(self.close_session(token).await),
+            AccessMessage::Directory(message) => self.handle_directory(message).await,
+            AccessMessage::CatchUp => self.catch_up().await?,
+            AccessMessage::Refresh { reply } => {
+                self.catch_up().await?;
+                reply.send(());
+            }
+            AccessMessage::Tidy => {
+                self.tidy_if_possible().await;
+                let _timer = ctx.send_after(TIDY_EVERY, AccessMessage::Tidy);
+            }
+        }
+        Ok(())
+    }
+
+    async fn stopped(&mut self, _: &ExitReason) {
+        // Only local records: the other nodes may be stopping, too.
+        let used = self.state.take_fresh_usage(&self.view.load()).keys;
+        if let Err(error) = self.kept.write_usage(used).await {
+            tracing::warn!(%error, "cannot store when API keys were last used");
+        }
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        json!({
+            "keys": self.state.keys_len(),
+            "keys_max": self.kept.capacity.keys_max,
+            "sessions": self.state.sessions_len(),
+            "sessions_max": self.kept.capacity.browser_sessions_max,
+            "login_codes": self.state.login_codes_len(),
+        })
+    }
+}
+
+impl Access {
+    async fn create_key(
+        &mut self,
+        new: NewKey,
+        by: Principal,
+    ) -> Result<(KeyInfo, SecretString), AccessError> {
+        let token = Token::generate(TokenKind::Key)?;
+        let info = self
+            .change(|access, batch| {
+                let new = match by.may(Role::Admin) {
+                    true => new.clone(),
+                    false => access.state.own_key(&new, &by, &access.policy.load())?,
+                };
+                let mut key = access.state.new_key(&new, &by.name, &token, now())?;
+                key.sponsor = access.state.sponsor_of(&key, &by);
+                if let Some(user) = key.user {
+                    access.kept.directory.require_user(batch, user)?;
+                }
+                access.kept.put_key(batch, &key)?;
+                Ok(key.info(new.user))
+            })
+            .await?;
+        Ok((info, token.into_secret()))
+    }
+
+    /// Removes the key with its sessions and login codes in one write.
+    async fn revoke_key(&mut self, id: KeyId) -> Result<KeyInfo, AccessError> {
+        self.change(|access, batch| {
+            let revocation = access.state.revocation(id)?;
+            if let Some(remaining) = revocation.remaining_admin {
+                access.kept.keep_key(batch, remaining)?;
+            }
+            access.kept.remove_key(batch, &revocation.key);
+            for hash in revocation.sessions {
+                access.kept.remove_session(batch, hash);
+            }
+            for hash in revocation.codes {
+                access.kept.remove_code(batch, hash);
+            }
+            Ok(revocation.key.info(None))
+        })
+        .await
+    }
+
+    async fn revoke_keys_of_node(&mut self, node: &NodeName) -> Result<Vec<KeyInfo>, AccessError> {
+        // The node may have created a key a moment ago. If it was the leader, it is handing over right now.
+        self.kept.linearize_for_write().await?;
+        self.catch_up().await?;
+        let mut revoked = Vec::new();
+        for id in self.state.keys_of_node(node) {
+            match self.revoke_key(id).await {
+                Ok(key) => revoked.push(key),
+                Err(AccessError::NotFound { .. }) => {} // revoked meanwhile
+                Err(error @ AccessError::LastAdmin { .. }) => {
+                    tracing::warn!(%node, %error, "cannot delete the key of a removed node");
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(revoked)
+    }
+
+    async fn mint_login_code(&mut self, principal: &Principal) -> Result<SecretString, AccessError> {
+        let token = Token::generate(TokenKind::LoginCode)?;
+        self.change(|access, batch| {
+            let (code, evicted) = access.state.new_login_code(principal, &token, now())?;
+            access.kept.keep_key(batch, code.key_id)?;
+            access.kept.put_code(batch, &code)?;
+            for hash in evicted {
+                access.kept.remove_code(batch, hash);
+            }
+            Ok(())
+        })
+        .await?;
+        Ok(token.into_secret())
+    }
+
+    /// Removes the code in the write that opens the session: a code opens one session in the whole cluster.
+    async fn redeem(&mut self, code: TokenHash) -> Result<(Principal, SecretString), AccessError> {
+        let token = Token::generate(TokenKind::Session)?;
+        let principal = self
+            .change(|access, batch| {
+                let principal = access.state.redeem(code, now())?;
+                let is_used_up = access.kept.use_up_code(batch, code)?
+                    || access.kept.directory.use_up_invitation(batch, code)?;
+                if !is_used_up {
+                    return Err(AccessError::LoginCode);
+                }
+                access.open_session_into(batch, &principal, &token)?;
+                Ok(principal)
+            })
+            .await?;
+        Ok((principal, token.into_secret()))
+    }
+
+    async fn open_session(&mut self, principal: &Principal) -> Result<SecretString, AccessError> {
+        let token = Token::generate(TokenKind::Session)?;
+        self.change(|access, batch| access.open_session_into(batch, principal, &token))
+            .await?;
+        Ok(token.into_secret())
+    }
+
+    fn open_session_into(
+        &self,
+        batch: &mut RecordBatch,
+        principal: &Principal,
+        token: &Token,
+    ) -> Result<(), AccessError> {
+        let (session, outdated) = self.state.new_session(principal, token, now())?;
+        if let SessionOwner::Key { key_id } = session.owner {
+            self.kept.keep_key(batch, key_id)?;
+        }
+        self.kept.put_session(batch, &session)?;
+        for hash in outdated {
+            self.kept.remove_session(batch, hash);
+        }
+        Ok(())
+    }
+
+    /// Publishes the end of the session first, so that the session ends at this node even if the write fails.
+    async fn close_session(&mut self, token: TokenHash) -> Result<bool, AccessError> {
+        let is_known = self.state.close_session(token);
+        if is_known {
+            self.publish();
+            let mut batch = RecordBatch::default();
+            self.kept.remove_session(&mut batch, token);
+            self.kept.write(batch).await?;
+        }
+        Ok(is_known)
+    }
+
+    /// Decides on the current records and writes the change. Repeats both if another node has changed the same records.
+    async fn change<T>(
+        &mut self,
+        mut decide: impl FnMut(&Self, &mut RecordBatch) -> Result<T, AccessError>,
+    ) -> Result<T, AccessError> {
+        let mut last_conflict = None;
+        let mut is_up_to_date = false;
+        for _ in 0..DECISIONS_MAX {
+            self.catch_up().await?;
+            let mut batch = RecordBatch::default();
+            let answer = match decide(self, &mut batch) {
+                // Records that another node wrote a moment ago may not be here yet.
+                Err(refusal) if refusal.is_of_the_state() && !is_up_to_date => {
+                    if self.kept.linearize().await.is_err() {
+                        return Err(refusal);
+                    }
+                    is_up_to_date = true;
+                    continue;
+                }
+                decided => decided?,
+            };
+            match self.kept.write(batch).await {
+                Ok(()) => {
+                    self.catch_up().await?;
+                    return Ok(answer);
+                }
+                Err(error @ WriteError::Conflict(_)) => last_conflict = Some(error),
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Err(last_conflict.map_or(AccessError::LoginCode, AccessError::Write))
+    }
+
+    /// Applies the changes of all nodes.
+    async fn catch_up(&mut self) -> Result<(), StoreError> {
+        let Some(change) = self.feed.drain() else {
+            return Ok(());
+        };
+        let gone = self.kept.catch_up(change, &mut self.state)?;
+        self.publish();
+        if let Err(error) = self.kept.forget_usage(gone).await {
+            tracing::warn!(%error, "cannot delete the last-used time of a revoked API key");
+        }
+        Ok(())
+    }
+
+    /// Only logs a failure: keys keep working while the disk is full or the majority is unreachable.
+    async fn tidy_if_possible(&mut self) {
+        if let Err(error) = self.tidy().await {
+            tracing::warn!(%error, "cannot store when API keys were last used");
+        }
+    }
+
+    /// Stores times of last use, and removes expired sessions and login codes.
+    async fn tidy(&mut self) -> Result<(), AccessError> {
+        self.catch_up().await?;
+        let used = self.state.take_fresh_usage(&self.view.load());
+        self.kept.write_usage(used.keys).await?;
+        let Expired { sessions, codes } = self.state.expired(&self.view.load(), now());
+        let mut batch = RecordBatch::default();
+        for hash in codes {
+            self.kept.remove_code(&mut batch, hash);
+        }
+        for hash in &sessions {
+            // Another node may have seen it used, or removed it.
+            if self.kept.require_session(&mut batch, *hash)?.is_some() {
+                self.kept.remove_session(&mut batch, *hash);
+            }
+        }
+        let alive = used
+            .sessions
+            .iter()
+            .filter(|session| !sessions.contains(&session.hash));
+        for session in alive {
+            let known = self.kept.require_session(&mut batch, session.hash)?;
+            if known.is_some_and(|known| known.last_seen_at < session.last_seen_at) {
+                self.kept.put_session(&mut batch, session)?;
+            }
+        }
+        match self.kept.write(batch).await {
+            Ok(()) => Ok(self.catch_up().await?),
+            Err(WriteError::Conflict(_)) => Ok(()), // the next time
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    fn publish(&mut self) {
+        // Before the view, so that the policy knows every key that the view accepts.
+        if let Some(records) = self.state.take_policy() {
+            self.policy.publish(Policy::new(records));
+        }
+        self.view.store(Arc::new(self.state.view(&self.view.load())));
+    }
+}

@@ -1,0 +1,171 @@
+//! Keys that users create for themselves. Pure.
+
+use troupe_protocol::access::{NewKey, Principal};
+use troupe_policy::Policy;
+
+use super::AccessError;
+use super::state::AccessState;
+
+/// The most keys of a user who creates another one. Administrators may create more for the user.
+pub const OWN_KEYS_MAX: usize = 50;
+
+impl AccessState {
+    /// Checks a key that a principal other than an administrator creates. The key belongs to the principal's user, and has no more rights.
+    pub(super) fn own_key(
+        &self,
+        new: &NewKey,
+        by: &Principal,
+        policy: &Policy,
+    ) -> Result<NewKey, AccessError> {
+        let refused = |reason: String| Err(AccessError::OwnKey(reason));
+        let Some(user) = by.user.and_then(|id| self.directory().users.get(&id)) else {
+            return refused(format!(
+                "the {} belongs to no user and cannot create API keys. Ask an administrator to create the key",
+                by.in_words()
+            ));
+        };
+        if new.user.as_ref().is_some_and(|name| *name != user.name) {
+            return refused("only administrators can create API keys for other users".to_owned());
+        }
+        if new.role > by.role {
+            return refused(format!(
+                "the new API key cannot have a higher role than your own role `{}`",
+                by.role
+            ));
+        }
+        if self.belongings(user.id).0.len() >= OWN_KEYS_MAX {
+            return refused(format!(
+                "you have reached the limit of {OWN_KEYS_MAX} API keys; revoke unused keys"
+            ));
+        }
+        policy
+            .check_own_key(&policy.caller(by), new)
+            .map_err(AccessError::OwnKey)?;
+        Ok(NewKey {
+            user: Some(user.name.clone()),
+            ..new.clone()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use troupe_protocol::access::{
+        AccessRule, NewAccessRule, NewUser, Role, RuleCaller, RuleEffect, RuleId, UserKind,
+    };
+    use troupe_protocol::time::Timestamp;
+    use ulid::Ulid;
+
+    use super::super::token::{Token, TokenKind};
+    use super::*;
+
+    fn at(ms: i64) -> Timestamp {
+        Timestamp::from_unix_ms(ms)
+    }
+
+    /// Ada, an operator with one key, and what she may create.
+    struct Ada {
+        state: AccessState,
+        principal: Principal,
+    }
+
+    impl Ada {
+        fn new(change: impl FnOnce(&mut NewKey)) -> Self {
+            let mut state = AccessState::default();
+            let new = NewUser {
+                name: "ada".to_owned(),
+                kind: UserKind::Person,
+                role: Role::Operator,
+                groups: Vec::new(),
+            };
+            let user = state.directory().new_user(&new, "node", at(0)).unwrap();
+            let id = user.id;
+            state.directory_mut().users.insert(id, user);
+            let mut laptop = NewKey::new("laptop", Role::Operator);
+            laptop.user = Some("ada".to_owned());
+            change(&mut laptop);
+            let token = Token::generate(TokenKind::Key).unwrap();
+            let key = state.new_key(&laptop, "node", &token, at(0)).unwrap();
+            let principal = Principal {
+                user: Some(id),
+                ..Principal::of_key("laptop", Role::Operator, key.id)
+            };
+            state.take_key(key);
+            Self { state, principal }
+        }
+
+        fn with_rule(mut self, change: impl FnOnce(&mut NewAccessRule)) -> Self {
+            let callers = vec![RuleCaller::Everyone];
+            let mut definition = NewAccessRule::new(RuleEffect::Deny, callers, vec!["crm".to_owned()]);
+            change(&mut definition);
+            let id = RuleId::from_ulid(Ulid::generate());
+            let rule = AccessRule {
+                opens_virtual_servers: Vec::new(),
+                id,
+                definition,
+                created_at: at(0),
+                created_by: "node".to_owned(),
+            };
+            self.state.directory_mut().rules.insert(id, rule);
+            self
+        }
+
+        fn creates(mut self, change: impl FnOnce(&mut NewKey)) -> Result<NewKey, AccessError> {
+            let policy = Policy::new(self.state.take_policy().unwrap());
+            let mut new = NewKey::new("phone", Role::Operator);
+            change(&mut new);
+            self.state.own_key(&new, &self.principal, &policy)
+        }
+    }
+
+    #[test]
+    fn a_user_creates_keys_that_belong_to_the_user_and_permit_no_more() {
+        let ada = || Ada::new(|_| {});
+        assert_eq!(ada().creates(|_| {}).unwrap().user.as_deref(), Some("ada"));
+        assert!(ada().creates(|new| new.role = Role::User).is_ok());
+        assert!(ada().creates(|new| new.role = Role::Admin).is_err());
+        assert!(ada().creates(|new| new.user = Some("bob".to_owned())).is_err());
+        let mut stranger = ada();
+        stranger.principal.user = None;
+        assert_eq!(
+            stranger.creates(|_| {}).unwrap_err().to_string(),
+            "the API key `laptop` belongs to no user and cannot create API keys. Ask an administrator \
+             to create the key"
+        );
+    }
+
+    #[test]
+    fn a_restricted_key_creates_none_and_one_that_expires_none_that_lasts_longer() {
+        assert!(
+            Ada::new(|key| key.scope.read_only = true)
+                .creates(|_| {})
+                .is_err()
+        );
+        let ada = || Ada::new(|key| key.expires_at = Some(at(10)));
+        assert!(ada().creates(|_| {}).is_err());
+        assert!(ada().creates(|new| new.expires_at = Some(at(11))).is_err());
+        assert!(ada().creates(|new| new.expires_at = Some(at(10))).is_ok());
+    }
+
+    #[test]
+    fn no_access_rule_is_avoided_with_another_key() {
+        let by =
+            |caller: &str| Ada::new(|_| {}).with_rule(|rule| rule.callers = vec![caller.parse().unwrap()]);
+        assert!(by("user:ada").creates(|_| {}).is_ok());
+        assert!(
+            by("key:laptop").creates(|_| {}).is_err(),
+            "the rule is about the caller's key"
+        );
+        assert!(
+            by("key:phone").creates(|_| {}).is_err(),
+            "the rule would be about the new key"
+        );
+        assert!(by("role:operator").creates(|_| {}).is_ok());
+        assert!(by("role:operator").creates(|new| new.role = Role::User).is_err());
+        let condition =
+            |text: &str| Ada::new(|_| {}).with_rule(|rule| rule.condition = Some(text.to_owned()));
+        assert!(condition("arguments.amount > 1").creates(|_| {}).is_ok());
+        assert!(condition("caller.key == 'laptop'").creates(|_| {}).is_err());
+    }
+}

@@ -1,0 +1,479 @@
+//! Keys, login codes and sessions, and which changes are possible. Pure: a change takes effect when the written records are read back.
+
+mod sessions;
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use troupe_protocol::access::{KeyId, KeyInfo, KeyScope, NewKey, Principal, Role, ToolsShown, User, UserId};
+use troupe_protocol::cluster::NodeName;
+use troupe_protocol::time::Timestamp;
+use ulid::Ulid;
+use troupe_policy::{KeyFacts, PolicyRecords};
+
+use super::AccessError;
+use super::directory::Directory;
+use super::first_start::is_of_joined;
+use super::rotation::OldSecret;
+use super::session::{SessionOwner, SessionRecord};
+use super::token::{Token, TokenHash};
+use super::view::{AccessView, ShownKey, ShownSession};
+
+/// The most unused login codes. Beyond this, the oldest is removed.
+pub const LOGIN_CODES_MAX: usize = 64;
+/// How long a login code can be used.
+pub const LOGIN_CODE_TTL: Duration = Duration::from_secs(10 * 60);
+
+pub(super) const KEY_NAME_CHARS_MAX: usize = 64;
+/// Without the colon, which distinguishes accounts (`oauth:…`) from keys.
+const KEY_NAME_MARKS: &str = " ._-@/+'’&,()!#";
+/// A session's last use is stored when the stored time is older than this: rarely, because each write involves all nodes.
+const SESSION_WRITE_AFTER_MS: i64 = 60 * 60 * 1000;
+
+/// A stored key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct KeyRecord {
+    pub id: KeyId,
+    pub name: String,
+    pub role: Role,
+    #[serde(default)]
+    pub tools: ToolsShown,
+    pub hash: TokenHash,
+    pub hint: String,
+    pub created_at: Timestamp,
+    pub created_by: String,
+    /// The owner, if the key has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user: Option<UserId>,
+    /// For a key without an owner: the user with an account on whose role the key depends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sponsor: Option<UserId>,
+    #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
+    pub scope: KeyScope,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Timestamp>,
+    /// After a rotation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_secret: Option<OldSecret>,
+    /// At this node, if known. Only earlier releases stored the time here.
+    #[serde(default, skip_serializing)]
+    pub last_used_at: Option<Timestamp>,
+}
+
+impl KeyRecord {
+    /// The principal of a key without an owner.
+    pub(super) fn principal(&self) -> Principal {
+        Principal::of_key(self.name.clone(), self.role, self.id).shown(self.tools)
+    }
+
+    pub(super) fn has_expired(&self, now: Timestamp) -> bool {
+        self.expires_at.is_some_and(|end| end <= now)
+    }
+
+    /// As lists show the key; `user` is the owner's name.
+    pub(super) fn info(&self, user: Option<String>) -> KeyInfo {
+        KeyInfo {
+            user,
+            scope: self.scope.clone(),
+            expires_at: self.expires_at,
+            old_secret_expires_at: self.old_secret.as_ref().map(|old| old.expires_at),
+            id: self.id,
+            name: self.name.clone(),
+            role: self.role,
+            tools: self.tools,
+            hint: self.hint.clone(),
+            created_at: self.created_at,
+            created_by: self.created_by.clone(),
+            last_used_at: self.last_used_at,
+        }
+    }
+}
+
+/// A stored login code.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LoginCodeRecord {
+    pub hash: TokenHash,
+    pub key_id: KeyId,
+    pub created_at: Timestamp,
+}
+
+/// The records that are removed with a revoked key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Revocation {
+    pub key: KeyRecord,
+    pub sessions: Vec<TokenHash>,
+    pub codes: Vec<TokenHash>,
+    /// Another administrator key that must still exist, if this is an administrator's.
+    pub remaining_admin: Option<KeyId>,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Expired {
+    pub sessions: Vec<TokenHash>,
+    pub codes: Vec<TokenHash>,
+}
+
+/// Uses of keys and sessions that are not stored yet.
+#[derive(Debug, Default)]
+pub(super) struct FreshUsage {
+    pub keys: Vec<(KeyId, Timestamp)>,
+    pub sessions: Vec<SessionRecord>,
+}
+
+#[derive(Default)]
+pub(super) struct AccessState {
+    keys: BTreeMap<KeyId, KeyRecord>,
+    sessions: HashMap<TokenHash, SessionRecord>,
+    login_codes: HashMap<TokenHash, LoginCodeRecord>,
+    directory: Directory,
+    /// Whether the policy must be published again.
+    has_new_policy: bool,
+}
+
+impl AccessState {
+    /// Adds or replaces a stored key.
+    pub(super) fn take_key(&mut self, key: KeyRecord) {
+        self.keys.insert(key.id, key);
+        self.has_new_policy = true;
+    }
+
+    pub(super) fn drop_key(&mut self, id: KeyId) {
+        self.keys.remove(&id);
+        self.has_new_policy = true;
+    }
+
+    pub(super) fn directory(&self) -> &Directory {
+        &self.directory
+    }
+
+    /// For changes of users, groups and rules that were read from the store.
+    pub(super) fn directory_mut(&mut self) -> &mut Directory {
+        self.has_new_policy = true;
+        &mut self.directory
+    }
+
+    /// The same for proofs, on which the policy does not depend.
+    pub(super) fn directory_for_proofs(&mut self) -> &mut Directory {
+        &mut self.directory
+    }
+
+    /// The records for a new policy, if they have changed since the last call.
+    pub(super) fn take_policy(&mut self) -> Option<PolicyRecords> {
+        if !std::mem::take(&mut self.has_new_policy) {
+            return None;
+        }
+        let keys = self.keys.values().map(|key| KeyFacts {
+            id: key.id,
+            name: key.name.clone(),
+            role: key.role,
+            user: key.user,
+            scope: key.scope.clone(),
+            expires_at: key.expires_at,
+        });
+        Some(PolicyRecords {
+            rules: self.directory.rules.values().cloned().collect(),
+            users: self.directory.users.values().cloned().collect(),
+            groups: self.directory.groups.values().cloned().collect(),
+            keys: keys.collect(),
+            default: self.directory.default.clone(),
+        })
+    }
+
+    pub(super) fn key_names(&self) -> HashSet<&str> {
+        self.keys.values().map(|key| key.name.as_str()).collect()
+    }
+
+    /// The keys, sessions and login codes of a user.
+    pub(super) fn belongings(&self, user: UserId) -> (Vec<KeyRecord>, Vec<TokenHash>, Vec<TokenHash>) {
+        let keys: Vec<KeyRecord> = self
+            .keys
+            .values()
+            .filter(|key| self.is_of(key, user))
+            .cloned()
+            .collect();
+        let has_key = |id: KeyId| keys.iter().any(|key| key.id == id);
+        let is_own = |owner: &SessionOwner| match owner {
+            SessionOwner::Key { key_id } => has_key(*key_id),
+            SessionOwner::User { user_id } => self.resolved(*user_id) == user,
+            SessionOwner::Account { account } => {
+                let account = account.account.as_ref();
+                let id = account.and_then(|account| UserId::of_account(&account.id));
+                id.is_some_and(|id| self.resolved(id) == user)
+            }
+        };
+        let sessions = self.sessions.values().filter(|session| is_own(&session.owner));
+        let sessions = sessions.map(|session| session.hash).collect();
+        let codes = self.login_codes.values().filter(|code| has_key(code.key_id));
+        let codes = codes.map(|code| code.hash).collect();
+        (keys, sessions, codes)
+    }
+
+    /// Another administrator key that never expires, if the user has such a key.
+    pub(super) fn admin_without(&self, user: UserId) -> Result<Option<KeyId>, AccessError> {
+        let admins = || self.keys.values().filter(|key| self.is_lasting_admin(key));
+        let Some(own) = admins().find(|key| self.is_of(key, user)) else {
+            return Ok(None);
+        };
+        let another = admins().find(|key| !self.is_of(key, user));
+        another
+            .map(|key| Some(key.id))
+            .ok_or(AccessError::LastAdmin { id: own.id })
+    }
+
+    /// Whether this is an active administrator key that never expires, and whose role no authorization server can take.
+    fn is_lasting_admin(&self, key: &KeyRecord) -> bool {
+        let user = key.user.or(key.sponsor).and_then(|id| self.directory.user(id));
+        let has_accounts = user.is_some_and(|user| self.directory.standing(user).is_some());
+        let principal = self.principal_of_key(key).filter(|_| !has_accounts);
+        key.expires_at.is_none() && principal.is_some_and(|principal| principal.role == Role::Admin)
+    }
+
+    /// The principal of a key; `None` if the owner is deactivated.
+    fn principal_of_key(&self, key: &KeyRecord) -> Option<Principal> {
+        let principal = key.principal();
+        let Some(id) = key.user.or(key.sponsor) else {
+            return Some(principal);
+        };
+        let user = self.active_user(id)?;
+        let role = principal.role.min(user.role);
+        let principal = Principal { role, ..principal };
+        Some(match key.user {
+            Some(_) => principal.belonging_to(user),
+            None => principal,
+        })
+    }
+
+    /// The sponsor of a new key. Without one, an administrator could keep a role that the authorization server has taken.
+    pub(super) fn sponsor_of(&self, key: &KeyRecord, by: &Principal) -> Option<UserId> {
+        let creator = by.user.or_else(|| self.keys.get(&by.key_id?)?.sponsor)?;
+        let creator = self.directory.user(creator)?;
+        let has_account = self.directory.proofs_of(creator).next().is_some();
+        (has_account && key.user.is_none() && key.role > Role::User).then_some(creator.id)
+    }
+
+    fn active_user(&self, id: UserId) -> Option<&User> {
+        self.directory.user(id).filter(|user| !user.is_deactivated)
+    }
+
+    /// The user to which this one was linked, or itself.
+    fn resolved(&self, id: UserId) -> UserId {
+        self.directory.user(id).map_or(id, |user| user.id)
+    }
+
+    fn is_of(&self, key: &KeyRecord, user: UserId) -> bool {
+        key.user.is_some_and(|id| self.resolved(id) == user)
+    }
+
+    /// Adds or replaces a stored login code.
+    pub(super) fn take_code(&mut self, code: LoginCodeRecord) {
+        self.login_codes.insert(code.hash, code);
+    }
+
+    pub(super) fn drop_code(&mut self, hash: TokenHash) {
+        self.login_codes.remove(&hash);
+    }
+
+    /// The record of a new key.
+    pub(super) fn new_key(
+        &self,
+        new: &NewKey,
+        by: &str,
+        token: &Token,
+        now: Timestamp,
+    ) -> Result<KeyRecord, AccessError> {
+        check_name(&new.name)?;
+        if new.role == Role::Admin && !new.scope.is_everything() {
+            return Err(AccessError::ScopedAdmin);
+        }
+        if self.keys.values().any(|key| key.name == new.name) {
+            return Err(AccessError::Exists {
+                name: new.name.clone(),
+            });
+        }
+        let max = self.directory.capacity.keys_max;
+        if self.keys.len() >= max {
+            return Err(AccessError::Full {
+                entries: "keys",
+                command: "key revoke KEY",
+                max,
+            });
+        }
+        let user = new.user.as_ref().map(|name| self.directory.user_named(name));
+        let user = user.transpose()?.map(|user| user.id);
+        Ok(KeyRecord {
+            id: KeyId::from_ulid(Ulid::generate()),
+            name: new.name.clone(),
+            role: new.role,
+            tools: new.tools,
+            hash: token.hash(),
+            hint: token.hint(),
+            created_at: now,
+            created_by: by.to_owned(),
+            user,
+            sponsor: None,
+            scope: new.scope.clone(),
+            expires_at: new.expires_at,
+            old_secret: None,
+            last_used_at: None,
+        })
+    }
+
+    /// The keys that were made for the node with this name when it joined.
+    pub(super) fn keys_of_node(&self, node: &NodeName) -> Vec<KeyId> {
+        let of_node = self.keys.values().filter(|key| is_of_joined(key, node));
+        of_node.map(|key| key.id).collect()
+    }
+
+    /// The records to remove when this key is revoked.
+    pub(super) fn revocation(&self, id: KeyId) -> Result<Revocation, AccessError> {
+        let key = self.keys.get(&id).ok_or(AccessError::NotFound { id })?;
+        let is_another_admin = |other: &&KeyRecord| other.id != id && self.is_lasting_admin(other);
+        let remaining_admin = match key.role {
+            Role::Admin if self.is_lasting_admin(key) => {
+                let another = self.keys.values().find(is_another_admin);
+                Some(another.ok_or(AccessError::LastAdmin { id })?.id)
+            }
+            _ => None,
+        };
+        let (sessions, codes) = self.sign_ins_of(id);
+        Ok(Revocation {
+            key: key.clone(),
+            sessions,
+            codes,
+            remaining_admin,
+        })
+    }
+
+    /// The sessions and login codes of a key.
+    pub(super) fn sign_ins_of(&self, id: KeyId) -> (Vec<TokenHash>, Vec<TokenHash>) {
+        let sessions = self.sessions.values().filter(|session| session.owner.is_key(id));
+        let codes = self.login_codes.values().filter(|code| code.key_id == id);
+        (
+            sessions.map(|session| session.hash).collect(),
+            codes.map(|code| code.hash).collect(),
+        )
+    }
+
+    /// The record of a new login code, and the codes that are removed to make room.
+    pub(super) fn new_login_code(
+        &self,
+        principal: &Principal,
+        token: &Token,
+        now: Timestamp,
+    ) -> Result<(LoginCodeRecord, Vec<TokenHash>), AccessError> {
+        let key_id = self.key_of(principal)?;
+        let mut oldest_first: Vec<&LoginCodeRecord> = self.login_codes.values().collect();
+        oldest_first.sort_by_key(|code| (code.created_at, code.hash));
+        let too_many = (oldest_first.len() + 1).saturating_sub(LOGIN_CODES_MAX);
+        let code = LoginCodeRecord {
+            hash: token.hash(),
+            key_id,
+            created_at: now,
+        };
+        let evicted = oldest_first.iter().take(too_many).map(|code| code.hash);
+        Ok((code, evicted.collect()))
+    }
+
+    /// The principal that a login code signs in.
+    pub(super) fn redeem(&self, code: TokenHash, now: Timestamp) -> Result<Principal, AccessError> {
+        let known = self
+            .login_codes
+            .get(&code)
+            .filter(|known| known.hash.matches(&code));
+        if let Some(code) = known {
+            let key = (!code.has_expired(now))
+                .then(|| self.keys.get(&code.key_id))
+                .flatten();
+            let is_valid = |key: &&KeyRecord| key.end_of_sign_in(code.created_at).is_none_or(|end| now < end);
+            return key
+                .filter(is_valid)
+                .and_then(|key| self.principal_of_key(key))
+                .ok_or(AccessError::LoginCode);
+        }
+        let invited = self
+            .directory
+            .invited(&code, now)
+            .and_then(|user| self.active_user(user.id));
+        let invited = invited.map(principal_of_user);
+        invited.ok_or(AccessError::LoginCode)
+    }
+
+    /// The next view.
+    pub(super) fn view(&self, before: &AccessView) -> AccessView {
+        let keys = self.keys.values().map(|record| ShownKey {
+            record,
+            principal: self.principal_of_key(record),
+            user: record
+                .user
+                .and_then(|id| Some(self.directory.user(id)?.name.clone())),
+        });
+        let sessions = self.sessions.values().filter_map(|record| {
+            let key = match record.owner {
+                SessionOwner::Key { key_id } => self.keys.get(&key_id),
+                _ => None,
+            };
+            Some(ShownSession {
+                record,
+                principal: self.principal_of(&record.owner)?,
+                ends_at: key.and_then(|key| key.end_of_sign_in(record.created_at)),
+            })
+        });
+        AccessView::next(before, keys, sessions, &self.directory)
+    }
+
+    pub(super) fn keys_len(&self) -> usize {
+        self.keys.len()
+    }
+
+    pub(super) fn sessions_len(&self) -> usize {
+        self.sessions.len()
+    }
+
+    pub(super) fn login_codes_len(&self) -> usize {
+        self.login_codes.len()
+    }
+
+    pub(super) fn key_of(&self, principal: &Principal) -> Result<KeyId, AccessError> {
+        let id = principal.key_id.ok_or_else(|| AccessError::NoKey {
+            name: principal.name.clone(),
+        })?;
+        if self.keys.contains_key(&id) {
+            Ok(id)
+        } else {
+            Err(AccessError::NotFound { id })
+        }
+    }
+}
+
+fn principal_of_user(user: &User) -> Principal {
+    Principal::of_user(user.name.clone(), user.role, user.id).belonging_to(user)
+}
+
+impl LoginCodeRecord {
+    fn has_expired(&self, now: Timestamp) -> bool {
+        let ttl_ms = i64::try_from(LOGIN_CODE_TTL.as_millis()).unwrap_or(i64::MAX);
+        now.unix_ms() - self.created_at.unix_ms() >= ttl_ms
+    }
+}
+
+pub(super) fn check_name(name: &str) -> Result<(), AccessError> {
+    let allowed = |c: char| c.is_alphanumeric() || KEY_NAME_MARKS.contains(c);
+    let reserved = [Principal::anonymous().name, Principal::node().name]
+        .iter()
+        .any(|reserved| reserved == name);
+    let chars = name.chars().count();
+    if (1..=KEY_NAME_CHARS_MAX).contains(&chars)
+        && name.chars().all(allowed)
+        && name.trim() == name
+        && !reserved
+    {
+        return Ok(());
+    }
+    Err(AccessError::Name {
+        name: name.chars().take(KEY_NAME_CHARS_MAX).collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,338 @@
+//! The owner of a count: lends units and places, and recalls unused ones.
+//!
+//! What is lent for a minute and longer is written to the replicated store before it is lent, with the version of the record
+//! as a guard: so a former owner cannot lend beside the next one, whatever it still has in hand. What is lent for a second,
+//! and places for running calls, are in memory only. A new owner does not know of them, and waits until they have ended.
+
+use troupe_cluster::ActorLocation;
+use troupe_protocol::cluster::{Address, EntityKind};
+use troupe_protocol::id::NodeId;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::RecordVersion;
+use troupe_store::{RecordBatch, WriteError};
+
+use crate::clock::now_ms;
+use crate::definition::Quantity;
+use crate::ledger::{Ledger, Terms};
+use crate::places::{HELD_MS, Places};
+use crate::shared::LimitsContext;
+use crate::wire::{Answer, Borrow, Hold, Inquiry, Question, Spend, Told};
+
+/// When to ask again if another node has become the owner.
+const MOVED_MS: u64 = 50;
+/// How often a write is tried again when another owner has written.
+const ATTEMPTS_MAX: usize = 4;
+/// Others are asked to give back not more often than this, as part of the period, and in milliseconds.
+const RECALL_PART: u64 = 100;
+const RECALL_MS_MIN: u64 = 100;
+const RECALL_MS_MAX: u64 = 5_000;
+
+/// A count as its owner has it.
+#[derive(Default)]
+pub(super) struct Count {
+    kept: Kept,
+    recalled_at: u64,
+}
+
+#[derive(Default)]
+enum Kept {
+    /// To be read from the store, or asked of the others.
+    #[default]
+    Unknown,
+    Recorded {
+        ledger: Ledger,
+        /// Of the record that says the same; nothing if there is none.
+        version: Option<RecordVersion>,
+    },
+    InMemory(Ledger),
+    Places(Places),
+}
+
+impl Count {
+    pub fn is_idle(&self, now: u64) -> bool {
+        match &self.kept {
+            Kept::Unknown => true,
+            Kept::Recorded { ledger, .. } | Kept::InMemory(ledger) => ledger.is_over(now),
+            Kept::Places(places) => places.is_empty(now),
+        }
+    }
+}
+
+/// The owner, with a question in hand.
+pub(super) struct Owner<'a> {
+    pub limits: &'a LimitsContext,
+    pub key: &'a str,
+    /// When the owners of addresses last changed.
+    pub changed_at: u64,
+    pub deadline: Deadline,
+}
+
+impl Owner<'_> {
+    pub async fn answer(
+        &self,
+        count: &mut Count,
+        quantity: Quantity,
+        question: &Question,
+    ) -> Result<Answer, WriteError> {
+        match (question, quantity) {
+            (Question::Borrow(request), Quantity::Within(terms)) if terms.is_recorded() => {
+                self.lend_recorded(count, terms, request).await
+            }
+            (Question::Spend(spend), Quantity::Within(terms)) if terms.is_paid_afterwards() => {
+                self.count_spent(count, terms, spend).await
+            }
+            (Question::Borrow(request), Quantity::Within(terms)) => {
+                Ok(self.if_owner(self.lend(count, terms, request).await))
+            }
+            (Question::Hold(hold), Quantity::AtOnce { max }) => {
+                Ok(self.if_owner(self.give_places(count, max, hold).await))
+            }
+            (Question::Renewal, quantity) => self.in_use(count, quantity).await,
+            // The definition of the limit has changed, and not all nodes apply the new one yet.
+            _ => Ok(Answer::UnknownLimit),
+        }
+    }
+
+    /// Lends nothing if another node has become the owner while this one asked the others.
+    fn if_owner(&self, answer: Answer) -> Answer {
+        let address = Address::new(EntityKind::Limit, self.key);
+        match self.limits.cluster.locate(&address) {
+            ActorLocation::Here(_) => answer,
+            _ => Answer::Refused {
+                retry_after_ms: MOVED_MS,
+            },
+        }
+    }
+
+    async fn lend_recorded(
+        &self,
+        count: &mut Count,
+        terms: Terms,
+        request: &Borrow,
+    ) -> Result<Answer, WriteError> {
+        let mut attempts = 1;
+        loop {
+            // `count.kept` changes only after the write, because the request may be cancelled at any moment.
+            let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
+            ledger.terms = terms; // the limit may have been raised
+            let mut answer = ledger.borrow(now_ms(), request);
+            if is_short(answer, request.units) && may_recall(&mut count.recalled_at, terms.period_ms) {
+                let others = ledger.other_borrowers(request.borrower.node);
+                self.recall_units(&mut ledger, others).await;
+                answer = ledger.borrow(now_ms(), request);
+                if terms.recalls_always() && matches!(answer, Answer::Lent { .. }) {
+                    // The next call may need what this recall left at other nodes, or what was lent since.
+                    count.recalled_at = 0;
+                }
+            }
+            let version = if !request.must_be_recorded(answer) {
+                version
+            } else {
+                match self.write(&ledger, version).await {
+                    Ok(version) => Some(version),
+                    Err(error) => {
+                        count.kept = Kept::Unknown;
+                        if matches!(error, WriteError::Conflict(_)) && attempts < ATTEMPTS_MAX {
+                            attempts += 1;
+                            continue;
+                        }
+                        return Err(error);
+                    }
+                }
+            };
+            count.kept = Kept::Recorded { ledger, version };
+            return Ok(answer);
+        }
+    }
+
+    /// After a failed write, the node that has spent the units reports them again.
+    async fn count_spent(
+        &self,
+        count: &mut Count,
+        terms: Terms,
+        spend: &Spend,
+    ) -> Result<Answer, WriteError> {
+        // The count is unknown until the write has ended, because the request may be cancelled at any moment.
+        let (mut ledger, version) = self.recorded(&std::mem::take(&mut count.kept), terms).await?;
+        ledger.terms = terms;
+        ledger.spend(now_ms(), spend);
+        let version = Some(self.write(&ledger, version).await?);
+        let answer = ledger.renewal(now_ms());
+        count.kept = Kept::Recorded { ledger, version };
+        Ok(answer)
+    }
+
+    async fn lend(&self, count: &mut Count, terms: Terms, request: &Borrow) -> Answer {
+        if !matches!(&count.kept, Kept::InMemory(ledger) if ledger.terms.continues(terms)) {
+            count.kept = Kept::InMemory(self.unknown(terms));
+        }
+        let Count { kept, recalled_at } = count;
+        let Kept::InMemory(ledger) = kept else {
+            return Answer::UnknownLimit;
+        };
+        ledger.terms = terms;
+        let answer = ledger.borrow(now_ms(), request);
+        if !is_short(answer, request.units) || !may_recall(recalled_at, terms.period_ms) {
+            return answer;
+        }
+        let others = ledger.other_borrowers(request.borrower.node);
+        self.recall_units(ledger, others).await;
+        ledger.borrow(now_ms(), request)
+    }
+
+    async fn recall_units(&self, ledger: &mut Ledger, nodes: Vec<NodeId>) {
+        for told in self.recall(nodes).await.0 {
+            if let Told::Loans { borrower, closed } = told {
+                ledger.close(now_ms(), borrower, &closed);
+            }
+        }
+    }
+
+    /// How much counts at the moment. All nodes first give back what they do not use.
+    async fn in_use(&self, count: &mut Count, quantity: Quantity) -> Result<Answer, WriteError> {
+        Ok(match quantity {
+            Quantity::Within(terms) if terms.is_recorded() => {
+                let (mut ledger, version) = self.recorded(&count.kept, terms).await?;
+                if !terms.is_paid_afterwards() {
+                    let borrowers = ledger.borrowers();
+                    self.recall_units(&mut ledger, borrowers).await;
+                }
+                ledger.terms = terms;
+                let answer = ledger.renewal(now_ms());
+                count.kept = Kept::Recorded { ledger, version };
+                answer
+            }
+            // The period is over before the answer arrives.
+            Quantity::Within(_) => Answer::UnknownLimit,
+            Quantity::AtOnce { .. } => {
+                let mut nodes = self.limits.others();
+                nodes.push(self.limits.cluster.node_id());
+                let mut running = 0;
+                for told in self.recall(nodes).await.0 {
+                    let Told::Places(hold) = told else { continue };
+                    running += hold.places;
+                    if let Kept::Places(places) = &mut count.kept {
+                        places.note(now_ms(), &hold);
+                    }
+                }
+                Answer::InUse { units: running }
+            }
+        })
+    }
+
+    /// The ledger in memory, or else the recorded one.
+    async fn recorded(
+        &self,
+        kept: &Kept,
+        terms: Terms,
+    ) -> Result<(Ledger, Option<RecordVersion>), WriteError> {
+        match kept {
+            Kept::Recorded { ledger, version } if ledger.terms.continues(terms) => {
+                Ok((ledger.clone(), *version))
+            }
+            _ => self.read(terms).await,
+        }
+    }
+
+    /// The record of the former owner.
+    async fn read(&self, terms: Terms) -> Result<(Ledger, Option<RecordVersion>), WriteError> {
+        let Some(found) = self.limits.trees.loans.get_versioned(self.key)? else {
+            return Ok((Ledger::new(terms), None));
+        };
+        let record = found.value;
+        let age_ms = self.limits.age_ms(self.key, &record, self.deadline).await;
+        let ledger = Ledger::restore(terms, &record, age_ms, now_ms());
+        Ok((ledger, Some(found.version)))
+    }
+
+    /// A ledger of which it is not known what a former owner has lent.
+    fn unknown(&self, terms: Terms) -> Ledger {
+        let until = if self.limits.others().is_empty() {
+            // This node may have been started again within the period.
+            self.limits.started_at + terms.period_ms
+        } else {
+            self.changed_at + terms.forgotten_after_ms()
+        };
+        Ledger::all_spent_until(terms, until, now_ms())
+    }
+
+    async fn write(
+        &self,
+        ledger: &Ledger,
+        version: Option<RecordVersion>,
+    ) -> Result<RecordVersion, WriteError> {
+        let loans = &self.limits.trees.loans;
+        let at = jiff::Timestamp::now().into();
+        let record = ledger.record(now_ms(), fastrand::u64(..), at);
+        let mut batch = RecordBatch::default();
+        loans.guard_into(&mut batch, self.key, version);
+        loans.put_into(&mut batch, self.key, &record)?;
+        let store = &self.limits.trees.store;
+        store.write_records(batch, self.deadline).await?;
+        let written = loans.version_of(self.key, &record);
+        written.ok_or(WriteError::OutcomeUnknown)
+    }
+
+    async fn give_places(&self, count: &mut Count, max: u64, hold: &Hold) -> Answer {
+        if !matches!(count.kept, Kept::Places(_)) {
+            count.kept = Kept::Places(self.find_places(max, hold).await);
+        }
+        let Count { kept, recalled_at } = count;
+        let Kept::Places(places) = kept else {
+            return Answer::UnknownLimit;
+        };
+        places.max = max;
+        let answer = places.hold(now_ms(), hold);
+        if !is_short(answer, hold.more) || !may_recall(recalled_at, 0) {
+            return answer;
+        }
+        let others = places.other_holders(hold.borrower.node);
+        for told in self.recall(others).await.0 {
+            if let Told::Places(hold) = told {
+                places.note(now_ms(), &hold);
+            }
+        }
+        places.give(now_ms(), hold)
+    }
+
+    /// Asks all nodes how many places they use. Where one does not answer, nothing new is given away until its places have
+    /// ended.
+    async fn find_places(&self, max: u64, hold: &Hold) -> Places {
+        let mut nodes = self.limits.others();
+        nodes.push(self.limits.cluster.node_id());
+        nodes.retain(|node| *node != hold.borrower.node); // it says so itself
+        let (told, is_complete) = self.recall(nodes).await;
+        let unknown_until = if is_complete { 0 } else { self.changed_at + HELD_MS };
+        let mut places = Places::new(max, unknown_until);
+        for told in told {
+            if let Told::Places(hold) = told {
+                places.note(now_ms(), &hold);
+            }
+        }
+        places
+    }
+
+    /// Asks nodes to give back what they do not use; and whether all have answered.
+    async fn recall(&self, nodes: Vec<NodeId>) -> (Vec<Told>, bool) {
+        let inquiry = Inquiry::GiveBack {
+            key: self.key.to_owned(),
+        };
+        self.limits.inquire(nodes, &inquiry, self.deadline).await
+    }
+}
+
+/// Whether needed units were refused.
+fn is_short(answer: Answer, needed: u64) -> bool {
+    needed > 0 && !matches!(answer, Answer::Lent { .. })
+}
+
+/// Whether unused units may be recalled again.
+fn may_recall(recalled_at: &mut u64, period_ms: u64) -> bool {
+    let pause_ms = (period_ms / RECALL_PART).clamp(RECALL_MS_MIN, RECALL_MS_MAX);
+    let now = now_ms();
+    let may = now >= *recalled_at + pause_ms;
+    if may {
+        *recalled_at = now;
+    }
+    may
+}

@@ -1,0 +1,152 @@
+//! Shared by the actor, the handle and the owner's side of limits.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use futures::StreamExt;
+use futures::future::join_all;
+use troupe_cluster::{ClusterHandle, ObserveTopic};
+use troupe_protocol::cluster::{Address, EntityKind};
+use troupe_protocol::id::NodeId;
+use troupe_runtime::Deadline;
+
+use crate::account::Account;
+use crate::clock::now_ms;
+use crate::definition::Quantity;
+use crate::identity::Identity;
+use crate::ledger::LedgerRecord;
+use crate::rules::Rules;
+use crate::storage::{Age, Ages, LimitTrees, wall_age_ms};
+use crate::wire::{Answer, Inquiry, Told};
+
+/// How long the owner of a count may take to answer. Beyond this, the limit counts as unavailable.
+const ANSWERED_WITHIN: Duration = Duration::from_secs(3);
+/// Pause before an owner that did not respond is asked again.
+const ASK_AGAIN_AFTER_MS: u64 = 500;
+/// How long other nodes may take to answer the owner.
+const TOLD_WITHIN: Duration = Duration::from_millis(250);
+/// By how much a record may be older by the wall clock than this node knows, before other nodes are asked.
+const AGE_DOUBT_MS: u64 = 5_000;
+/// The most reports that are under way at once.
+const REPORTS_AT_ONCE_MAX: usize = 16;
+
+pub(super) struct LimitsContext {
+    pub trees: LimitTrees,
+    pub ages: Ages,
+    pub rules: ArcSwap<Rules>,
+    pub cluster: ClusterHandle,
+    pub identity: Identity,
+    pub started_at: u64,
+}
+
+impl LimitsContext {
+    pub fn new(trees: LimitTrees, cluster: ClusterHandle) -> Self {
+        Self {
+            trees,
+            ages: Ages::default(),
+            rules: ArcSwap::default(),
+            identity: Identity::new(cluster.node_id(), fastrand::u64(..)),
+            cluster,
+            started_at: now_ms(),
+        }
+    }
+
+    /// What the count with this key is of, if its limit is known here.
+    pub fn quantity_of(&self, key: &str) -> Option<Quantity> {
+        let (name, _) = key.split_once('/')?;
+        self.rules.load().get(name).map(|rule| rule.quantity)
+    }
+
+    /// The other members. One that is down may still run, without a connection.
+    pub fn others(&self) -> Vec<NodeId> {
+        let membership = self.cluster.membership();
+        let own = self.cluster.node_id();
+        let others = membership.members.keys().filter(|member| **member != own);
+        others.copied().collect()
+    }
+
+    /// Tells the owners of these counts what this node has used.
+    pub async fn report(&self, accounts: Vec<Arc<Account>>) {
+        let report = |account: Arc<Account>| async move {
+            let _turn = account.asking.lock().await;
+            self.ask_owner(&account, 0).await;
+        };
+        let accounts = futures::stream::iter(accounts);
+        accounts.for_each_concurrent(REPORTS_AT_ONCE_MAX, report).await;
+    }
+
+    /// Borrows at least this many units or places; with zero, only reports their use. The answer goes into the account.
+    pub async fn ask_owner(&self, account: &Account, units: u64) -> Option<Answer> {
+        let asked_at = now_ms();
+        let question = account.question(asked_at, units);
+        let address = Address::new(EntityKind::Limit, account.key.as_str());
+        let deadline = Deadline::within(self.cluster.with_failover(ANSWERED_WITHIN));
+        match self.cluster.ask::<_, Answer>(&address, &question, deadline).await {
+            Ok(answer) => {
+                account.answered(asked_at, &question, answer);
+                Some(answer)
+            }
+            Err(error) => {
+                tracing::debug!(count = account.key, %error, "the node that counts the calls of a limit did not respond");
+                account.unanswered(ASK_AGAIN_AFTER_MS);
+                None
+            }
+        }
+    }
+
+    /// How old a record is at least. A node that has just started or caught up knows too little, and asks the others. Each
+    /// answer is true, so the highest counts. If no node knows, the wall clock decides.
+    pub async fn age_ms(&self, key: &str, record: &LedgerRecord, deadline: Deadline) -> u64 {
+        let by_wall_clock = wall_age_ms(record.at);
+        let own = match self.ages.of(key, record.revision) {
+            Age::AtLeast(ms) if ms + AGE_DOUBT_MS >= by_wall_clock => return ms,
+            Age::AtLeast(ms) => Some(ms),
+            Age::Unknown => None,
+        };
+        let inquiry = Inquiry::Age {
+            key: key.to_owned(),
+            revision: record.revision,
+        };
+        let (told, _) = self.inquire(self.others(), &inquiry, deadline).await;
+        let ages = told.into_iter().filter_map(|told| match told {
+            Told::Age { ms } => Some(ms),
+            _ => None,
+        });
+        ages.chain(own).max().unwrap_or(by_wall_clock)
+    }
+
+    /// The answers of these nodes, and whether all have answered.
+    pub async fn inquire(
+        &self,
+        nodes: Vec<NodeId>,
+        inquiry: &Inquiry,
+        deadline: Deadline,
+    ) -> (Vec<Told>, bool) {
+        let deadline = deadline.earlier(Deadline::within(self.cluster.with_stall(TOLD_WITHIN)));
+        let asked = nodes.len();
+        let told = nodes
+            .into_iter()
+            .map(|node| self.cluster.ask_node(node, TOPIC, inquiry, deadline));
+        let told: Vec<Told> = join_all(told).await.into_iter().filter_map(Result::ok).collect();
+        let is_complete = told.len() == asked;
+        (told, is_complete)
+    }
+
+    /// Answers the owner of a count.
+    pub fn tell(&self, inquiry: Inquiry) -> Told {
+        match inquiry {
+            Inquiry::GiveBack { key } => {
+                let account = self.rules.load().account(&key);
+                account.map_or(Told::Nothing, |account| account.give_back())
+            }
+            Inquiry::Age { key, revision } => match self.ages.of(&key, revision) {
+                Age::AtLeast(ms) => Told::Age { ms },
+                Age::Unknown => Told::Nothing,
+            },
+        }
+    }
+}
+
+/// What other nodes ask this one about its part in counts.
+pub(super) const TOPIC: ObserveTopic = ObserveTopic::new("limits");

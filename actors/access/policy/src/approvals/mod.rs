@@ -1,0 +1,259 @@
+//! Approvals of calls, which access rules can require.
+//!
+//! An approval is for exactly one call: of one caller, one tool and one set of arguments. Approvals are replicated, so approvers can
+//! decide at any node, also after the node of the call has failed. The caller then repeats the call, at any node.
+//! One record collects the approvals for all rules that cover the call.
+//! An approval is removed before its call is made; nodes that try to use it at the same time exclude each other by a guarded
+//! write. So no approval ever makes two calls.
+//!
+//! # Layout
+//! - here: [`ApprovalsHandle`], with which people list and decide
+//! - `waiting`: a call on its way to its approval; `form`: the question in the form of the caller's own client
+//! - `record`: the record and what becomes of it; `canonical`: when two calls are the same; pure
+//!
+//! State: replicated (tree `approvals`). Which rule asks and who may approve is decided in [`crate`].
+
+mod canonical;
+mod error;
+pub mod form;
+mod record;
+#[cfg(test)]
+mod tests;
+mod waiting;
+
+use std::fmt;
+use std::sync::Arc;
+
+use troupe_cluster::ClusterHandle;
+use troupe_protocol::access::{Principal, Role};
+use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision};
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Versioned, WriteError};
+
+pub use error::ApprovalError;
+pub use record::Approver;
+pub use waiting::{Grant, Question, wait_deadline};
+
+use crate::audit::{AuditHandle, NewAuditEvent};
+use crate::guards::GuardsHandle;
+use crate::{Policy, PolicyHandle};
+use record::{ApprovalRecord, Voter};
+
+const TREE: &str = "approvals";
+const SCHEMA_VERSION: u16 = 1;
+/// The most attempts at a decision while the record changes.
+const ATTEMPTS_MAX: usize = 5;
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) {
+    store.replicated::<ApprovalRecord>(TREE, SCHEMA_VERSION);
+}
+
+/// Asks for approvals, lists and decides them. Cheap to clone.
+#[derive(Clone)]
+pub struct ApprovalsHandle {
+    context: Arc<ApprovalsContext>,
+}
+
+struct ApprovalsContext {
+    store: Store,
+    cluster: ClusterHandle,
+    records: ReplicatedTree<ApprovalRecord>,
+    policy: PolicyHandle,
+    audit: AuditHandle,
+    /// Webhooks can approve calls, too.
+    guards: GuardsHandle,
+}
+
+impl fmt::Debug for ApprovalsHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ApprovalsHandle").finish_non_exhaustive()
+    }
+}
+
+impl ApprovalsHandle {
+    pub fn new(
+        store: &Store,
+        cluster: ClusterHandle,
+        policy: PolicyHandle,
+        audit: AuditHandle,
+        guards: GuardsHandle,
+    ) -> Self {
+        let context = ApprovalsContext {
+            store: store.clone(),
+            cluster,
+            records: store.replicated(TREE, SCHEMA_VERSION),
+            policy,
+            audit,
+            guards,
+        };
+        Self {
+            context: Arc::new(context),
+        }
+    }
+
+    /// The access rules.
+    pub(crate) fn policy(&self) -> &PolicyHandle {
+        &self.context.policy
+    }
+
+    /// The approvals that the viewer may see, oldest first: those of its own calls, those on which it may decide, and for
+    /// administrators all.
+    ///
+    /// # Errors
+    /// When the store cannot read them.
+    pub fn list(&self, viewer: Approver<'_>) -> Result<Vec<CallApproval>, ApprovalError> {
+        let (policy, now) = (self.context.policy.load(), now());
+        let mut visible = Vec::new();
+        for record in self.context.records.scan_prefix("") {
+            let (_, record) = record?;
+            let record = record.current(&policy, now);
+            visible.extend(record.and_then(|record| seen_by(&policy, viewer, &record)));
+        }
+        visible.sort_by_key(|approval| approval.id);
+        Ok(visible)
+    }
+
+    /// Changes of approvals from now on.
+    pub fn follow(&self) -> TreeFeed {
+        self.context.records.follow()
+    }
+
+    /// Waits, for half a second at most, until the other nodes show the approvals that this node shows.
+    pub async fn show_everywhere(&self) {
+        self.context.records.show_everywhere().await;
+    }
+
+    /// Approves or rejects a call.
+    ///
+    /// # Errors
+    /// [`ApprovalError`].
+    pub async fn decide(
+        &self,
+        id: ApprovalId,
+        decision: &CallApprovalDecision,
+        by: Approver<'_>,
+    ) -> Result<CallApproval, ApprovalError> {
+        let decided = self.decide_unaudited(id, decision, by).await;
+        let event = NewAuditEvent::new(by.principal, action(decision), id);
+        self.context.audit.record(match &decided {
+            Ok(approval) => event.detail(in_words(approval)),
+            Err(error @ (ApprovalError::NotApprover | ApprovalError::NotInPerson)) => event.refused(error),
+            Err(error) => event.failed(error),
+        });
+        decided
+    }
+
+    async fn decide_unaudited(
+        &self,
+        id: ApprovalId,
+        decision: &CallApprovalDecision,
+        by: Approver<'_>,
+    ) -> Result<CallApproval, ApprovalError> {
+        // Another node may have written the request, or a further rule of it, a moment ago.
+        let deadline = Deadline::within(WRITE_WITHIN);
+        self.context.records.linearize(deadline).await?;
+        let (key, record) = self.find(id)?.ok_or(ApprovalError::NotFound(id))?;
+        let policy = self.context.policy.load_full();
+        let seen = record.current(&policy, now());
+        let seen = seen.and_then(|record| seen_by(&policy, by, &record));
+        seen.ok_or(ApprovalError::NotFound(id))?;
+        let name = self.name_of(by.principal);
+        self.write_decision(&key, id, decision, Voter::Request(by), &name)
+            .await
+    }
+
+    /// The name under which a principal decides: the user's, or that of a key without a user.
+    fn name_of(&self, principal: &Principal) -> String {
+        let policy = self.context.policy.load();
+        let user = policy.caller(principal).user();
+        user.map_or_else(|| principal.name.clone(), |user| user.name.clone())
+    }
+
+    fn find(&self, id: ApprovalId) -> Result<Option<(String, ApprovalRecord)>, StoreError> {
+        let mut records = self.context.records.scan_prefix("");
+        let is_it = |record: &Result<(String, ApprovalRecord), StoreError>| {
+            record
+                .as_ref()
+                .map_or(true, |(_, record)| record.approval.id == id)
+        };
+        records.find(is_it).transpose()
+    }
+
+    /// The record under this key, as the policy leaves it.
+    fn current(&self, key: &str, policy: &Policy) -> Result<Option<Versioned<ApprovalRecord>>, StoreError> {
+        let known = self.context.records.get_versioned(key)?;
+        Ok(known.and_then(|Versioned { value, version }| {
+            let value = value.current(policy, now())?;
+            Some(Versioned { value, version })
+        }))
+    }
+
+    /// Writes a decision, unless the call is decided already.
+    async fn write_decision(
+        &self,
+        key: &str,
+        id: ApprovalId,
+        decision: &CallApprovalDecision,
+        voter: Voter<'_>,
+        by: &str,
+    ) -> Result<CallApproval, ApprovalError> {
+        for _ in 0..ATTEMPTS_MAX {
+            let policy = self.context.policy.load_full();
+            let known = self.current(key, &policy)?;
+            let known = known.filter(|known| known.value.approval.id == id);
+            let Versioned { value, version } = known.ok_or(ApprovalError::NotFound(id))?;
+            let decided = value.decided(decision, voter, by, &policy, now())?;
+            let mut batch = RecordBatch::default();
+            self.context.records.guard_into(&mut batch, key, Some(version));
+            self.context.records.put_into(&mut batch, key, &decided)?;
+            match self.write(batch).await {
+                Err(WriteError::Conflict(_)) => {}
+                written => return written.map(|()| decided.shown(&policy)).map_err(Into::into),
+            }
+        }
+        Err(ApprovalError::NotFound(id))
+    }
+
+    async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
+        let deadline = Deadline::within(WRITE_WITHIN);
+        self.context.store.write_records(batch, deadline).await
+    }
+}
+
+/// The approval as the viewer sees it; `None` if the viewer may not.
+fn seen_by(policy: &Policy, viewer: Approver<'_>, record: &ApprovalRecord) -> Option<CallApproval> {
+    let principal = viewer.principal;
+    let is_approver = record.has_approver(policy, principal);
+    let is_visible =
+        is_approver || principal.may(Role::Admin) || policy.is_same_caller(principal, &record.identity);
+    is_visible.then(|| CallApproval {
+        can_decide: match record.is_pending() {
+            true => !record.open_to(policy, Voter::Request(viewer)).is_empty(),
+            false => is_approver,
+        },
+        ..record.shown(policy)
+    })
+}
+
+fn now() -> Timestamp {
+    jiff::Timestamp::now().into()
+}
+
+fn action(decision: &CallApprovalDecision) -> &'static str {
+    match decision.approved {
+        true => "approval.approve",
+        false => "approval.reject",
+    }
+}
+
+/// The call of an approval and its missing approvers, for the audit log.
+fn in_words(approval: &CallApproval) -> String {
+    let call = format!("{} of {} for {}", approval.tool, approval.server, approval.caller);
+    match approval.waits_for() {
+        Some(approvers) => format!("{call}; waits for {approvers}"),
+        None => call,
+    }
+}

@@ -1,0 +1,238 @@
+//! The record of all calls through the cluster: who called what.
+//!
+//! Ended and refused calls go into a bounded queue. The actor writes them a few times a second, and another node stores a copy. So a
+//! call waits for no disk, and the failure of a node loses only the records of its last moment. Every node finds the records of all
+//! nodes.
+//!
+//! # Layout
+//! - here: the actor, and [`CallRecordsHandle`], which takes calls at the [gate](crate)
+//! - `queue`: calls that wait; `line`: a call as a line of JSON; `arguments`: how arguments are recorded;
+//!   `secrets`: masking; pure
+//! - `segments`: files, and how long they are kept; `search`: finding records in them
+//! - `shared`: writing, copying, asking other nodes; `hand_over`: copying the records of a node that leaves
+//! - `wire`: messages between nodes
+//!
+//! State: local files (`call_records/` in the data folder), each record on two nodes.
+
+mod arguments;
+mod error;
+mod hand_over;
+mod line;
+mod queue;
+mod search;
+pub(crate) mod secrets;
+mod segments;
+mod shared;
+#[cfg(test)]
+mod tests;
+mod wire;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use serde_json::json;
+use serde_json::value::RawValue;
+use troupe_cluster::ClusterHandle;
+use troupe_protocol::call_record::{CallRecordPage, CallRecordQuery};
+use troupe_protocol::id::NodeId;
+
+pub use arguments::{ArgumentPolicy, HashKey};
+pub use error::CallRecordError;
+pub use segments::Retention;
+
+use crate::{CallRecorder, FinishedCall};
+use shared::RecordsContext;
+use troupe_runtime::{
+    Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, Message, System,
+};
+
+const LIMIT_DEFAULT: u32 = 50;
+const LIMIT_MAX: u32 = 500;
+const MAILBOX_MESSAGES_MAX: u32 = 64;
+/// Calls wait this long, to be written together.
+const GATHER_TIME: Duration = Duration::from_millis(250);
+/// Pause before copies are tried again after no node took them.
+const COPY_AGAIN_AFTER: Duration = Duration::from_secs(2);
+const LAST_COPY_WITHIN: Duration = Duration::from_secs(1);
+
+/// What is recorded.
+#[derive(Debug, Clone, Copy)]
+pub struct CallRecordSettings {
+    pub arguments: ArgumentPolicy,
+    pub retention: Retention,
+}
+
+/// Records calls and finds them. Cheap to clone.
+#[derive(Clone)]
+pub struct CallRecordsHandle {
+    mailbox: Mailbox<CallRecordsMessage>,
+    context: Arc<RecordsContext>,
+}
+
+/// Messages to the actor.
+#[derive(Debug, Clone, Copy, strum::IntoStaticStr)]
+pub enum CallRecordsMessage {
+    /// Calls are waiting.
+    Waiting,
+    Write,
+    Copy,
+    /// Other nodes have copies, or none could be reached.
+    Copied {
+        is_complete: bool,
+    },
+}
+
+impl Message for CallRecordsMessage {
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+/// The handle, and how to start the actor. `data` is the data folder.
+///
+/// # Errors
+/// When the files of earlier records cannot be listed.
+pub fn actor(
+    system: &System,
+    path: ActorPath,
+    data: &Path,
+    settings: CallRecordSettings,
+    hash_key: HashKey,
+    cluster: ClusterHandle,
+) -> Result<(CallRecordsHandle, ChildSpec), CallRecordError> {
+    let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
+    let context = RecordsContext::open(data, settings, hash_key, cluster)?;
+    let handle = CallRecordsHandle {
+        mailbox: mailbox.clone(),
+        context: Arc::clone(&context),
+    };
+    let child = ChildSpec::actor(mailbox, move || CallRecords {
+        context: Arc::clone(&context),
+        is_copying: false,
+    });
+    Ok((handle, child))
+}
+
+impl CallRecorder for CallRecordsHandle {
+    fn record(&self, call: FinishedCall) {
+        let text_bytes = text_bytes(&call);
+        if self.context.queue.push(call, text_bytes)
+            && self.mailbox.tell(CallRecordsMessage::Waiting).is_err()
+        {
+            self.context.queue.unannounce(); // the next call tries again
+        }
+    }
+
+    fn keep_params(&self, params: &RawValue) -> Option<Box<str>> {
+        arguments::kept(self.context.arguments, &self.context.hash_key, params)
+    }
+}
+
+impl CallRecordsHandle {
+    /// A page of the records of all nodes, newest first, with all calls that ended before this was asked.
+    ///
+    /// # Errors
+    /// When the limit is out of range, or this node's files cannot be read.
+    pub async fn find(&self, query: &CallRecordQuery) -> Result<CallRecordPage, CallRecordError> {
+        self.context.find(query).await
+    }
+
+    /// Copies the records of a leaving member to this node, unless two of the `staying` nodes have them. Returns their number.
+    ///
+    /// # Errors
+    /// When the member does not answer, or this node cannot write.
+    pub async fn copy_history_of(
+        &self,
+        leaving: NodeId,
+        staying: &BTreeSet<NodeId>,
+    ) -> Result<u64, CallRecordError> {
+        self.context.copy_history_of(leaving, staying).await
+    }
+
+    /// Calls that could not be recorded since the node started.
+    pub fn lost(&self) -> u64 {
+        self.context.queue.dropped() + self.context.lost.load(Ordering::Relaxed)
+    }
+}
+
+/// Length of the texts in a call that clients determine.
+fn text_bytes(call: &FinishedCall) -> usize {
+    let of_name = call.name.as_deref().map_or(0, str::len);
+    of_name + call.params.as_ref().map_or(0, |params| params.len())
+}
+
+fn limit_of(query: &CallRecordQuery) -> Result<usize, CallRecordError> {
+    let limit = query.limit.unwrap_or(LIMIT_DEFAULT);
+    if !(1..=LIMIT_MAX).contains(&limit) {
+        return Err(CallRecordError::Limit {
+            limit,
+            limit_max: LIMIT_MAX,
+        });
+    }
+    Ok(limit as usize)
+}
+
+struct CallRecords {
+    context: Arc<RecordsContext>,
+    /// Copies are being made, or will be tried again.
+    is_copying: bool,
+}
+
+impl Actor for CallRecords {
+    type Message = CallRecordsMessage;
+    const KIND: &'static str = "call_records";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        // Calls may be waiting since before a restart of the actor.
+        ctx.send_after(GATHER_TIME, CallRecordsMessage::Write);
+        Ok(())
+    }
+
+    async fn handle(&mut self, message: CallRecordsMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let context = Arc::clone(&self.context);
+        match message {
+            CallRecordsMessage::Waiting => {
+                ctx.send_after(GATHER_TIME, CallRecordsMessage::Write);
+            }
+            CallRecordsMessage::Write => {
+                ctx.spawn_to_self("write", async move {
+                    context.write().await;
+                    CallRecordsMessage::Copy
+                });
+            }
+            CallRecordsMessage::Copy if self.is_copying => {}
+            CallRecordsMessage::Copy => {
+                self.is_copying = true;
+                ctx.spawn_to_self("copy", async move {
+                    let is_complete = context.copy().await;
+                    CallRecordsMessage::Copied { is_complete }
+                });
+            }
+            CallRecordsMessage::Copied { is_complete } => {
+                self.is_copying = false;
+                if !is_complete {
+                    ctx.send_after(COPY_AGAIN_AFTER, CallRecordsMessage::Copy);
+                } else if context.has_uncopied() {
+                    ctx.send_after(GATHER_TIME, CallRecordsMessage::Copy);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn stopped(&mut self, _: &ExitReason) {
+        self.context.write().await;
+        let _ = tokio::time::timeout(LAST_COPY_WITHIN, self.context.copy()).await;
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        json!({
+            "bytes": self.context.bytes(),
+            "dropped": self.context.queue.dropped(),
+            "lost": self.context.lost.load(Ordering::Relaxed),
+        })
+    }
+}

@@ -1,0 +1,357 @@
+//! Writing, copying and finding records: what the actor, the handle and other nodes have in common.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, SystemTime};
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
+use tokio::sync::OwnedMutexGuard;
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery};
+use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
+use troupe_runtime::Deadline;
+use ulid::Ulid;
+
+use super::arguments::{ArgumentPolicy, HashKey};
+use super::line::write_line;
+use super::queue::Queue;
+use super::segments::Segments;
+use super::wire::{Answer, Question};
+use super::{CallRecordError, CallRecordSettings, search};
+use crate::FinishedCall;
+
+const TOPIC: ObserveTopic = ObserveTopic::new("call_records");
+/// Lines that travel together, in bytes. One message holds up to 256 KiB.
+const BATCH_BYTES_MAX: usize = 128 * 1024;
+/// Lines that wait for a copy on another node. Beyond this, the oldest stay without a copy.
+const UNCOPIED_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Records in an answer to another node, in bytes.
+const PAGE_BYTES_MAX: usize = 160 * 1024;
+const COPIED_WITHIN: Duration = Duration::from_secs(2);
+const FOUND_WITHIN: Duration = Duration::from_secs(5);
+
+pub(super) struct RecordsContext {
+    pub queue: Queue<FinishedCall>,
+    pub arguments: ArgumentPolicy,
+    pub hash_key: HashKey,
+    pub cluster: ClusterHandle,
+    pub segments: Arc<Mutex<Segments>>,
+    /// The last ID. Locked during a write, so that IDs rise.
+    writing: Arc<tokio::sync::Mutex<Ulid>>,
+    copying: tokio::sync::Mutex<()>,
+    uncopied: Mutex<Uncopied>,
+    /// Calls that could not be written.
+    pub lost: AtomicU64,
+    /// For each node whose history was copied here: the nodes whose copies counted, and its newest record.
+    pub copied_histories: Mutex<BTreeMap<NodeId, (BTreeSet<NodeId>, CallRecordId)>>,
+}
+
+/// Lines of which no other node has a copy yet.
+#[derive(Default)]
+struct Uncopied {
+    batches: VecDeque<Batch>,
+    bytes: usize,
+}
+
+#[derive(Clone)]
+struct Batch {
+    first: CallRecordId,
+    lines: Arc<str>,
+    /// Whether this node has them. Otherwise the copy will be the only record.
+    is_written: bool,
+}
+
+impl Batch {
+    /// How many records are lost if no other node has a copy.
+    fn lost(&self) -> u64 {
+        match self.is_written {
+            true => 0,
+            false => self.lines.lines().count() as u64,
+        }
+    }
+}
+
+impl Uncopied {
+    /// Adds lines, and answers how many records are lost because there was no room for all.
+    fn push(&mut self, batch: Batch) -> u64 {
+        self.bytes += batch.lines.len();
+        self.batches.push_back(batch);
+        let mut lost = 0;
+        while self.bytes > UNCOPIED_BYTES_MAX {
+            lost += self.pop().as_ref().map_or(0, Batch::lost);
+        }
+        lost
+    }
+
+    fn pop(&mut self) -> Option<Batch> {
+        let batch = self.batches.pop_front()?;
+        self.bytes -= batch.lines.len();
+        Some(batch)
+    }
+}
+
+impl RecordsContext {
+    pub fn open(
+        data: &std::path::Path,
+        settings: CallRecordSettings,
+        hash_key: HashKey,
+        cluster: ClusterHandle,
+    ) -> io::Result<Arc<Self>> {
+        let context = Arc::new(Self {
+            queue: Queue::default(),
+            arguments: settings.arguments,
+            hash_key,
+            segments: Arc::new(Mutex::new(Segments::open(data, settings.retention)?)),
+            writing: Arc::default(),
+            copying: tokio::sync::Mutex::default(),
+            uncopied: Mutex::default(),
+            lost: AtomicU64::new(0),
+            copied_histories: Mutex::default(),
+            cluster,
+        });
+        let here = Arc::downgrade(&context);
+        let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+            let context = here.upgrade();
+            Box::pin(async move {
+                let context = context.ok_or_else(ServiceError::stopping)?;
+                encode(&context.answer(decode(&question)?).await?)
+            })
+        };
+        context.cluster.observe(TOPIC, Arc::new(answer));
+        Ok(context)
+    }
+
+    /// Writes all waiting calls, also if the request for the write is cancelled.
+    pub async fn write(self: &Arc<Self>) {
+        let last_id = Arc::clone(&self.writing).lock_owned().await;
+        let context = Arc::clone(self);
+        // It fails only while the node is stopping.
+        let _ = tokio::task::spawn_blocking(move || context.write_waiting(last_id)).await;
+    }
+
+    fn write_waiting(&self, mut last_id: OwnedMutexGuard<Ulid>) {
+        let mut calls = self.queue.drain();
+        if calls.is_empty() {
+            return;
+        }
+        // Calls of several threads: in the order in which they ended, to within a moment.
+        calls.sort_by_cached_key(|call| call.began_at.unix_ms() + call.duration.as_millis() as i64);
+        let node = self.cluster.node_id();
+        let (mut lines, mut first) = (Vec::new(), None);
+        let count = calls.len();
+        for (number, call) in calls.iter().enumerate() {
+            *last_id = next_id(*last_id);
+            let id = CallRecordId::from_ulid(*last_id);
+            write_line(&mut lines, id, node, call);
+            let first_id = *first.get_or_insert(id);
+            if lines.len() < BATCH_BYTES_MAX && number + 1 < count {
+                continue;
+            }
+            first = None;
+            let lines = std::mem::take(&mut lines);
+            let written = self.segments.lock().append(node, first_id, &lines);
+            if let Err(error) = &written {
+                tracing::error!(%error, "this node cannot write call records to its disk");
+            }
+            if let Ok(lines) = String::from_utf8(lines) {
+                let batch = Batch {
+                    first: first_id,
+                    lines: lines.into(),
+                    is_written: written.is_ok(),
+                };
+                let lost = self.uncopied.lock().push(batch);
+                self.lost.fetch_add(lost, Ordering::Relaxed);
+            }
+        }
+        let pruned = self
+            .segments
+            .lock()
+            .prune(jiff::Timestamp::now().as_millisecond());
+        if let Err(error) = pruned {
+            tracing::warn!(%error, "cannot delete old call records yet");
+        }
+    }
+
+    /// Copies records to another node. Returns false if no node took them.
+    pub async fn copy(&self) -> bool {
+        let _turn = self.copying.lock().await;
+        loop {
+            let Some(batch) = self.uncopied.lock().batches.front().cloned() else {
+                return true;
+            };
+            if self.is_alone() {
+                let uncopied = std::mem::take(&mut *self.uncopied.lock());
+                let lost = uncopied.batches.iter().map(Batch::lost).sum();
+                self.lost.fetch_add(lost, Ordering::Relaxed);
+                return true;
+            }
+            if !self.copy_batch(&batch).await {
+                return false;
+            }
+            let mut uncopied = self.uncopied.lock();
+            // A full queue may have dropped the batch meanwhile.
+            if uncopied
+                .batches
+                .front()
+                .is_some_and(|front| front.first == batch.first)
+            {
+                uncopied.pop();
+            }
+        }
+    }
+
+    pub fn has_uncopied(&self) -> bool {
+        !self.uncopied.lock().batches.is_empty()
+    }
+
+    async fn copy_batch(&self, batch: &Batch) -> bool {
+        let question = Question::Keep {
+            node: self.cluster.node_id(),
+            first: batch.first.to_string(),
+            lines: (*batch.lines).to_owned(),
+        };
+        for node in self.keepers() {
+            let deadline = Deadline::within(COPIED_WITHIN);
+            match self.cluster.ask_node(node, TOPIC, &question, deadline).await {
+                Ok(Answer::Kept) => return true,
+                Ok(_) => {}
+                Err(error) => tracing::debug!(%node, %error, "a node did not store a copy of call records"),
+            }
+        }
+        false
+    }
+
+    fn is_alone(&self) -> bool {
+        self.cluster.membership().members.len() < 2
+    }
+
+    /// The nodes that may keep copies of this node's records: the next ones by id, so that each has about as many.
+    fn keepers(&self) -> Vec<NodeId> {
+        let own = self.cluster.node_id();
+        let membership = self.cluster.membership();
+        let up = membership.eligible().map(|member| member.id);
+        let (mut later, before): (Vec<NodeId>, Vec<NodeId>) =
+            up.filter(|id| *id != own).partition(|id| *id > own);
+        later.extend(before);
+        later
+    }
+
+    async fn answer(self: &Arc<Self>, question: Question) -> Result<Answer, ServiceError> {
+        let invalid = |detail: String| ServiceError::new(Code::Internal, detail);
+        match question {
+            Question::Keep { node, first, lines } => {
+                let first = first.parse::<CallRecordId>();
+                let first = first.map_err(|error| invalid(error.to_string()))?;
+                let segments = Arc::clone(&self.segments);
+                let kept = tokio::task::spawn_blocking(move || {
+                    let mut segments = segments.lock();
+                    segments.append(node, first, lines.as_bytes())?;
+                    segments.prune(jiff::Timestamp::now().as_millisecond())
+                });
+                let kept = kept.await.map_err(|_| ServiceError::stopping())?;
+                kept.map_err(|error| ServiceError::from(&CallRecordError::from(error)))?;
+                Ok(Answer::Kept)
+            }
+            Question::Find { query } => {
+                let query: CallRecordQuery = serde_json::from_str(&query)
+                    .map_err(|error| invalid(format!("invalid query for call records ({error})")))?;
+                let page = self
+                    .find_here(&query)
+                    .await
+                    .map_err(|error| ServiceError::from(&error))?;
+                let page =
+                    serde_json::to_string(&shortened(page)).map_err(|error| invalid(error.to_string()))?;
+                Ok(Answer::Found { page })
+            }
+        }
+    }
+
+    /// A page of the records on all nodes.
+    pub async fn find(self: &Arc<Self>, query: &CallRecordQuery) -> Result<CallRecordPage, CallRecordError> {
+        let own = self.cluster.node_id();
+        let membership = self.cluster.membership();
+        let others = membership.members.keys().copied();
+        let limit = super::limit_of(query)?;
+        let asked = others.filter(|node| *node != own).map(|node| async move {
+            let page = self.page_of(node, query).await;
+            page.unwrap_or_else(|| unanswered(node))
+        });
+        let (here, mut pages) = tokio::join!(self.find_here(query), join_all(asked));
+        pages.push(here?);
+        Ok(search::merge(pages, limit))
+    }
+
+    /// A page of the records on another node; `None` if the node does not respond.
+    pub async fn page_of(&self, node: NodeId, query: &CallRecordQuery) -> Option<CallRecordPage> {
+        let question = Question::Find {
+            query: serde_json::to_string(query).ok()?,
+        };
+        let deadline = Deadline::within(FOUND_WITHIN);
+        match self.cluster.ask_node(node, TOPIC, &question, deadline).await {
+            Ok(Answer::Found { page }) => serde_json::from_str(&page).ok(),
+            // The node records no calls, so it has none to hand over.
+            Err(ClusterError::Refused(error)) if error.code == Code::NotFound => Some(unanswered(node)),
+            _ => None,
+        }
+    }
+
+    /// A page of the records on this node, with copies from other nodes.
+    pub async fn find_here(
+        self: &Arc<Self>,
+        query: &CallRecordQuery,
+    ) -> Result<CallRecordPage, CallRecordError> {
+        self.write().await;
+        let limit = super::limit_of(query)?;
+        let (segments, query) = (Arc::clone(&self.segments), query.clone());
+        let found = tokio::task::spawn_blocking(move || {
+            let by_node = segments.lock().newest_first();
+            let pages = by_node.values().map(|files| search::find(files, &query, limit));
+            search::merge(pages.collect(), limit)
+        });
+        found.await.map_err(|_| CallRecordError::Files {
+            reason: "the node is stopping".to_owned(),
+        })
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.segments.lock().bytes()
+    }
+}
+
+fn unanswered(node: NodeId) -> CallRecordPage {
+    CallRecordPage {
+        unanswered: vec![node],
+        ..CallRecordPage::default()
+    }
+}
+
+/// An id of this moment, above the last one even if the clock was set back.
+fn next_id(last: Ulid) -> Ulid {
+    let fresh = Ulid::from_datetime(SystemTime::now());
+    if fresh > last {
+        fresh
+    } else {
+        last.increment().unwrap_or(fresh)
+    }
+}
+
+/// A page that fits into one message.
+fn shortened(mut page: CallRecordPage) -> CallRecordPage {
+    let mut bytes = 0;
+    let fitting = page.items.iter().take_while(|record| {
+        bytes += serde_json::to_string(record).map_or(0, |text| text.len());
+        bytes <= PAGE_BYTES_MAX
+    });
+    let fitting = fitting.count().max(1);
+    if fitting < page.items.len() {
+        page.items.truncate(fitting);
+        page.next_cursor = page.items.last().map(|record| record.id);
+    }
+    page
+}

@@ -1,0 +1,346 @@
+//! The gate that every request to a server passes.
+//!
+//! A request [enters](CallGate::enter) and gets a permit, which is [finished](CallPermit::finish) with the outcome.
+//! Rules decide first, then limits; the meter and the record get every call, refused ones too. Requests of Troupe itself
+//! (health checks, lists) have no principal and do not enter.
+//!
+//! A request that runs while rules, groups, users or keys change is decided [again](CallGate::check_again).
+//!
+//! # Layout
+//! - [`permit`]: the right to one request; [`pre_check`]: the check before guards see a call; [`holding`]: approvals and guards
+//! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets
+//! - [`meter`]: counts of all calls; [`interruptions`]: calls during which a node failed
+
+pub(crate) mod recording;
+mod pre_check;
+pub(crate) mod permit;
+pub(crate) mod meter;
+pub(crate) mod limit_check;
+pub(crate) mod interruptions;
+mod holding;
+
+use std::borrow::Cow;
+use std::fmt;
+use std::sync::{Arc, LazyLock, OnceLock};
+
+use serde_json::value::RawValue;
+use tokio::sync::watch;
+use tokio::time::Instant;
+use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::jsonrpc::edit;
+use troupe_protocol::mcp::{Descriptor, ListKind, method};
+use troupe_protocol::server::ServerName;
+use troupe_registry::virtual_servers::members;
+use troupe_outbound::UpstreamError;
+
+use crate::rules::action::{Action, Arguments};
+use crate::rules::asking;
+use crate::call::{ApprovalNeeded, Approved, CallContext};
+use crate::call::recorder::{CallOutcome, CallRecorder, CallSource};
+use crate::rules::caller::Caller;
+use crate::rules::decision::{Decision, Policy};
+use crate::rules::handle::PolicyHandle;
+use limit_check::{LimitCheck, LimitPermit, RetryAfter};
+use meter::CallMeter;
+use permit::CallPermit;
+use crate::approvals::ApprovalsHandle;
+use crate::guards::GuardsHandle;
+
+/// Why a request is refused that a rule lets only a person permit.
+const NOT_APPROVABLE: &str = "an access rule requires an approval, but only tool calls can be approved; ask an \
+    administrator to change the rule";
+
+/// Decides where no policy is followed.
+static OPEN: LazyLock<Policy> = LazyLock::new(Policy::default);
+
+/// Why a request may not enter.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum CallRefused {
+    /// No right to do so.
+    #[error("access denied: {0}")]
+    Denied(String),
+    /// A limit is reached.
+    #[error("{}", .0.reason)]
+    Limited(RetryAfter),
+    /// A person has to approve the call first. Nothing was recorded.
+    #[error("an access rule requires that a person approves this call first")]
+    NeedsApproval(Box<ApprovalNeeded>),
+}
+
+/// Why the records deny a request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Denial {
+    /// The access rule that decides, if one does.
+    pub rule: Option<RuleId>,
+    /// Why, in words.
+    pub reason: String,
+}
+
+impl Coded for CallRefused {
+    fn code(&self) -> Code {
+        match self {
+            Self::Denied(_) => Code::AccessDenied,
+            Self::Limited(_) => Code::LimitReached,
+            Self::NeedsApproval(_) => Code::ApprovalNeeded,
+        }
+    }
+}
+
+impl CallRefused {
+    /// The refusal in the words of the server's callers.
+    pub(crate) fn into_error(self, server: &ServerName, what: String) -> UpstreamError {
+        let server = server.clone();
+        match self {
+            Self::Denied(reason) => UpstreamError::Denied { server, what, reason },
+            Self::NeedsApproval(_) => UpstreamError::Held {
+                code: Code::ApprovalNeeded,
+                reason: self.to_string(),
+                server,
+                what,
+            },
+            Self::Limited(RetryAfter { after, reason }) => UpstreamError::LimitReached {
+                server,
+                reason,
+                retry_in_ms: u64::try_from(after.as_millis()).unwrap_or(u64::MAX),
+            },
+        }
+    }
+}
+
+impl Denial {
+    fn of(policy: &Policy, decision: Decision) -> Self {
+        let reason = match decision.rule.and_then(|rule| policy.rule(rule)) {
+            Some(rule) if rule.definition.note.is_empty() => {
+                format!("{} (rule {})", decision.reason, rule.id)
+            }
+            Some(rule) => format!("{} ({})", decision.reason, rule.definition.note),
+            None => decision.reason.to_string(),
+        };
+        Self {
+            rule: decision.rule,
+            reason,
+        }
+    }
+}
+
+/// See the module. Everything is permitted until a policy is followed.
+#[derive(Default)]
+pub struct CallGate {
+    pub(super) policy: OnceLock<PolicyHandle>,
+    pub(super) limits: OnceLock<Arc<dyn LimitCheck>>,
+    pub(super) meter: Arc<CallMeter>,
+    pub(super) recorder: OnceLock<Arc<dyn CallRecorder>>,
+    pub(super) approvals: OnceLock<ApprovalsHandle>,
+    pub(super) guards: OnceLock<GuardsHandle>,
+}
+
+impl fmt::Debug for CallGate {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("CallGate")
+    }
+}
+
+impl CallGate {
+    /// The name that servers get. People name their own keys, so a key's name must not pass for a user's.
+    pub(crate) fn caller_name(&self, principal: &Principal) -> String {
+        let policy = self.policy.get().map(PolicyHandle::load);
+        match policy
+            .as_ref()
+            .and_then(|policy| policy.user_of(&principal.identity()))
+        {
+            Some(user) => user.name.clone(),
+            None if principal.key_id.is_some() => format!("key:{}", principal.name),
+            None => principal.name.clone(),
+        }
+    }
+
+    /// Decides by this policy from now on. Only the first one counts.
+    pub fn follow(&self, policy: PolicyHandle) {
+        // A node has one set of records.
+        let _ = self.policy.set(policy);
+    }
+
+    /// Checks these limits from now on. Only the first ones count.
+    pub fn limit_by(&self, limits: Arc<dyn LimitCheck>) {
+        let _ = self.limits.set(limits);
+    }
+
+    /// Records calls there from now on. Only the first recorder counts.
+    pub fn record_to(&self, recorder: Arc<dyn CallRecorder>) {
+        let _ = self.recorder.set(recorder);
+    }
+
+    /// Tells when callers may be shown other servers or tools; nothing where no policy is followed.
+    pub fn list_changes(&self) -> Option<watch::Receiver<u64>> {
+        self.policy.get().map(PolicyHandle::list_changes)
+    }
+
+    /// Whether the gate has nothing to ask.
+    pub(crate) fn is_open(&self) -> bool {
+        self.policy.get().is_none()
+            && self.limits.get().is_none()
+            && self.recorder.get().is_none()
+            && self.guards.get().is_none()
+    }
+
+    /// Whether the decision about a request needs the tool's annotations.
+    pub fn needs_annotations(&self, context: &CallContext<'_>) -> bool {
+        let is_about_tool = context.method == method::TOOLS_CALL || context.task_tool.is_some();
+        let policy = self.policy.get().filter(|_| is_about_tool);
+        policy.is_some_and(|policy| {
+            let policy = policy.load();
+            policy.needs_annotations(context.principal, context.server.as_str())
+        })
+    }
+
+    /// Whether the principal may do this at the server: for lists, searches and streams.
+    pub fn allows(&self, principal: &Principal, server: &str, action: &Action<'_>) -> bool {
+        let Some(policy) = self.policy.get() else {
+            return true;
+        };
+        let policy = policy.load();
+        policy.decide(&policy.caller(principal), server, action).allowed
+    }
+
+    /// Whether the principal may use everything at every server.
+    pub fn permits_everything(&self, principal: &Principal) -> bool {
+        let Some(policy) = self.policy.get() else {
+            return true;
+        };
+        let policy = policy.load();
+        policy.permits_everything(&policy.caller(principal))
+    }
+
+    /// Whether no rule or scope tells the tools of a server apart for the principal.
+    pub fn shows_all_tools(&self, principal: &Principal, server: &str) -> bool {
+        let policy = self.policy.get();
+        policy.is_none_or(|policy| policy.shows_all_tools(principal, server))
+    }
+
+    /// Which entries of a list the principal may use; `None` if all.
+    pub fn permitted(
+        &self,
+        principal: &Principal,
+        server: &str,
+        kind: ListKind,
+        things: &[Descriptor],
+    ) -> Option<Vec<bool>> {
+        let policy = self.policy.get()?.load();
+        let caller = policy.caller(principal);
+        if policy.permits_everything(&caller) {
+            return None;
+        }
+        let is_permitted = |thing: &Descriptor| {
+            let action = match kind {
+                ListKind::Tools => Action::Tool {
+                    name: &thing.name,
+                    annotations: ToolAnnotations::of_tool(&thing.raw),
+                    arguments: Arguments::Any,
+                },
+                _ => Action::Read,
+            };
+            policy.decide(&caller, server, &action).allowed
+        };
+        let permitted: Vec<bool> = things.iter().map(is_permitted).collect();
+        permitted.contains(&false).then_some(permitted)
+    }
+
+    /// Refuses a request to a server of which the principal may use nothing, so that the server is not started for it. Other
+    /// requests [enter](Self::enter) once there is a connection.
+    ///
+    /// # Errors
+    /// [`UpstreamError::Denied`].
+    pub fn check_server(&self, context: &CallContext<'_>) -> Result<(), UpstreamError> {
+        if self.allows(context.principal, context.server.as_str(), &Action::Anything) {
+            return Ok(());
+        }
+        // This gives the reason, and records the refusal.
+        let entered = self.enter(context).map(drop);
+        entered.map_err(|refused| refused.into_error(context.server, context.subject()))
+    }
+
+    /// Lets a request through to its server.
+    ///
+    /// # Errors
+    /// [`CallRefused`].
+    pub fn enter(&self, context: &CallContext<'_>) -> Result<CallPermit, CallRefused> {
+        let followed = self.policy.get();
+        // Before the decision, so that no later change is missed.
+        let withdrawals = followed.map(PolicyHandle::withdrawals);
+        let loaded = followed.map(PolicyHandle::load);
+        let policy = loaded.as_ref().map_or(&*OPEN, |policy| &***policy);
+        let caller = policy.caller(context.principal);
+        let name = context.name();
+        let tool = name.as_deref().filter(|_| context.method == method::TOOLS_CALL);
+        let record = |rule| self.open_record(context, &caller, name.as_deref(), rule);
+        let refuse = |rule, refused: CallRefused| {
+            if let Some(record) = record(rule) {
+                record.end(CallOutcome::Refused(refused.code()));
+            }
+            Err(refused)
+        };
+        let decision = match self.judge(policy, &caller, context, tool) {
+            Ok(decision) => decision,
+            Err(denial) => return refuse(denial.rule, CallRefused::Denied(denial.reason)),
+        };
+        let rule = decision.rule;
+        if let Some(needed) = holding::needed(policy, &caller, &decision, context, tool) {
+            return match tool {
+                Some(_) => Err(CallRefused::NeedsApproval(Box::new(needed))),
+                // Only calls of tools can be approved.
+                None => refuse(rule, CallRefused::Denied(NOT_APPROVABLE.to_owned())),
+            };
+        }
+        let limits = self.limits.get().filter(|_| context.counted_as().is_some());
+        let admitted = limits.map(|limits| limits.admit(&caller, context.server, tool, context.source));
+        let limit = match admitted {
+            Some(Err(limited)) => return refuse(rule, CallRefused::Limited(limited)),
+            Some(Ok(permit)) => permit,
+            None => LimitPermit::default(),
+        };
+        Ok(CallPermit {
+            record: record(rule),
+            limit,
+            withdrawals,
+        })
+    }
+
+    /// Decides again on a request that has entered, because the records have changed.
+    ///
+    /// # Errors
+    /// [`Denial`] when the request may not go on.
+    pub fn check_again(&self, context: &CallContext<'_>) -> Result<(), Denial> {
+        let Some(policy) = self.policy.get() else {
+            return Ok(());
+        };
+        if policy.is_out_of_date() {
+            let reason = "the node has been cut off from the majority of its cluster for too long".to_owned();
+            return Err(Denial { rule: None, reason });
+        }
+        let policy = policy.load();
+        let name = context.name();
+        let tool = name.as_deref().filter(|_| context.method == method::TOOLS_CALL);
+        self.judge(&policy, &policy.caller(context.principal), context, tool)
+            .map(drop)
+    }
+
+    /// Why a request is permitted.
+    pub(super) fn judge(
+        &self,
+        policy: &Policy,
+        caller: &Caller<'_>,
+        context: &CallContext<'_>,
+        tool: Option<&str>,
+    ) -> Result<Decision, Denial> {
+        let limits = self.limits.get();
+        let is_selective = policy.is_selective(caller) || limits.is_some_and(|limits| limits.is_selective());
+        let action = context.action(tool, is_selective);
+        let action = action.map_err(|reason| Denial { rule: None, reason })?;
+        let decision = policy.decide(caller, context.server.as_str(), &action);
+        match decision.allowed {
+            true => Ok(decision),
+            false => Err(Denial::of(policy, decision)),
+        }
+    }
+}

@@ -1,0 +1,291 @@
+//! The right to make one request, from the gate to the end of the request.
+
+use std::fmt;
+use std::sync::{Arc, LazyLock};
+
+use memchr::memmem::Finder;
+use serde_json::value::RawValue;
+use tokio::sync::watch;
+use tokio::time::Instant;
+use troupe_protocol::access::RuleId;
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::jsonrpc::{RawReply, edit};
+use troupe_protocol::time::Timestamp;
+use troupe_outbound::UpstreamError;
+
+use crate::call::recorder::{CallOutcome, CallRecorder, FinishedCall};
+use super::CallRefused;
+use super::limit_check::LimitPermit;
+use super::meter::CallMeter;
+
+/// The member of a tool's result that says whether the tool failed.
+const IS_ERROR: &str = "isError";
+static IS_ERROR_FINDER: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new(IS_ERROR));
+
+/// The right to make one request. Dropped without an outcome, it counts as abandoned.
+#[derive(Debug)]
+#[must_use = "the record and the limits count the call until the permit is dropped"]
+pub struct CallPermit {
+    pub(super) record: Option<OpenRecord>,
+    pub(super) limit: LimitPermit,
+    /// Changes after which the caller may have lost the right; nothing where no policy is followed.
+    pub(super) withdrawals: Option<watch::Receiver<u64>>,
+}
+
+impl CallPermit {
+    /// Whether the request has to wait until it is [admitted](Self::admitted).
+    pub fn is_pending(&self) -> bool {
+        self.limit.pending.is_some()
+    }
+
+    /// Waits for limits that have to ask another node first.
+    ///
+    /// # Errors
+    /// When a limit is reached.
+    pub async fn admitted(&mut self) -> Result<(), CallRefused> {
+        let Some(pending) = self.limit.pending.take() else {
+            return Ok(());
+        };
+        match pending.await {
+            Ok(permit) => self.limit = permit,
+            Err(limited) => {
+                let refused = CallRefused::Limited(limited);
+                if let Some(record) = self.record.take() {
+                    record.end(CallOutcome::Refused(refused.code()));
+                }
+                return Err(refused);
+            }
+        }
+        Ok(())
+    }
+
+    /// Resolves when the caller may have lost the right to the request, which then must be decided again.
+    pub async fn may_be_withdrawn(&mut self) {
+        if let Some(withdrawals) = &mut self.withdrawals
+            && withdrawals.changed().await.is_ok()
+        {
+            return;
+        }
+        std::future::pending().await
+    }
+
+    /// The caller has lost the right to the request. `rule` is the access rule that denies it, if one does.
+    pub fn withdraw(&mut self, rule: Option<RuleId>) {
+        if let Some(mut record) = self.record.take() {
+            if let Some(call) = &mut record.call {
+                call.rule = rule;
+            }
+            record.end(CallOutcome::Withdrawn);
+        }
+    }
+
+    /// The request is refused though it had entered.
+    pub fn refuse(&mut self, code: Code) {
+        if let Some(record) = self.record.take() {
+            record.end(CallOutcome::Refused(code));
+        }
+    }
+
+    /// Notes in the record what guards did or found.
+    pub fn note(&mut self, guards: Vec<String>) {
+        if let Some(record) = &mut self.record {
+            record.note(guards);
+        }
+    }
+
+    /// Notes in the record the server's error message.
+    pub fn note_error(&mut self, message: Option<String>) {
+        if let Some(call) = self.record.as_mut().and_then(|record| record.call.as_mut()) {
+            call.error = message;
+        }
+    }
+
+    /// The request has ended like this.
+    pub fn finish(mut self, reply: &Result<RawReply, UpstreamError>) {
+        let Some(record) = self.record.take() else {
+            return;
+        };
+        record.end(match reply {
+            Ok(reply) if is_server_error(reply) => CallOutcome::ServerError,
+            Ok(_) => CallOutcome::Succeeded,
+            Err(UpstreamError::Withheld { code, .. }) => CallOutcome::Refused(*code),
+            Err(error) => CallOutcome::Failed(error.code()),
+        });
+    }
+}
+
+pub fn is_server_error(reply: &RawReply) -> bool {
+    match reply {
+        RawReply::Result(result) => is_tool_error(result),
+        RawReply::Error(_) => true,
+    }
+}
+
+/// Whether a result says that the tool failed. Results may be long, so only those with the member's name are parsed.
+pub fn is_tool_error(result: &RawValue) -> bool {
+    let may_be = |at: usize| {
+        let rest = result.get().get(at + IS_ERROR.len()..).unwrap_or_default();
+        rest.trim_start_matches(['"', ':', ' ', '\t', '\r', '\n'])
+            .starts_with("true")
+    };
+    let mut found = IS_ERROR_FINDER.find_iter(result.get().as_bytes());
+    found.any(may_be) && edit::member(result, IS_ERROR).is_some_and(|value| value.get() == "true")
+}
+
+/// A call that runs. However it ends, it is counted and recorded once.
+pub(super) struct OpenRecord {
+    meter: Arc<CallMeter>,
+    /// Nothing if calls are not recorded.
+    recorder: Option<Arc<dyn CallRecorder>>,
+    /// Nothing once it has ended.
+    call: Option<Box<FinishedCall>>,
+    began: Instant,
+}
+
+impl fmt::Debug for OpenRecord {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "OpenRecord({:?})", self.call)
+    }
+}
+
+impl OpenRecord {
+    /// A call that begins now.
+    pub fn begin(meter: Arc<CallMeter>, recorder: Option<Arc<dyn CallRecorder>>, call: FinishedCall) -> Self {
+        Self {
+            meter,
+            recorder,
+            call: Some(Box::new(call)),
+            began: Instant::now(),
+        }
+    }
+
+    /// The same call, which began earlier.
+    pub fn since(mut self, began: Instant) -> Self {
+        let earlier = self.began.saturating_duration_since(began);
+        let earlier_ms = i64::try_from(earlier.as_millis()).unwrap_or(i64::MAX);
+        if let Some(call) = self.call.as_mut().filter(|_| earlier_ms > 0) {
+            let began_ms = call.began_at.unix_ms().saturating_sub(earlier_ms);
+            call.began_at = Timestamp::from_unix_ms(began_ms);
+        }
+        self.began = began;
+        self
+    }
+
+    pub fn note(&mut self, guards: Vec<String>) {
+        if let Some(call) = &mut self.call {
+            call.guards.extend(guards);
+        }
+    }
+
+    /// Records the call without its parameters.
+    pub fn forget_params(&mut self) {
+        if let Some(call) = &mut self.call {
+            call.params = None;
+        }
+    }
+
+    pub fn end(mut self, outcome: CallOutcome) {
+        if let Some(call) = &mut self.call {
+            call.outcome = outcome;
+        }
+    }
+}
+
+impl Drop for OpenRecord {
+    fn drop(&mut self) {
+        if let Some(mut call) = self.call.take() {
+            call.duration = self.began.elapsed();
+            call.interrupted_by = self.meter.interruptions.end(&call);
+            self.meter.count(&call);
+            if let Some(recorder) = &self.recorder {
+                recorder.record(*call);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::time::Duration;
+
+    use troupe_protocol::server::ServerName;
+
+    use crate::call::recorder::CallSource;
+    use super::*;
+
+    #[derive(Default)]
+    struct LastCall(parking_lot::Mutex<Option<FinishedCall>>);
+
+    impl CallRecorder for LastCall {
+        fn record(&self, call: FinishedCall) {
+            *self.0.lock() = Some(call);
+        }
+    }
+
+    fn call(began_ms: i64) -> FinishedCall {
+        FinishedCall {
+            source: CallSource::Mcp,
+            principal: "ana".into(),
+            user: None,
+            server: ServerName::new("shop").unwrap(),
+            method: "tools/call",
+            name: None,
+            params: None,
+            rule: None,
+            approved_by: None,
+            guards: Vec::new(),
+            error: None,
+            interrupted_by: None,
+            correlation_id: None,
+            began_at: Timestamp::from_unix_ms(began_ms),
+            duration: Duration::ZERO,
+            outcome: CallOutcome::Abandoned,
+        }
+    }
+
+    #[test]
+    fn a_call_whose_result_is_withheld_counts_as_refused() {
+        let recorder = Arc::new(LastCall::default());
+        let record = OpenRecord::begin(Arc::default(), Some(recorder.clone()), call(0));
+        let permit = CallPermit {
+            record: Some(record),
+            limit: LimitPermit::default(),
+            withdrawals: None,
+        };
+        permit.finish(&Err(UpstreamError::Withheld {
+            server: ServerName::new("shop").unwrap(),
+            what: "order".to_owned(),
+            reason: "guard \"privacy\" found card in the results".to_owned(),
+            code: Code::GuardRefused,
+        }));
+        let call = recorder.0.lock().take().unwrap();
+        assert_eq!(call.outcome, CallOutcome::Refused(Code::GuardRefused));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_call_counts_from_the_request_of_its_caller() {
+        let (recorder, arrived, at) = (Arc::new(LastCall::default()), Instant::now(), 1_000_000);
+        let waited = Duration::from_secs(14);
+        tokio::time::advance(waited).await;
+        let record = OpenRecord::begin(Arc::default(), Some(recorder.clone()), call(at));
+        record.since(arrived).end(CallOutcome::Succeeded);
+        let call = recorder.0.lock().take().unwrap();
+        assert_eq!((call.duration, call.began_at.unix_ms()), (waited, at - 14_000));
+    }
+
+    #[test]
+    fn a_result_says_itself_whether_the_tool_failed() {
+        for (result, expected) in [
+            (r#"{"content":[]}"#, false),
+            (r#"{"content":[],"isError":false}"#, false),
+            (r#"{"isError" : true,"content":[]}"#, true),
+            (r#"{"content":[{"text":"isError: true"}],"isError":false}"#, false),
+            (r#"{"structuredContent":{"isError":true}}"#, false),
+            ("null", false),
+        ] {
+            let result = RawValue::from_string(result.to_owned()).unwrap();
+            assert_eq!(is_tool_error(&result), expected, "{result}");
+        }
+    }
+}

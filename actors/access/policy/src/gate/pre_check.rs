@@ -1,0 +1,36 @@
+//! The check of a call before guards see it, so that no webhook is asked about a call that access rules or limits refuse anyway.
+//!
+//! The call does not count yet. What guards make of the call [enters](CallGate::enter) as every other call does.
+
+use troupe_protocol::error::Coded;
+
+use crate::call::CallContext;
+use super::{CallGate, CallRefused};
+use crate::rules::handle::PolicyHandle;
+
+impl CallGate {
+    /// Refuses and records a call that access rules deny or that exceeds a limit.
+    ///
+    /// # Errors
+    /// [`CallRefused::Denied`] or [`CallRefused::Limited`].
+    pub(crate) async fn check_before_guards(&self, context: &CallContext<'_>) -> Result<(), CallRefused> {
+        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
+        let caller = policy.caller(context.principal);
+        let name = context.name();
+        let tool = name.as_deref().filter(|_| context.is_tool_call());
+        let refuse = |rule, refused: CallRefused| {
+            self.record_refusal(context, rule, refused.code(), Vec::new());
+            refused
+        };
+        let decision = self
+            .judge(&policy, &caller, context, tool)
+            .map_err(|denial| refuse(denial.rule, CallRefused::Denied(denial.reason)))?;
+        let limits = self.limits.get().filter(|_| context.counted_as().is_some());
+        let Some(limits) = limits else {
+            return Ok(());
+        };
+        let checked = limits.check_room(&caller, context.server, tool, context.source);
+        let room = checked.await;
+        room.map_err(|limited| refuse(decision.rule, CallRefused::Limited(limited)))
+    }
+}

@@ -1,0 +1,125 @@
+//! Which requests are calls, which are counted and recorded, and what the record says of them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use compact_str::CompactString;
+use tokio::time::Instant;
+use troupe_protocol::access::RuleId;
+use troupe_protocol::error::Code;
+use troupe_protocol::mcp::method;
+
+use crate::call::recorder::{CallOutcome, FinishedCall};
+use crate::rules::caller::Caller;
+use crate::call::CallContext;
+use super::CallGate;
+use crate::rules::handle::PolicyHandle;
+use super::meter::CallMeter;
+use super::permit::OpenRecord;
+
+/// The tool of the built-in server that calls another: that call enters by itself.
+const FORWARDING_TOOL: &str = "call_tool";
+/// What the record keeps of a name: clients may send any text as one.
+const RECORDED_NAME_BYTES_MAX: usize = 2 * 1024;
+/// Requests that use something, and do not only look what there is: these are limited and recorded.
+pub const CALLS: [&str; 3] = [method::TOOLS_CALL, method::RESOURCES_READ, method::PROMPTS_GET];
+
+impl CallContext<'_> {
+    /// The method under which the request is limited and recorded; nothing for one that is neither.
+    pub(super) fn counted_as(&self) -> Option<&'static str> {
+        let call = CALLS.into_iter().find(|call| *call == self.method)?;
+        (!self.is_forwarding()).then_some(call)
+    }
+
+    /// Whether the call only makes another one, which passes gate and guards by itself.
+    pub(crate) fn is_forwarding(&self) -> bool {
+        self.method == method::TOOLS_CALL
+            && self.server.is_builtin()
+            && self.name().is_some_and(|name| name == FORWARDING_TOOL)
+    }
+}
+
+impl CallGate {
+    /// Counts all calls.
+    pub fn meter(&self) -> &CallMeter {
+        &self.meter
+    }
+
+    /// A call that begins now; nothing for other requests. `rule` is what permits or denies the call.
+    pub(super) fn open_record(
+        &self,
+        context: &CallContext<'_>,
+        caller: &Caller<'_>,
+        name: Option<&str>,
+        rule: Option<RuleId>,
+    ) -> Option<OpenRecord> {
+        let method = context.counted_as()?;
+        let recorder = self.recorder.get();
+        let keep_params = |params| recorder.and_then(|recorder| recorder.keep_params(params));
+        let finished = FinishedCall {
+            source: context.source.clone(),
+            principal: context.principal.name.as_str().into(),
+            user: caller.user().map(|user| user.name.as_str().into()),
+            server: context.server.clone(),
+            method,
+            name: name.map(recorded_name),
+            params: context.params.and_then(keep_params),
+            rule,
+            approved_by: context.approved.map(|approved| approved.by.clone()),
+            guards: Vec::new(),
+            error: None,
+            interrupted_by: None,
+            correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),
+            began_at: jiff::Timestamp::now().into(),
+            duration: Duration::ZERO,
+            outcome: CallOutcome::Abandoned,
+        };
+        let record = OpenRecord::begin(Arc::clone(&self.meter), recorder.cloned(), finished);
+        Some(match context.began {
+            Some(began) => record.since(began),
+            None => record,
+        })
+    }
+
+    /// Counts and records a call whose server could not be connected to. The result is the call's method; nothing for other
+    /// requests.
+    pub(crate) fn record_unsent(
+        &self,
+        context: &CallContext<'_>,
+        began: Instant,
+        code: Code,
+    ) -> Option<&'static str> {
+        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
+        let caller = policy.caller(context.principal);
+        let record = self.open_record(context, &caller, context.name().as_deref(), None)?;
+        record.since(began).end(CallOutcome::Failed(code));
+        context.counted_as()
+    }
+
+    /// Records a request that was refused before it entered. Arguments that a guard refuses or has not checked are left out, except
+    /// for calls that access rules deny.
+    pub(crate) fn record_refusal(
+        &self,
+        context: &CallContext<'_>,
+        rule: Option<RuleId>,
+        code: Code,
+        guards: Vec<String>,
+    ) {
+        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
+        let caller = policy.caller(context.principal);
+        if let Some(mut record) = self.open_record(context, &caller, context.name().as_deref(), rule) {
+            if matches!(
+                code,
+                Code::GuardRefused | Code::ArgumentsInvalid | Code::LimitReached
+            ) {
+                record.forget_params();
+            }
+            record.note(guards);
+            record.end(CallOutcome::Refused(code));
+        }
+    }
+}
+
+fn recorded_name(name: &str) -> CompactString {
+    name[..name.floor_char_boundary(RECORDED_NAME_BYTES_MAX)].into()
+}

@@ -1,0 +1,261 @@
+//! The content of kept results: a second node has a copy, so that a link still works when the node that made the call has stopped.
+//!
+//! The record names the node for the copy. That node fetches the content as soon as it sees the record. Copies are removed like all
+//! files to which no document refers. Before one of the two nodes leaves the cluster, another node takes its place in the record.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use bytes::Bytes;
+use troupe_protocol::cluster::{MemberState, Membership};
+use troupe_protocol::id::NodeId;
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::{BlobId, RecordBatch, TreeChange, WriteError};
+
+use super::kept::KeptResult;
+use super::storage::{GuardTrees, KEPT_TREE};
+use super::{GuardError, GuardsContext, GuardsHandle};
+
+/// Results that a node copies at the same time: each is in memory meanwhile.
+pub(super) const COPIES_AT_ONCE_MAX: usize = 2;
+const COPIED_WITHIN: Duration = Duration::from_secs(60);
+/// Pause before a failed copy is repeated. Each further pause is twice as long, up to the maximum.
+const RETRY_AFTER: Duration = Duration::from_secs(5);
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);
+
+/// The node for the copy of a result of `own`: any other that is up.
+pub(super) fn node_for_copy(membership: &Membership, own: NodeId) -> Option<NodeId> {
+    let others = membership.eligible().map(|member| member.id);
+    let others: Vec<NodeId> = others.filter(|id| *id != own).collect();
+    fastrand::choice(others)
+}
+
+/// The changed records whose copy belongs on `own`.
+pub(super) fn to_copy(trees: &GuardTrees, own: NodeId, changed: &TreeChange) -> Vec<KeptResult> {
+    let now = Timestamp::from(jiff::Timestamp::now());
+    let is_due = |kept: &KeptResult| kept.copy == Some(own) && kept.expires_at > now;
+    // A record that cannot be read has no copy.
+    match changed {
+        TreeChange::Everything => {
+            let records = trees.kept.scan_prefix("").filter_map(Result::ok);
+            records.map(|(_, kept)| kept).filter(is_due).collect()
+        }
+        TreeChange::Keys(keys) => {
+            let keys = keys.iter().filter(|changed| changed.tree == KEPT_TREE);
+            let records = keys.filter_map(|changed| trees.kept.get(&changed.key).ok().flatten());
+            records.filter(is_due).collect()
+        }
+    }
+}
+
+/// The record with `own` in the place of a node that does not stay; `None` if two staying nodes have the result without `own`.
+fn held_by(kept: &KeptResult, own: NodeId, staying: &BTreeSet<NodeId>) -> Option<KeptResult> {
+    let mut kept = kept.clone();
+    let copy_stays = kept.copy.is_some_and(|copy| staying.contains(&copy));
+    match (staying.contains(&kept.node), copy_stays) {
+        _ if kept.is_on(own) => {}
+        (true, true) => return None,
+        (false, true) => kept.node = own,
+        (_, false) => kept.copy = Some(own),
+    }
+    Some(kept)
+}
+
+impl GuardsHandle {
+    /// Copies the results of a leaving node to this node, unless two of the `staying` nodes have them. Returns the number of results
+    /// that are not copied, because no node returned their content.
+    ///
+    /// # Errors
+    /// When the records cannot be changed.
+    pub async fn copy_results_of(
+        &self,
+        leaving: NodeId,
+        staying: &BTreeSet<NodeId>,
+    ) -> Result<u64, GuardError> {
+        let now = Timestamp::from(jiff::Timestamp::now());
+        let records = self.context.trees.kept.scan_prefix("").filter_map(Result::ok);
+        let records = records.filter(|(_, kept)| kept.is_on(leaving) && kept.expires_at > now);
+        let ids: Vec<String> = records.map(|(id, _)| id).collect();
+        let mut missing = 0;
+        for id in ids {
+            missing += u64::from(!self.context.take_over(&id, staying).await?);
+        }
+        Ok(missing)
+    }
+}
+
+impl GuardsContext {
+    /// Makes this node one of the two that have a result, if it is needed. Returns `false` if the content cannot be fetched.
+    async fn take_over(&self, id: &str, staying: &BTreeSet<NodeId>) -> Result<bool, WriteError> {
+        let tree = &self.trees.kept;
+        while let Some(known) = tree.get_versioned(id)? {
+            let Some(kept) = held_by(&known.value, self.cluster.node_id(), staying) else {
+                break;
+            };
+            if !self.copy(&known.value).await {
+                return Ok(false);
+            }
+            if kept == known.value {
+                break;
+            }
+            let mut batch = RecordBatch::default();
+            tree.guard_into(&mut batch, id, Some(known.version));
+            tree.put_into(&mut batch, id, &kept)?;
+            let deadline = Deadline::within(WRITE_WITHIN);
+            match self.trees.store.write_records(batch, deadline).await {
+                // The other node of the result is leaving, too.
+                Err(WriteError::Conflict(_)) => {}
+                written => return written.map(|()| true),
+            }
+        }
+        Ok(true)
+    }
+
+    /// Copies the content of these results to this node. Failed copies are repeated until the results expire.
+    pub(super) async fn copy_all(&self, mut results: Vec<KeptResult>) {
+        let mut pause = RETRY_AFTER;
+        loop {
+            let mut failed = Vec::new();
+            for result in results {
+                if !self.copy(&result).await {
+                    failed.push(result);
+                }
+            }
+            let now = Timestamp::from(jiff::Timestamp::now());
+            failed.retain(|kept| kept.expires_at > now);
+            if failed.is_empty() {
+                return;
+            }
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(RETRY_AFTER_MAX);
+            results = failed;
+        }
+    }
+
+    /// Copies the content of a result to this node. Returns `false` if a later attempt may succeed.
+    async fn copy(&self, kept: &KeptResult) -> bool {
+        let Ok(blob) = kept.blob.parse::<BlobId>() else {
+            return true;
+        };
+        let blobs = self.trees.store.blobs();
+        if blobs.contains(&blob).await {
+            return true;
+        }
+        let Ok(_permit) = self.copying.acquire().await else {
+            return true;
+        };
+        let Some(content) = self.content_of(kept, Deadline::within(COPIED_WITHIN)).await else {
+            return false;
+        };
+        let stored = blobs.put(content).await;
+        if let Err(error) = &stored {
+            tracing::warn!(%error, "cannot store the copy of a large result");
+        }
+        stored.is_ok()
+    }
+
+    /// The content of a kept result: from this node, or from one that has it.
+    pub(super) async fn content_of(&self, kept: &KeptResult, deadline: Deadline) -> Option<Bytes> {
+        let blob: BlobId = kept.blob.parse().ok()?;
+        if let Ok(Some(content)) = self.trees.store.blobs().get(&blob).await {
+            return Some(content);
+        }
+        let fetch = self.fetch.get()?;
+        let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
+        for node in nodes {
+            match fetch(node, blob.clone(), deadline).await {
+                Ok(Some(content)) => return Some(content),
+                Ok(None) => {}
+                Err(error) => tracing::debug!(%node, %error, "cannot fetch a stored result"),
+            }
+        }
+        None
+    }
+}
+
+/// The other nodes that have the content. Nodes that are down come last: the membership may be out of date.
+fn nodes_with(kept: &KeptResult, membership: &Membership, own: NodeId) -> Vec<NodeId> {
+    let nodes = [Some(kept.node), kept.copy].into_iter().flatten();
+    let mut nodes: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
+    let is_down = |node: &NodeId| {
+        let member = membership.members.get(node);
+        member.is_none_or(|member| member.state == MemberState::Down)
+    };
+    nodes.sort_by_key(is_down);
+    nodes
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use troupe_cluster::ClusterHandle;
+    use troupe_store::Store;
+    use troupe_store::replicated::RecordKey;
+    use ulid::Ulid;
+
+    use super::*;
+
+    /// In the year 2096.
+    const EXPIRES_AT_MS: i64 = 4_000_000_000_000;
+
+    fn node(number: u128) -> NodeId {
+        NodeId::from_ulid(Ulid(number))
+    }
+
+    fn kept(copy: Option<NodeId>) -> KeptResult {
+        KeptResult {
+            node: node(1),
+            copy,
+            blob: String::new(),
+            identity: "name:ana".into(),
+            server: "crm".parse().unwrap(),
+            tool: "export".into(),
+            expires_at: Timestamp::from_unix_ms(EXPIRES_AT_MS),
+        }
+    }
+
+    #[test]
+    fn a_copy_is_on_another_node_that_is_up() {
+        let alone = ClusterHandle::alone(node(1)).membership();
+        assert_eq!(node_for_copy(&alone, node(1)), None);
+        assert_eq!(node_for_copy(&alone, node(2)), Some(node(1)));
+    }
+
+    #[test]
+    fn staying_nodes_take_the_places_of_those_that_leave() {
+        let staying = [3, 4, 5].map(node).into();
+        for copy in [None, Some(node(2))] {
+            let first = held_by(&kept(copy), node(3), &staying).unwrap();
+            assert_eq!(held_by(&first, node(3), &staying).as_ref(), Some(&first));
+            let second = held_by(&first, node(4), &staying).unwrap();
+            assert!(second.is_on(node(3)) && second.is_on(node(4)), "{second:?}");
+            assert_eq!(held_by(&second, node(5), &staying), None);
+        }
+    }
+
+    #[test]
+    fn a_node_that_is_down_is_asked_last() {
+        let only_second_is_up = ClusterHandle::alone(node(2)).membership();
+        let nodes = |own| nodes_with(&kept(Some(node(2))), &only_second_is_up, own);
+        assert_eq!(nodes(node(3)), [node(2), node(1)]);
+        assert_eq!(nodes(node(2)), [node(1)]);
+    }
+
+    #[tokio::test]
+    async fn a_node_copies_the_results_that_name_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let trees = GuardTrees::open(&Store::open(folder.path()).unwrap());
+        for (id, copy) in [("01A", None), ("01B", Some(node(2))), ("01C", Some(node(3)))] {
+            trees.kept.put(id, &kept(copy)).await.unwrap();
+        }
+        let keys = ["01A", "01B", "01C"].map(|key| RecordKey {
+            tree: KEPT_TREE.to_owned(),
+            key: key.to_owned(),
+        });
+        for changed in [TreeChange::Everything, TreeChange::Keys(keys.to_vec())] {
+            assert_eq!(to_copy(&trees, node(2), &changed), [kept(Some(node(2)))]);
+        }
+    }
+}

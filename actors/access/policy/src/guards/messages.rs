@@ -1,0 +1,363 @@
+//! Messages to the actor of guards, and the handle with which others read, change and apply guards.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use serde_json::value::RawValue;
+use troupe_protocol::access::{Principal, SecretName};
+use troupe_protocol::guard::{Guard, GuardDefinition, ToolChange};
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{Descriptor, Era};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
+use troupe_store::apply_changes::{apply_everywhere, apply_here};
+use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::{RecordBatch, ReplicatedTree};
+use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+
+use super::definitions::{self, Compared, Definition};
+use super::kept::{self, FetchBlob, KEPT_SCHEME, KeptResult};
+use super::{GUARDS_MAX, GuardError, GuardsContext, definition};
+use crate::CallContext;
+
+/// Records that are removed with one write.
+const REMOVED_AT_ONCE_MAX: usize = 100;
+
+/// Messages to the actor.
+#[derive(strum::IntoStaticStr)]
+pub enum GuardsMessage {
+    /// Apply the changes in the store.
+    CatchUp,
+    /// As `CatchUp`, with a reply when that is done.
+    Refresh { reply: Reply<()> },
+    /// A server lists tools whose definitions are new.
+    Seen(SeenTools),
+}
+
+/// New definitions of a server's tools.
+pub struct SeenTools {
+    pub(super) server: ServerName,
+    pub(super) tools: Arc<BTreeMap<String, Definition>>,
+}
+
+impl Message for GuardsMessage {
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+/// Reads, changes and applies guards. Cheap to clone.
+#[derive(Clone)]
+pub struct GuardsHandle {
+    pub(super) mailbox: Mailbox<GuardsMessage>,
+    pub(super) context: Arc<GuardsContext>,
+}
+
+impl fmt::Debug for GuardsHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("GuardsHandle").finish_non_exhaustive()
+    }
+}
+
+/// A guard that can be set: its definition was checked.
+#[derive(Debug)]
+pub struct CheckedGuard {
+    name: String,
+    definition: GuardDefinition,
+}
+
+impl CheckedGuard {
+    pub fn definition(&self) -> &GuardDefinition {
+        &self.definition
+    }
+}
+
+impl GuardsHandle {
+    /// Whether there is nothing to check.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.context.view.load().is_empty()
+    }
+
+    /// All guards, by name.
+    pub fn list(&self) -> Vec<Guard> {
+        self.context.view.load().guards.values().cloned().collect()
+    }
+
+    /// Checks whether a guard with this definition can be [set](Self::set).
+    ///
+    /// # Errors
+    /// When the definition is invalid or names an unknown secret, or there are too many guards.
+    pub async fn check_definition(
+        &self,
+        name: &str,
+        definition: GuardDefinition,
+    ) -> Result<CheckedGuard, GuardError> {
+        definition::check(name, &definition)?;
+        let view = self.context.view.load_full();
+        if view.guards.len() >= GUARDS_MAX && !view.guards.contains_key(name) {
+            return Err(GuardError::Full);
+        }
+        let webhook = definition.webhook.as_ref();
+        if let Some(secret) = webhook.and_then(|webhook| webhook.secret.as_ref())
+            && !self.has_secret(secret).await
+        {
+            return Err(GuardError::unknown_secret(secret));
+        }
+        Ok(CheckedGuard {
+            name: name.to_owned(),
+            definition,
+        })
+    }
+
+    async fn has_secret(&self, secret: &SecretName) -> bool {
+        let vault = &self.context.vault;
+        if vault.contains(secret) {
+            return true;
+        }
+        // The secret may have been set a moment ago.
+        vault.refresh().await;
+        vault.contains(secret)
+    }
+
+    /// Sets a guard, in place of one of the same name. All nodes apply the guard when this returns.
+    ///
+    /// # Errors
+    /// When the write fails.
+    pub async fn set(&self, checked: CheckedGuard, by: &Principal) -> Result<Guard, GuardError> {
+        let CheckedGuard { name, definition } = checked;
+        let guard = Guard {
+            name,
+            definition,
+            updated_at: jiff::Timestamp::now().into(),
+            updated_by: by.name.clone(),
+        };
+        self.context.trees.guards.put(&guard.name, &guard).await?;
+        self.apply_everywhere().await?;
+        Ok(guard)
+    }
+
+    /// The stored records, for changes in a larger batch.
+    pub fn tree(&self) -> ReplicatedTree<Guard> {
+        self.context.trees.guards.clone()
+    }
+
+    /// Removes a guard.
+    ///
+    /// # Errors
+    /// When there is none of this name, or the write is not taken.
+    pub async fn remove(&self, name: &str) -> Result<(), GuardError> {
+        match self.context.trees.guards.remove_existing(name).await? {
+            true => self.apply_everywhere().await,
+            false => Err(GuardError::NotFound(name.to_owned())),
+        }
+    }
+
+    /// Waits until all nodes apply the written records.
+    async fn apply_everywhere(&self) -> Result<(), GuardError> {
+        let refresh = |reply| GuardsMessage::Refresh { reply };
+        apply_everywhere(&self.mailbox, refresh, &self.context.trees.store).await?;
+        Ok(())
+    }
+
+    /// Applies all guards that this node has received.
+    pub async fn refresh(&self) {
+        // The caller has a deadline of its own.
+        let _ = apply_here(&self.mailbox, |reply| GuardsMessage::Refresh { reply }).await;
+    }
+
+    /// How many tools of each server guards hold at the moment.
+    pub fn held(&self) -> BTreeMap<ServerName, u32> {
+        self.context.view.load().held()
+    }
+
+    /// Tools that a guard holds, because their definition has changed since it was accepted.
+    ///
+    /// # Errors
+    /// When the store cannot read them.
+    pub fn tool_changes(&self) -> Result<Vec<ToolChange>, GuardError> {
+        let view = self.context.view.load_full();
+        let mut changes = Vec::new();
+        for record in self.context.trees.tools.scan_prefix("") {
+            let record = record?.1;
+            changes.extend(record.change().filter(|_| view.holds_tools_of(&record.server)));
+        }
+        Ok(changes)
+    }
+
+    /// Accepts the changed definition of a tool. All nodes offer the tool again when this returns.
+    ///
+    /// # Errors
+    /// When the tool has no such change, or the write is not taken.
+    pub async fn accept_tool(
+        &self,
+        server: &ServerName,
+        tool: &str,
+        digest: &str,
+    ) -> Result<ToolChange, GuardError> {
+        let key = definitions::key_of(server, tool);
+        let tools = &self.context.trees.tools;
+        let missing = || GuardError::NoSuchChange {
+            server: server.to_string(),
+            tool: tool.to_owned(),
+        };
+        let known = tools.get_versioned(&key)?.ok_or_else(missing)?;
+        let mut record = known.value;
+        let change = record.change().filter(|change| change.digest == digest);
+        let change = change.ok_or_else(missing)?;
+        record.accept_change();
+        let mut batch = RecordBatch::default();
+        tools.guard_into(&mut batch, &key, Some(known.version));
+        tools.put_into(&mut batch, &key, &record)?;
+        let deadline = Deadline::within(WRITE_WITHIN);
+        self.context.trees.store.write_records(batch, deadline).await?;
+        self.apply_everywhere().await?;
+        Ok(change)
+    }
+
+    /// Forgets which definitions of a removed server's tools were accepted: another server may get the name.
+    ///
+    /// # Errors
+    /// When the write is not taken.
+    pub async fn forget_server(&self, server: &ServerName) -> Result<(), GuardError> {
+        let tools = &self.context.trees.tools;
+        let keys: Vec<String> = tools
+            .keys_with_prefix(&format!("{server}/"))
+            .collect::<Result<_, _>>()?;
+        for keys in keys.chunks(REMOVED_AT_ONCE_MAX) {
+            let mut batch = RecordBatch::default();
+            for key in keys {
+                tools.remove_into(&mut batch, key);
+            }
+            let deadline = Deadline::within(WRITE_WITHIN);
+            self.context.trees.store.write_records(batch, deadline).await?;
+        }
+        Ok(())
+    }
+
+    /// A server's tools without those that are held.
+    pub(super) fn without_held(
+        &self,
+        server: &ServerName,
+        given: Arc<Vec<Descriptor>>,
+    ) -> Arc<Vec<Descriptor>> {
+        match self.compared(server, &given) {
+            Some(compared) => compared.shown,
+            None => given,
+        }
+    }
+
+    /// A page of a server's own list without the tools that are held.
+    pub(super) fn shown_page(&self, server: &ServerName, page: RawReply) -> RawReply {
+        let view = self.context.view.load();
+        let RawReply::Result(result) = &page else {
+            return page;
+        };
+        if !view.holds_tools_of(server) {
+            return page;
+        }
+        let without = definitions::page_without_held(result, server, &view.accepted);
+        without.map_or(page, RawReply::Result)
+    }
+
+    /// Whether changed tools of the server are held.
+    pub(crate) fn holds_tools_of(&self, server: &ServerName) -> bool {
+        self.context.view.load().holds_tools_of(server)
+    }
+
+    /// Whether a tool's definition has changed since it was accepted. The first definition counts as accepted once the tool is
+    /// called.
+    pub(crate) async fn is_held(
+        &self,
+        server: &ServerName,
+        given: &Arc<Vec<Descriptor>>,
+        tool: &str,
+    ) -> bool {
+        let Some(compared) = self.compared(server, given) else {
+            return false;
+        };
+        let definition = compared.news.get(tool);
+        let Some(definition) = definition.filter(|_| !compared.held.contains(tool)) else {
+            return compared.held.contains(tool);
+        };
+        let seen = SeenTools {
+            server: server.clone(),
+            tools: Arc::new(BTreeMap::from([(tool.to_owned(), definition.clone())])),
+        };
+        if let Err(error) = self.context.note_tools(&seen).await {
+            tracing::debug!(%server, tool, %error, "cannot store the definition of a tool yet");
+        }
+        // Another node may have been faster with another definition.
+        let record = self.context.trees.tools.get(&definitions::key_of(server, tool));
+        let record = record.ok().flatten();
+        record.is_some_and(|record| !record.digests().contains(&definition.digest))
+    }
+
+    fn compared(&self, server: &ServerName, given: &Arc<Vec<Descriptor>>) -> Option<Compared> {
+        let view = self.context.view.load();
+        if !view.holds_tools_of(server) {
+            return None;
+        }
+        let (compared, is_new) = self.context.compared.get(server, given, &view.accepted);
+        if is_new && !compared.news.is_empty() {
+            let seen = SeenTools {
+                server: server.clone(),
+                tools: Arc::clone(&compared.news),
+            };
+            if self.mailbox.tell(GuardsMessage::Seen(seen)).is_err() {
+                // The next list is compared and reported again.
+                self.context.compared.forget(server);
+            }
+        }
+        Some(compared)
+    }
+
+    /// Sets the function that fetches files from other nodes. Only the first one counts.
+    pub fn fetch_with(&self, fetch: Arc<FetchBlob>) {
+        let _ = self.context.fetch.set(fetch);
+    }
+
+    /// The kept result that a request to read a resource is about, and its address. It may have expired.
+    pub(crate) fn kept_at(&self, request: &CallContext<'_>) -> Option<(String, Option<KeptResult>)> {
+        let uri = request.name().filter(|uri| uri.starts_with(KEPT_SCHEME))?;
+        let id = uri.strip_prefix(KEPT_SCHEME)?;
+        let kept = self.context.trees.kept.get(id).ok().flatten();
+        let policy = self.context.policy.load();
+        let identity = policy.caller(request.principal).identity();
+        let now = Timestamp::from(jiff::Timestamp::now());
+        let is_readable = |kept: &KeptResult| {
+            kept.identity == identity && kept.server == *request.server && kept.expires_at > now
+        };
+        Some((uri.into_owned(), kept.filter(is_readable)))
+    }
+
+    /// The server that gave a kept result to this principal, and its own address for it. `link`: as any endpoint writes it.
+    pub(crate) fn origin_of_kept(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
+        let (_, id) = link.rsplit_once(KEPT_SCHEME)?;
+        let kept = self.context.trees.kept.get(id).ok()??;
+        let is_own = kept.identity == self.context.policy.load().caller(principal).identity();
+        is_own.then(|| (kept.server, format!("{KEPT_SCHEME}{id}")))
+    }
+
+    /// The answer to a request for a kept result.
+    pub(crate) async fn read_kept(
+        &self,
+        uri: &str,
+        kept: &KeptResult,
+        era: Era,
+        deadline: Deadline,
+    ) -> Option<Box<RawValue>> {
+        let file = self.context.content_of(kept, deadline).await?;
+        kept::contents(uri, &file, era)
+    }
+}
+
+/// The error object for a kept result that cannot be read.
+pub fn no_kept_result(uri: &str) -> Box<RawValue> {
+    kept::not_found(uri)
+}
+
+/// Whether an address is that of a kept result.
+pub fn is_kept(uri: &str) -> bool {
+    uri.starts_with(KEPT_SCHEME)
+}

@@ -1,0 +1,259 @@
+//! Guards: checks of calls and results, in addition to access rules and limits.
+//!
+//! A guard masks, refuses or notes secrets and personal data, asks a webhook, keeps large results, or holds tools whose
+//! definitions have changed. Guards never permit anything: after they have changed a call, the [gate](crate) decides.
+//!
+//! # Layout
+//! - here: the actor, which follows the records; `messages`: [`GuardsHandle`]
+//! - `check`: looking through calls and results for [sensitive data](troupe_secrets::sensitive); `screen`: all other texts of servers
+//! - `change_notice`: telling callers of changed arguments
+//! - `webhook`: asking webhooks; `kept`: large results; `copies`: their second copies
+//! - `definitions`: tools that have changed; `baseline`: the definitions that count as accepted when a guard is set
+//! - `definition`: what a guard says; `storage`: the records
+//!
+//! State: replicated (trees `guards`, `tool_definitions`, `kept_results`). The content of kept results is on two nodes.
+
+mod baseline;
+mod change_notice;
+mod check;
+mod copies;
+mod definition;
+mod definitions;
+mod error;
+mod kept;
+mod messages;
+mod screen;
+mod storage;
+mod webhook;
+
+use std::sync::{Arc, OnceLock};
+
+use arc_swap::ArcSwap;
+use serde_json::json;
+use tokio::sync::Semaphore;
+use troupe_cluster::ClusterHandle;
+use troupe_protocol::server::ServerName;
+
+pub use change_notice::CHANGED_KEY;
+pub use check::Checked;
+pub use definition::check as check_guard;
+pub use error::GuardError;
+pub use kept::FetchBlob;
+pub use messages::{CheckedGuard, GuardsHandle, GuardsMessage, SeenTools, is_kept, no_kept_result};
+pub use screen::Screen;
+pub use webhook::webhook_request;
+
+use crate::PolicyHandle;
+use troupe_secrets::vault::VaultHandle;
+use definitions::{ComparedLists, ToolRecord, key_of};
+use storage::{GuardTrees, View};
+use troupe_store::replicated::{WRITE_WITHIN, nudge};
+use troupe_store::{RecordBatch, Store, StoreError, TreeChange, TreeFeed, WriteError};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, System};
+
+/// The most guards.
+pub const GUARDS_MAX: usize = 200;
+
+const MAILBOX_MESSAGES_MAX: u32 = 1_024;
+/// Records of tools that are written at once.
+const TOOLS_AT_ONCE_MAX: usize = 4;
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) {
+    GuardTrees::open(store);
+}
+
+/// Callback for a server that may offer other tools than before; `None` stands for all servers.
+pub type OnOffers = dyn Fn(Option<&ServerName>) + Send + Sync;
+
+/// Shared by actor and handle.
+pub(crate) struct GuardsContext {
+    trees: GuardTrees,
+    view: ArcSwap<View>,
+    compared: ComparedLists,
+    cluster: ClusterHandle,
+    vault: VaultHandle,
+    policy: PolicyHandle,
+    fetch: OnceLock<Arc<FetchBlob>>,
+    /// Bounds how many results are copied to this node at the same time.
+    copying: Semaphore,
+    /// Called for servers that may offer other tools than before.
+    on_offers: OnceLock<Box<OnOffers>>,
+    /// Key of the tags in masked addresses.
+    uri_key: OnceLock<[u8; 32]>,
+}
+
+/// The actor under this path, and the handle to it.
+///
+/// # Errors
+/// When the store cannot read the guards.
+pub fn actor(
+    system: &System,
+    path: ActorPath,
+    store: &Store,
+    cluster: ClusterHandle,
+    vault: VaultHandle,
+    policy: PolicyHandle,
+) -> Result<(GuardsHandle, ChildSpec), StoreError> {
+    let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
+    let trees = GuardTrees::open(store);
+    // Calls are checked from the first one on.
+    let view = trees.read(&View::default(), &TreeChange::Everything)?;
+    let context = Arc::new(GuardsContext {
+        trees,
+        view: ArcSwap::from_pointee(view),
+        compared: ComparedLists::default(),
+        cluster,
+        vault,
+        policy,
+        fetch: OnceLock::new(),
+        copying: Semaphore::new(copies::COPIES_AT_ONCE_MAX),
+        on_offers: OnceLock::new(),
+        uri_key: OnceLock::new(),
+    });
+    let handle = GuardsHandle {
+        mailbox: mailbox.clone(),
+        context: Arc::clone(&context),
+    };
+    let child = ChildSpec::actor(mailbox, move || Guards {
+        feed: context.trees.follow(),
+        context: Arc::clone(&context),
+    });
+    Ok((handle, child))
+}
+
+struct Guards {
+    context: Arc<GuardsContext>,
+    feed: TreeFeed,
+}
+
+impl Actor for Guards {
+    type Message = GuardsMessage;
+    const KIND: &'static str = "guards";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let changes = self.context.trees.follow();
+        let nudges = nudge(changes, ctx.mailbox().clone(), || GuardsMessage::CatchUp);
+        ctx.spawn("follow the guards", nudges);
+        self.take(&TreeChange::Everything, ctx)?;
+        Ok(())
+    }
+
+    async fn handle(&mut self, message: GuardsMessage, ctx: &Context<Self>) -> Result<(), ActorError> {
+        match message {
+            GuardsMessage::CatchUp => self.catch_up(ctx)?,
+            GuardsMessage::Refresh { reply } => {
+                self.catch_up(ctx)?;
+                reply.send(());
+            }
+            GuardsMessage::Seen(seen) => {
+                let context = Arc::clone(&self.context);
+                ctx.spawn("note new definitions of tools", async move {
+                    if let Err(error) = context.note_tools(&seen).await {
+                        tracing::debug!(server = %seen.server, %error, "cannot store new definitions of tools yet");
+                        context.compared.forget(&seen.server);
+                    }
+                });
+            }
+        }
+        Ok(())
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        let view = self.context.view.load();
+        json!({
+            "guards": view.guards.len(),
+            "guards_max": GUARDS_MAX,
+            "results_kept": view.kept,
+        })
+    }
+}
+
+impl Guards {
+    fn catch_up(&mut self, ctx: &Context<Self>) -> Result<(), StoreError> {
+        match self.feed.drain() {
+            Some(changed) => self.take(&changed, ctx),
+            None => Ok(()),
+        }
+    }
+
+    /// Reads the changed records, and copies the results whose copy belongs on this node.
+    fn take(&self, changed: &TreeChange, ctx: &Context<Self>) -> Result<(), StoreError> {
+        self.read(changed)?;
+        let results = copies::to_copy(&self.context.trees, self.context.cluster.node_id(), changed);
+        if !results.is_empty() {
+            let context = Arc::clone(&self.context);
+            ctx.spawn(
+                "copy large results",
+                async move { context.copy_all(results).await },
+            );
+        }
+        Ok(())
+    }
+
+    fn read(&self, changed: &TreeChange) -> Result<(), StoreError> {
+        let before = self.context.view.load_full();
+        let view = self.context.trees.read(&before, changed)?;
+        let view = Arc::new(view);
+        self.context.view.store(Arc::clone(&view));
+        if let Some(on_offers) = self.context.on_offers.get() {
+            view.other_offers(&before)
+                .for_each(|server| on_offers(Some(server)));
+            // Clients keep descriptions and output schemas.
+            if view.hiding().ne(before.hiding()) {
+                on_offers(None);
+            }
+        }
+        Ok(())
+    }
+}
+
+impl GuardsHandle {
+    /// Registers the callback for servers that may offer other tools than before. Only the first one counts.
+    pub fn on_offers(&self, on_offers: Box<OnOffers>) {
+        let _ = self.context.on_offers.set(on_offers);
+    }
+}
+
+impl GuardsContext {
+    /// Records definitions that a node has seen: the first one of a tool as accepted, others as changes.
+    async fn note_tools(&self, seen: &SeenTools) -> Result<(), WriteError> {
+        let tools: Vec<_> = seen.tools.iter().collect();
+        for tools in tools.chunks(TOOLS_AT_ONCE_MAX) {
+            let mut batch = RecordBatch::default();
+            for (tool, definition) in tools {
+                let key = key_of(&seen.server, tool);
+                let known = self.trees.tools.get_versioned(&key)?;
+                let version = known.as_ref().map(|known| known.version);
+                let record = match known.map(|known| known.value) {
+                    None => ToolRecord {
+                        server: seen.server.clone(),
+                        tool: (*tool).clone(),
+                        accepted: (*definition).clone(),
+                        former: None,
+                        changed: None,
+                    },
+                    Some(record) => {
+                        let latest = record.changed.as_ref().map(|(changed, _)| &changed.digest);
+                        let is_known = latest.unwrap_or(&record.accepted.digest) == &definition.digest;
+                        if is_known || record.digests().contains(&definition.digest) {
+                            continue;
+                        }
+                        let seen_at = jiff::Timestamp::now().into();
+                        ToolRecord {
+                            changed: Some(((*definition).clone(), seen_at)),
+                            ..record
+                        }
+                    }
+                };
+                self.trees.tools.guard_into(&mut batch, &key, version);
+                self.trees.tools.put_into(&mut batch, &key, &record)?;
+            }
+            if !batch.is_empty() {
+                let deadline = Deadline::within(WRITE_WITHIN);
+                self.trees.store.write_records(batch, deadline).await?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,40 @@
+//! Who may call what: one decision for every way in, and one gate through which every call passes.
+//!
+//! [`Policy`] decides in memory, from an immutable view of rules, users, groups and keys behind an atomic pointer.
+//! [`CallGate`] stands where requests to servers begin (`UpstreamHandle::request`), so no way in can pass it by. Lists and searches
+//! ask the same policy what to show.
+//!
+//! # Layout
+//! - `rules`: access rules, and what they decide
+//! - `call`: a call as all checks see it
+//! - [`approvals`]: calls that a person has to approve; [`guards`]: checks of calls and results
+//! - `gate`: applies rules, approvals, guards and limits to a call, and counts it
+//! - [`call_records`]: who called what; [`audit`]: who changed what
+
+mod rules;
+pub mod guards;
+pub mod call_records;
+mod call;
+pub mod audit;
+pub mod approvals;
+mod gate;
+#[cfg(test)]
+mod tests;
+
+pub use rules::action::{Action, Arguments};
+pub use call::{ApprovalNeeded, Approved, CallContext};
+pub use rules::asking::check_approvers;
+pub use call::recorder::{CallOutcome, CallRecorder, CallSource, FinishedCall};
+pub use rules::caller::{Caller, KeyFacts};
+pub use rules::condition::check_condition;
+pub use rules::condition_arguments::arguments_read_by;
+pub use rules::condition_paths::compares_paths_as_text;
+pub use rules::decision::{Decision, Policy, PolicyRecords, Reason};
+pub use gate::{CallGate, CallRefused, Denial};
+pub use rules::handle::PolicyHandle;
+pub use rules::impact::{Known, impact_of};
+pub use gate::interruptions::{InterruptedCalls, Interruptions};
+pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};
+pub use gate::meter::{CallDurations, CallFigures, CallMeter, ClientCalls, OTHER, ToolCalls};
+pub use gate::permit::{CallPermit, is_server_error, is_tool_error};
+pub use gate::recording::CALLS;

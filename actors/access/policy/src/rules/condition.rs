@@ -1,0 +1,473 @@
+//! Conditions of rules, in the Common Expression Language (CEL). Compiled once per rule; pure.
+//!
+//! Arguments that are ambiguous or too long are an error, because a condition must see what the server gets.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fmt;
+use std::sync::{Arc, LazyLock};
+
+use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue};
+use cel::objects::{Key, Map};
+use cel::parser::PrattParser;
+use cel::{Context, Env, ExecutionError, Value};
+use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
+use serde_json::value::RawValue;
+use troupe_protocol::access::NewAccessRule;
+use troupe_registry::virtual_servers::members::folded;
+
+use super::caller::Caller;
+use super::condition_paths::{IS_WITHIN, is_within};
+
+/// The longest arguments that a condition reads.
+const ARGUMENTS_BYTES_MAX: usize = 64 * 1024;
+/// The most nested `all`, `exists`, `map` and `filter`: each multiplies the work by the length of a list.
+const LOOPS_NESTED_MAX: usize = 1;
+/// The deepest nesting of an expression.
+const DEPTH_MAX: u16 = 32;
+pub(super) const ARGUMENTS: &str = "arguments";
+const TOOL: &str = "tool";
+const CALLER: &str = "caller";
+
+static ENVIRONMENT: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
+
+/// A compiled condition.
+pub(super) struct Condition {
+    pub expression: IdedExpr,
+    /// Whether it can be checked only for a call.
+    pub needs_arguments: bool,
+    /// Whether it is about tools alone.
+    pub is_about_tools: bool,
+    /// Whether it looks at the caller.
+    pub is_about_callers: bool,
+    /// Whether it calls the function for paths.
+    uses_paths: bool,
+}
+
+impl fmt::Debug for Condition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Condition")
+    }
+}
+
+/// What a condition can look at.
+pub(super) struct Facts<'a> {
+    pub caller: &'a Caller<'a>,
+    pub server: &'a str,
+    pub tool: Option<&'a str>,
+    pub arguments: Option<&'a RawValue>,
+}
+
+/// Checks the condition of a rule, if there is one.
+///
+/// # Errors
+/// The mistake, in words.
+pub fn check_condition(rule: &NewAccessRule) -> Result<(), String> {
+    let Some(text) = &rule.condition else {
+        return Ok(());
+    };
+    let condition = Condition::compile(text)?;
+    for call in calls_in(&condition.expression) {
+        if is_unknown(call) {
+            return Err(format!(
+                "invalid condition: unknown function {:?}; use a function of standard CEL, or `{IS_WITHIN}` for paths",
+                call.func_name
+            ));
+        }
+        if call.func_name == IS_WITHIN && call.args.len() + usize::from(call.target.is_some()) != 2 {
+            return Err(format!(
+                "invalid condition: `{IS_WITHIN}` needs one folder or one list of folders, as in arguments.path.{IS_WITHIN}(\"/shared\")"
+            ));
+        }
+    }
+    Ok(())
+}
+
+impl Condition {
+    pub fn compile(text: &str) -> Result<Self, String> {
+        let invalid = |reason: &str| format!("invalid condition: {reason}");
+        let parser = PrattParser::new().max_recursion_depth(DEPTH_MAX);
+        let expression = parser.parse(text).map_err(|errors| match errors.errors.first() {
+            Some(error) => invalid(&syntax_error(error.pos, &error.msg)),
+            None => invalid("syntax error"),
+        })?;
+        if loops_nested(&expression) > LOOPS_NESTED_MAX {
+            return Err(invalid("loops (all, exists, map, filter) must not be nested"));
+        }
+        let references = expression.references();
+        let needs_arguments = references.has_variable(ARGUMENTS);
+        let is_about_tools = needs_arguments || references.has_variable(TOOL);
+        let is_about_callers = references.has_variable(CALLER);
+        let uses_paths = calls_in(&expression)
+            .iter()
+            .any(|call| call.func_name == IS_WITHIN);
+        // A misspelt name shows at the first evaluation, whatever the values.
+        let mut context = context(uses_paths);
+        let empty = || Value::Map(Map::from(HashMap::<String, Value>::new()));
+        for (name, value) in [
+            (ARGUMENTS, empty()),
+            (CALLER, empty()),
+            ("server", Value::from("")),
+            (TOOL, Value::from("")),
+        ] {
+            context.add_variable_from_value(name, value);
+        }
+        if let Err(ExecutionError::UndeclaredReference(name)) = Value::resolve(&expression, &context) {
+            return Err(invalid(&format!(
+                "unknown variable {name:?}; use `arguments`, `caller`, `server` or `tool`"
+            )));
+        }
+        Ok(Self {
+            expression,
+            needs_arguments,
+            is_about_tools,
+            is_about_callers,
+            uses_paths,
+        })
+    }
+
+    /// Whether the condition is true.
+    ///
+    /// # Errors
+    /// Why the condition cannot be evaluated.
+    pub fn holds(&self, facts: &Facts<'_>) -> Result<bool, String> {
+        let mut context = context(self.uses_paths);
+        if self.is_about_callers {
+            context.add_variable_from_value(CALLER, described(facts.caller)?);
+        }
+        context.add_variable_from_value("server", facts.server);
+        context.add_variable_from_value(TOOL, facts.tool.unwrap_or_default());
+        if self.needs_arguments {
+            let arguments = facts.arguments.map_or("{}", RawValue::get);
+            if arguments.len() > ARGUMENTS_BYTES_MAX {
+                return Err(format!("the arguments exceed {ARGUMENTS_BYTES_MAX} bytes"));
+            }
+            context.add_variable_from_value(ARGUMENTS, value_of(arguments)?);
+        }
+        match Value::resolve(&self.expression, &context) {
+            Ok(Value::Bool(holds)) => Ok(holds),
+            Ok(_) => Err("the condition is neither true nor false".to_owned()),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}
+
+/// A message of the parser in words.
+fn syntax_error((line, character): (isize, isize), message: &str) -> String {
+    let message = message.trim_start_matches("Syntax error: ");
+    let message = message
+        .replace("mismatched input", "found")
+        .replace(" expecting ", ", expected ")
+        .replace("'<EOF>'", "the end")
+        .replace("<EOF>", "the end")
+        .replace("expected expression", "expected an expression");
+    let place = match line {
+        ..=1 => format!("character {character}"),
+        line => format!("line {line}, character {character}"),
+    };
+    format!("{message} at {place}")
+}
+
+fn described(caller: &Caller<'_>) -> Result<Value, String> {
+    let text = |text: &str| Value::from(text);
+    let groups: Vec<Value> = caller.groups().map(Value::from).collect();
+    let mut claims = HashMap::new();
+    if let Some(account) = &caller.principal.account {
+        for (name, claim) in &account.claims {
+            claims.insert(name.clone(), value_of(claim)?);
+        }
+    }
+    let members = [
+        ("name", text(&caller.principal.name)),
+        ("role", text(caller.principal.role.into())),
+        ("user", text(caller.user().map_or("", |user| user.name.as_str()))),
+        ("key", text(caller.key().map_or("", |key| key.name.as_str()))),
+        ("groups", Value::List(Arc::new(groups))),
+        ("claims", Value::Map(Map::from(claims))),
+    ];
+    let members: HashMap<String, Value> = members.map(|(name, value)| (name.to_owned(), value)).into();
+    Ok(Value::Map(Map::from(members)))
+}
+
+/// JSON as CEL sees it. Objects with members of one name, or of names that differ in case alone, are refused: some
+/// servers take another one than is looked at here.
+fn value_of(json: &str) -> Result<Value, String> {
+    let mut reader = serde_json::Deserializer::from_str(json);
+    Strict.deserialize(&mut reader).map_err(|error| error.to_string())
+}
+
+struct Strict;
+
+impl<'de> DeserializeSeed<'de> for Strict {
+    type Value = Value;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
+        deserializer.deserialize_any(self)
+    }
+}
+
+impl<'de> Visitor<'de> for Strict {
+    type Value = Value;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("JSON")
+    }
+
+    fn visit_bool<E>(self, value: bool) -> Result<Value, E> {
+        Ok(Value::Bool(value))
+    }
+
+    fn visit_i64<E>(self, value: i64) -> Result<Value, E> {
+        Ok(Value::Int(value))
+    }
+
+    fn visit_u64<E>(self, value: u64) -> Result<Value, E> {
+        Ok(i64::try_from(value).map_or(Value::UInt(value), Value::Int))
+    }
+
+    fn visit_f64<E>(self, value: f64) -> Result<Value, E> {
+        Ok(Value::Float(value))
+    }
+
+    fn visit_str<E>(self, value: &str) -> Result<Value, E> {
+        Ok(Value::from(value))
+    }
+
+    fn visit_unit<E>(self) -> Result<Value, E> {
+        Ok(Value::Null)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<Value, A::Error> {
+        let mut list = Vec::new();
+        while let Some(item) = items.next_element_seed(Strict)? {
+            list.push(item);
+        }
+        Ok(Value::List(Arc::new(list)))
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
+        let (mut map, mut names) = (HashMap::new(), BTreeSet::new());
+        while let Some(name) = members.next_key::<String>()? {
+            if !names.insert(folded(&name)) {
+                return Err(A::Error::custom(format!(
+                    "an object has two members with the name {name:?} (ignoring case)"
+                )));
+            }
+            map.insert(Key::String(Arc::new(name)), members.next_value_seed(Strict)?);
+        }
+        Ok(Value::Map(Map { map: Arc::new(map) }))
+    }
+}
+
+/// How deeply loops are nested.
+fn loops_nested(expression: &IdedExpr) -> usize {
+    let deepest = |parts: &[&IdedExpr]| parts.iter().copied().map(loops_nested).max().unwrap_or(0);
+    match (&expression.expr, parts_of(expression).as_slice()) {
+        (Expr::Comprehension(_), [range, inside @ ..]) => loops_nested(range).max(1 + deepest(inside)),
+        (_, parts) => deepest(parts),
+    }
+}
+
+/// The expressions directly inside an expression; for a loop, its range first.
+pub(super) fn parts_of(expression: &IdedExpr) -> Vec<&IdedExpr> {
+    fn of_entry(entry: &EntryExpr) -> Vec<&IdedExpr> {
+        match entry {
+            EntryExpr::StructField(field) => vec![&field.value],
+            EntryExpr::MapEntry(entry) => vec![&entry.key, &entry.value],
+        }
+    }
+    match &expression.expr {
+        Expr::Call(call) => call.args.iter().chain(call.target.as_deref()).collect(),
+        Expr::Comprehension(each) => vec![
+            &each.iter_range,
+            &each.accu_init,
+            &each.loop_cond,
+            &each.loop_step,
+            &each.result,
+        ],
+        Expr::List(list) => list.elements.iter().collect(),
+        Expr::Select(select) => vec![&*select.operand],
+        Expr::Map(map) => map
+            .entries
+            .iter()
+            .flat_map(|entry| of_entry(&entry.expr))
+            .collect(),
+        Expr::Struct(object) => object
+            .entries
+            .iter()
+            .flat_map(|entry| of_entry(&entry.expr))
+            .collect(),
+        Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => Vec::new(),
+    }
+}
+
+/// All string literals in an expression.
+pub(super) fn strings_in(expression: &IdedExpr) -> Vec<&str> {
+    match &expression.expr {
+        Expr::Literal(LiteralValue::String(text)) => vec![text.inner()],
+        _ => parts_of(expression).into_iter().flat_map(strings_in).collect(),
+    }
+}
+
+/// All calls of functions and operators in an expression.
+pub(super) fn calls_in(expression: &IdedExpr) -> Vec<&CallExpr> {
+    let mut calls: Vec<&CallExpr> = parts_of(expression).into_iter().flat_map(calls_in).collect();
+    if let Expr::Call(call) = &expression.expr {
+        calls.push(call);
+    }
+    calls
+}
+
+/// Whether a call names a function that does not exist. The evaluation of a condition fails earlier, at a missing argument.
+fn is_unknown(call: &CallExpr) -> bool {
+    let target = match call.target.as_deref().map(|target| &target.expr) {
+        Some(Expr::Ident(namespace)) if namespace == "optional" => "optional.",
+        Some(_) => "''.",
+        None => "",
+    };
+    let probe = format!(
+        "{target}{}({})",
+        call.func_name,
+        vec!["''"; call.args.len()].join(",")
+    );
+    let is_undeclared = |probe: IdedExpr| {
+        let resolved = Value::resolve(&probe, &context(true));
+        matches!(resolved, Err(ExecutionError::UndeclaredReference(name)) if *name == call.func_name)
+    };
+    call.func_name.starts_with(char::is_alphabetic)
+        && PrattParser::new().parse(&probe).is_ok_and(is_undeclared)
+}
+
+/// A context without variables.
+fn context<'a, 'b>(with_paths: bool) -> Context<'a, 'b> {
+    let mut context = Context::with_env(Arc::clone(&ENVIRONMENT));
+    if with_paths {
+        // Fails only for a name of the standard library.
+        let _ = context.add_function(IS_WITHIN, is_within);
+    }
+    context
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use troupe_protocol::access::Principal;
+
+    use super::*;
+    use crate::Policy;
+
+    fn holds(condition: &str, arguments: &str) -> Result<bool, String> {
+        let (policy, ada) = (Policy::default(), Principal::anonymous());
+        let arguments = RawValue::from_string(arguments.to_owned()).unwrap();
+        Condition::compile(condition).unwrap().holds(&Facts {
+            caller: &policy.caller(&ada),
+            server: "crm",
+            tool: Some("refund"),
+            arguments: Some(&arguments),
+        })
+    }
+
+    #[test]
+    fn conditions_read_arguments_caller_server_and_tool() {
+        for (condition, arguments, expected) in [
+            ("arguments.amount <= 100", r#"{"amount":100}"#, true),
+            ("arguments.amount <= 100", r#"{"amount":100.5}"#, false),
+            (
+                "arguments.amount <= 100",
+                r#"{"amount":18446744073709551615}"#,
+                false,
+            ),
+            ("arguments.path.startsWith('/tmp/')", r#"{"path":"/tmp/a"}"#, true),
+            ("!has(arguments.force) || !arguments.force", "{}", true),
+            (
+                "arguments.to.all(to, to.endsWith('@example.org'))",
+                r#"{"to":["a@example.org","b@evil"]}"#,
+                false,
+            ),
+            (
+                "caller.role == 'user' && server == 'crm' && tool == 'refund'",
+                "{}",
+                true,
+            ),
+            ("arguments.path.matches('^[a-z]+$')", r#"{"path":"abc"}"#, true),
+        ] {
+            assert_eq!(
+                holds(condition, arguments),
+                Ok(expected),
+                "{condition} {arguments}"
+            );
+        }
+    }
+
+    #[test]
+    fn what_cannot_be_checked_whole_fails() {
+        let limit = "arguments.amount <= 100";
+        for arguments in [
+            "{}",
+            r#"{"amount":"a lot"}"#,
+            r#"{"amount":1,"amount":1000}"#,
+            r#"{"amount":1,"Amount":1000}"#,
+        ] {
+            assert!(holds(limit, arguments).is_err(), "{arguments}");
+        }
+        let long = format!(r#"{{"amount":1,"text":"{}"}}"#, "a".repeat(ARGUMENTS_BYTES_MAX));
+        assert!(holds(limit, &long).is_err());
+        assert!(holds("arguments.amount", r#"{"amount":1}"#).is_err());
+    }
+
+    #[test]
+    fn paths_are_compared_in_every_form_of_the_function() {
+        let arguments = r#"{"path":"/a/../b/x","all":["/a/x","/b/y"],"number":1,"none":[]}"#;
+        for (condition, expected) in [
+            ("arguments.path.isWithin('/a')", Some(false)),
+            ("isWithin(arguments.path, '/b')", Some(true)),
+            ("arguments.all.isWithin(['/a', '/b'])", Some(true)),
+            ("arguments.all.isWithin('/c')", Some(false)),
+            ("arguments.all.exists(path, path.isWithin('/a'))", Some(true)),
+            // Neither answer is safe for both allow and deny rules.
+            ("arguments.all.isWithin('/a')", None),
+            ("!arguments.all.isWithin('/a')", None),
+            ("arguments.number.isWithin('/a')", None),
+            ("arguments.none.isWithin('/a')", None),
+        ] {
+            assert_eq!(holds(condition, arguments).ok(), expected, "{condition}");
+        }
+    }
+
+    #[test]
+    fn unknown_functions_are_refused() {
+        let check = |condition: &str| {
+            check_condition(&NewAccessRule {
+                condition: Some(condition.to_owned()),
+                ..NewAccessRule::new(troupe_protocol::access::RuleEffect::Deny, Vec::new(), Vec::new())
+            })
+        };
+        for wrong in [
+            "arguments.path.within('/a')",
+            "clean(arguments.path) == 'a'",
+            "arguments.path.isWithin()",
+        ] {
+            assert!(check(wrong).is_err(), "{wrong}");
+        }
+        let right = "has(arguments.a) && size(arguments.a) > int(arguments.b) && type(dyn(arguments.c)) == string \
+            && arguments.d.all(d, d.matches('x') || d.contains('y') || d.size() == 1 || d.isWithin('/a'))";
+        assert_eq!(check(right), Ok(()));
+    }
+
+    #[test]
+    fn mistakes_show_when_a_rule_is_added() {
+        for (wrong, reason) in [
+            (
+                "arguments.amount <=",
+                "invalid condition: found the end, expected an expression at character 20",
+            ),
+            ("args.amount <= 1", "unknown variable"),
+            ("arguments.a.all(x, arguments.b.all(y, x == y))", "nested"),
+        ] {
+            let refused = Condition::compile(wrong).unwrap_err();
+            assert!(refused.contains(reason), "{wrong}: {refused}");
+        }
+        for deep in ["(", "[", "{1:", "-("] {
+            assert!(Condition::compile(&format!("{}1", deep.repeat(2_000))).is_err());
+        }
+    }
+}

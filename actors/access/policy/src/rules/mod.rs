@@ -1,0 +1,35 @@
+//! Access rules, and what they decide.
+//!
+//! Precedence: a deny rule wins. As soon as a server has an allow rule, only what an allow rule covers is permitted there.
+//! A server without allow rules is open, unless the default closes it. A request through a virtual server needs no right to the
+//! server behind if an allow rule opens the virtual server; all other rules about both apply. A rule with the effect `ask` permits
+//! nothing: permitted calls then wait for an approver.
+//!
+//! # Layout
+//! - [`decision`]: the rules and what they decide; [`action`]: what rules and scopes cover; pure
+//! - [`rule`]: whether one rule applies; [`impact`]: who gains and who loses by a change; pure
+//! - [`overview`]: who may use what: the matrix, expectations, and the impact of a whole setup; pure
+//! - [`asking`]: calls that require approval, and their approvers
+//! - [`caller`]: a principal with its key, user and groups
+//! - [`condition`]: conditions on arguments and callers, in CEL; [`condition_arguments`]: the arguments that they read;
+//!   [`condition_paths`]: their function for paths
+//! - [`explanation`]: rules for single tools of a server, and rules that depend on arguments, for `troupe access explain`
+//! - [`own_keys`]: which keys users may create for themselves
+//! - [`handle`]: the current policy, and notifications of its changes
+//!
+//! State: cached. The records are stored by `troupe_identity::access`.
+
+mod rule;
+mod own_keys;
+mod overview;
+pub(crate) mod impact;
+pub(crate) mod handle;
+mod explanation;
+pub(crate) mod decision;
+pub(crate) mod condition_paths;
+pub(crate) mod condition_arguments;
+pub(crate) mod condition;
+pub(crate) mod caller;
+pub(crate) mod asking;
+pub(crate) mod action;
+

@@ -1,0 +1,346 @@
+//! Who may use what: the matrix of groups and servers, expectations, and the impact of a whole setup. Pure.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
+
+use troupe_protocol::access::{
+    AccessImpact, AccessMatrix, AccessRow, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, User,
+    UserId, UserKind, Via,
+};
+use troupe_protocol::setup::Expectation;
+use troupe_protocol::time::Timestamp;
+use troupe_protocol::virtual_server::VirtualKind;
+use ulid::Ulid;
+use troupe_registry::VirtualServer;
+
+use super::action::{Action, Arguments};
+use super::decision::Policy;
+use super::impact::{Known, annotations_to_try, impact_of};
+
+/// The words for all calls of a server, and of a virtual server that has only tools.
+const EVERYTHING: [&str; 2] = ["resources, prompts, all tools", "all tools"];
+
+impl Policy {
+    /// All users, then all keys.
+    pub fn principals(&self) -> Vec<Principal> {
+        let users = self
+            .users()
+            .map(|user| Principal::of_user(user.name.clone(), user.role, user.id));
+        let keys = self.keys().map(|key| {
+            let principal = Principal::of_key(key.name.clone(), key.role, key.id);
+            Principal {
+                role: self.role_of(&principal),
+                ..principal
+            }
+        });
+        users.chain(keys).collect()
+    }
+
+    /// The policy with one more user for each of these callers, who matches no other caller.
+    fn with_examples(&self, callers: &[RuleCaller]) -> (Self, Vec<Principal>) {
+        let (mut records, mut principals) = (self.records(), Vec::new());
+        for caller in callers {
+            let user = User {
+                id: UserId::from_ulid(Ulid::generate()),
+                name: format!("\0{caller}"),
+                kind: UserKind::Person,
+                role: if let RuleCaller::Role(role) = caller {
+                    *role
+                } else {
+                    Role::User
+                },
+                is_deactivated: false,
+                groups: if let RuleCaller::Group(name) = caller {
+                    vec![name.clone()]
+                } else {
+                    Vec::new()
+                },
+                claims: Vec::new(),
+                accounts: Vec::new(),
+                created_at: Timestamp::from_unix_ms(0),
+                created_by: String::new(),
+            };
+            principals.push(Principal::of_user(user.name.clone(), user.role, user.id));
+            records.users.push(user);
+        }
+        (Self::new(records), principals)
+    }
+
+    /// What one principal may use, or else a user without groups and a member of each group.
+    pub fn matrix(&self, mut known: Known, only: Option<Principal>) -> AccessMatrix {
+        let mut callers: Vec<_> = self
+            .groups()
+            .map(|group| RuleCaller::Group(group.name.clone()))
+            .collect();
+        callers.push(RuleCaller::Everyone);
+        callers.sort();
+        let (policy, mut principals) = self.with_examples(&callers);
+        if let Some(only) = only {
+            (callers, principals) = (vec![caller_of(&policy, &only)], vec![only]);
+        }
+        let virtual_names = known
+            .virtual_servers
+            .iter()
+            .map(|(server, _)| format!("virtual/{}", server.name));
+        let servers: Vec<String> = known.servers.iter().cloned().chain(virtual_names).collect();
+        // What may be used of a server is what its addition grants.
+        (known.new_servers, known.principals) = (servers.iter().cloned().collect(), principals);
+        let impact = impact_of(&policy, &policy, &known);
+        let gains = by_caller(&impact.gains);
+        let row = |(caller, principal): (RuleCaller, &Principal)| {
+            let (gains, named) = (
+                gains.get(&caller_of(&policy, principal)),
+                policy.caller(principal),
+            );
+            let cell = |server: &String| {
+                let Some(calls) = gains.and_then(|gains| gains.get(server.as_str())) else {
+                    return String::new();
+                };
+                let own_name = server.strip_prefix("virtual/");
+                let is_all = EVERYTHING[..if own_name.is_some() { 2 } else { 1 }].contains(calls);
+                let behind = known
+                    .virtual_servers
+                    .iter()
+                    .filter(|(known, _)| Some(known.name.as_str()) == own_name);
+                let behind: Vec<_> = behind.flat_map(|(known, _)| known.servers()).collect();
+                let names = behind
+                    .iter()
+                    .map(|name| name.as_str())
+                    .chain([own_name.unwrap_or(server)]);
+                let mut rules = names.flat_map(|name| policy.rules_about(None, name));
+                let asks =
+                    rules.any(|rule| rule.rule.definition.effect == RuleEffect::Ask && rule.is_for(&named));
+                format!(
+                    "{}{}",
+                    if is_all { "all" } else { *calls },
+                    if asks { "; approval may be required" } else { "" }
+                )
+            };
+            AccessRow {
+                caller,
+                calls: servers.iter().map(cell).collect(),
+            }
+        };
+        let rows = callers.into_iter().zip(&known.principals).map(row).collect();
+        AccessMatrix {
+            rows,
+            warnings: impact.warnings.clone(),
+            servers,
+        }
+    }
+
+    /// What changes for callers when users, groups, rules and servers change together. Of users whom the rules cannot tell apart, only one
+    /// is decided.
+    pub fn impact_since(&self, before: &Self, mut known: Known) -> AccessImpact {
+        let policies = [before, self];
+        let named: HashSet<_> = policies
+            .iter()
+            .flat_map(|policy| policy.rules())
+            .flat_map(|rule| &rule.definition.callers)
+            .collect();
+        let has_conditions = policies.iter().any(|policy| policy.has_conditions_on_callers());
+        let mut principals = self.principals();
+        principals.extend(
+            before
+                .principals()
+                .into_iter()
+                .filter(|former| former.user.is_some_and(|id| self.user(id).is_none())),
+        );
+        let mut classes: HashMap<_, (Principal, Vec<RuleCaller>)> = HashMap::new();
+        for principal in principals {
+            let (key, name) = (self.caller(&principal).key(), principal.name.as_str());
+            let caller = key.map_or_else(
+                || RuleCaller::User(name.to_owned()),
+                |key| RuleCaller::Key(key.name.clone()),
+            );
+            let is_named = has_conditions || named.contains(&caller);
+            // Any other key of a user shares the user's fate.
+            if key.is_some_and(|key| key.user.is_some()) && !named.contains(&caller) {
+                continue;
+            }
+            let facts = policies.map(|policy| {
+                let user = policy.caller(&principal).user();
+                user.map(|user| {
+                    (
+                        user.role,
+                        user.is_deactivated,
+                        user.groups.clone(),
+                        user.claims.clone(),
+                    )
+                })
+            });
+            let class = (facts, (is_named || key.is_some()).then(|| caller.clone()));
+            classes
+                .entry(class)
+                .or_insert_with(|| (principal, Vec::new()))
+                .1
+                .push(caller);
+        }
+        let mut classes: Vec<_> = classes.into_values().collect();
+        classes.sort_by_key(|(principal, _)| principal.key_id.is_some());
+        known.principals = classes.iter().map(|(principal, _)| principal.clone()).collect();
+        let impact = impact_of(before, self, &known);
+        let of_members = |all: &[AffectedCalls]| {
+            let (found, mut callers_of) = (by_caller(all), BTreeMap::<_, Vec<RuleCaller>>::new());
+            for (_, members) in &classes {
+                let mut servers_of: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+                for (server, calls) in found.get(&members[0]).into_iter().flatten() {
+                    servers_of.entry(*calls).or_default().push((*server).to_owned());
+                }
+                for (calls, servers) in servers_of {
+                    callers_of
+                        .entry((servers, calls.to_owned()))
+                        .or_default()
+                        .extend(members.iter().cloned());
+                }
+            }
+            let affected = callers_of.into_iter().map(|((servers, calls), mut callers)| {
+                callers.sort();
+                AffectedCalls {
+                    callers,
+                    servers,
+                    calls,
+                }
+            });
+            affected.collect::<Vec<_>>()
+        };
+        AccessImpact {
+            gains: of_members(&impact.gains),
+            losses: of_members(&impact.losses),
+            ..impact
+        }
+    }
+
+    /// For each expectation: the first caller who contradicts it, in words.
+    pub fn contradictions(&self, expectations: &[&Expectation], known: &Known) -> Vec<Option<String>> {
+        let callers: Vec<_> = expectations
+            .iter()
+            .map(|expectation| expectation.caller.clone())
+            .collect();
+        let ((policy, examples), principals) = (self.with_examples(&callers), self.principals());
+        let check = |(expectation, example): (&&Expectation, &Principal)| {
+            let is_one = matches!(expectation.caller, RuleCaller::User(_) | RuleCaller::Key(_));
+            let is_meant = |principal: &&Principal| {
+                let caller = policy.caller(principal);
+                // Keys and deactivation only take rights away.
+                let is_restricted =
+                    caller.key().is_some() || caller.user().is_some_and(|user| user.is_deactivated);
+                let is_counted = match &expectation.caller {
+                    RuleCaller::Key(_) => true,
+                    RuleCaller::User(_) => !expectation.allowed || caller.key().is_none(),
+                    _ => !expectation.allowed || !is_restricted,
+                };
+                is_counted && caller.is(&expectation.caller)
+            };
+            let ways = ways_of(expectation, known);
+            let mut meant = principals
+                .iter()
+                .filter(is_meant)
+                .chain((!is_one).then_some(example));
+            meant.find_map(|principal| {
+                let way = ways.iter().find(|way| way.is_open(&policy, principal));
+                let who = || match principal.name.starts_with('\0') {
+                    true => format!("a user who matches only {}", expectation.caller),
+                    false => caller_of(&policy, principal).to_string(),
+                };
+                match (way, expectation.allowed) {
+                    (None, true) => Some(format!("{} may not call it", who())),
+                    (Some(Way { via: None, .. }), false) => Some(format!("{} may call it", who())),
+                    (Some(Way { via: Some(via), .. }), false) => {
+                        Some(format!("{} may call it through {}", who(), via.name))
+                    }
+                    _ => None,
+                }
+            })
+        };
+        expectations.iter().zip(&examples).map(check).collect()
+    }
+}
+
+/// A way to make the calls of an expectation.
+struct Way<'a> {
+    via: Option<Arc<Via>>,
+    server: &'a str,
+    /// The tool, or the action that stands for other calls.
+    target: Result<&'a str, Action<'static>>,
+}
+
+impl Way<'_> {
+    fn is_open(&self, policy: &Policy, principal: &Principal) -> bool {
+        let principal = Principal {
+            via: self.via.clone(),
+            ..principal.clone()
+        };
+        annotations_to_try(policy.needs_annotations(&principal, self.server)).any(|annotations| {
+            let action = match self.target {
+                Ok(name) => Action::Tool {
+                    name,
+                    annotations,
+                    arguments: Arguments::Any,
+                },
+                Err(action) => action,
+            };
+            policy.reaches(&principal, self.server, &action)
+        })
+    }
+}
+
+fn ways_of<'a>(expectation: &'a Expectation, known: &'a Known) -> Vec<Way<'a>> {
+    let (name, tool) = (expectation.server.as_str(), expectation.tool.as_deref());
+    let is_named = |server: &(Arc<VirtualServer>, bool)| server.0.name.as_str() == name && !server.1;
+    let direct = Way {
+        via: None,
+        server: name,
+        target: tool.ok_or(Action::Anything),
+    };
+    let mut ways = Vec::from_iter((!known.virtual_servers.iter().any(is_named)).then_some(direct));
+    for found in &known.virtual_servers {
+        for item in &found.0.definition.items {
+            let own_name = match is_named(found) {
+                true => item.exposed_name(),
+                false if item.server.as_str() == name => item.name.as_str(),
+                false => continue,
+            };
+            let is_tool = item.kind == VirtualKind::Tool;
+            if tool.is_none_or(|tool| is_tool && tool == own_name) {
+                ways.push(Way {
+                    via: Some(Via::new(&found.0.name, found.1, [item]).into()),
+                    server: item.server.as_str(),
+                    target: if is_tool {
+                        Ok(item.name.as_str())
+                    } else {
+                        Err(Action::Read)
+                    },
+                });
+            }
+        }
+    }
+    ways
+}
+
+fn caller_of(policy: &Policy, principal: &Principal) -> RuleCaller {
+    let caller = policy.caller(principal);
+    match (caller.key(), caller.user()) {
+        (Some(key), _) => RuleCaller::Key(key.name.clone()),
+        (None, user) => RuleCaller::User(user.map_or(&principal.name, |user| &user.name).clone()),
+    }
+}
+
+/// The calls by caller and server.
+fn by_caller(all: &[AffectedCalls]) -> HashMap<&RuleCaller, BTreeMap<&str, &str>> {
+    let mut found: HashMap<_, BTreeMap<_, _>> = HashMap::new();
+    for AffectedCalls {
+        callers,
+        servers,
+        calls,
+    } in all
+    {
+        for caller in callers {
+            found
+                .entry(caller)
+                .or_default()
+                .extend(servers.iter().map(|server| (server.as_str(), calls.as_str())));
+        }
+    }
+    found
+}

@@ -1,0 +1,198 @@
+//! Servers at which each person uses an own account, for MCP clients: a caller without one gets a link to the page on which to
+//! connect it.
+//!
+//! Clients that open addresses for servers (URL elicitation) are given it in the way of their revision: in 2025-11-25 as the error
+//! -32042, in 2026-07-28 as a request for input. All others read it in the answer.
+
+use std::collections::BTreeMap;
+
+use serde_json::json;
+use serde_json::value::RawValue;
+use tokio::time::Instant;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
+use troupe_protocol::mcp::{Era, Profile, code, method};
+use troupe_protocol::server::ServerName;
+use troupe_policy::CallContext;
+use troupe_connections::upstream::{OnBehalfOf, UpstreamHandle};
+use troupe_outbound::UpstreamError;
+
+use super::exchange::source_of;
+use super::{ClientRequest, Gateway};
+use crate::answer::Answer;
+use super::refusal::Refusal;
+
+/// The name of our request for input, by which a client answers it.
+const INPUT: &str = "troupe-account";
+const INPUT_RESPONSES: &str = "inputResponses";
+
+impl Gateway {
+    /// The connection to a server for this request. Without an account, a client is listed what everyone is.
+    pub(super) async fn connect_as_caller(
+        &self,
+        server: &ServerName,
+        request: &ClientRequest,
+    ) -> Result<UpstreamHandle, Refusal> {
+        let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
+        let upstreams = &self.parts.upstreams;
+        let began = Instant::now();
+        let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
+        match connected.await {
+            Err(UpstreamError::NeedsAccount { .. }) if is_list(&request.method) => self.connect(server).await,
+            Err(UpstreamError::NeedsAccount { server, url }) if opens_addresses(request) => {
+                Err(Refusal::NeedsAccount { server, url })
+            }
+            Err(error) => {
+                let (source, principal) = (source_of(&request.endpoint), &request.client.principal);
+                let params = request.params.as_deref();
+                let call = CallContext::new(&source, principal, server, &request.method, params);
+                upstreams.not_connected(&call, began, &error);
+                Err(error.into())
+            }
+            Ok(upstream) => Ok(upstream),
+        }
+    }
+
+    /// The state of the connection that this principal sees: that of the own account, if there is one.
+    pub(super) async fn connect_to_introduce(
+        &self,
+        server: &ServerName,
+        principal: &Principal,
+    ) -> Result<UpstreamHandle, Refusal> {
+        let on_behalf_of = OnBehalfOf::principal(principal);
+        let upstreams = &self.parts.upstreams;
+        let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
+        match connected.await {
+            Err(UpstreamError::NeedsAccount { .. }) => self.connect(server).await,
+            connected => Ok(connected?),
+        }
+    }
+}
+
+/// Whether a request is answered for callers without an account, too.
+pub(super) fn is_list(requested: &str) -> bool {
+    matches!(
+        requested,
+        method::TOOLS_LIST
+            | method::RESOURCES_LIST
+            | method::RESOURCES_TEMPLATES_LIST
+            | method::SKILLS_LIST
+            | method::PROMPTS_LIST
+            | method::PING
+            | method::LOGGING_SET_LEVEL
+    )
+}
+
+/// Whether the client shows its person an address in answer to this request. Who was there without connecting an account is not sent
+/// there again.
+fn opens_addresses(request: &ClientRequest) -> bool {
+    let may_wait = matches!(
+        request.method.as_str(),
+        method::TOOLS_CALL | method::PROMPTS_GET | method::RESOURCES_READ
+    );
+    let params = request.params.as_deref();
+    let was_there = params.is_some_and(|params| params.get().contains(INPUT));
+    let profile = match &request.session {
+        Some(session) => session.profile,
+        None => Profile::of(&request.client.capabilities),
+    };
+    may_wait && !was_there && profile.takes_url_elicitation()
+}
+
+/// The answer that has a client of this era show its person the address.
+pub(super) fn answer(client: Era, server: &ServerName, url: &str, message: &str) -> Answer {
+    match client {
+        Era::Legacy => {
+            let data = json!({
+                "code": Code::AccountNeeded.to_string(),
+                "elicitations": [{
+                    "mode": "url",
+                    "elicitationId": format!("account-{server}"),
+                    "url": url,
+                    "message": message,
+                }],
+            });
+            let code = code::URL_ELICITATION_REQUIRED;
+            Answer::Error {
+                code,
+                object: edit::error_object(code, message, Some(&data.to_string())).into(),
+                not_begun: None,
+            }
+        }
+        Era::Modern => {
+            let params = json!({ "mode": "url", "url": url, "message": message });
+            let request = json!({ "method": method::ELICITATION_CREATE, "params": params });
+            let result = json!({ "resultType": "input_required", "inputRequests": { INPUT: request } });
+            Answer::Result(result.to_string().into())
+        }
+    }
+}
+
+/// The parameters of a repeated request without the response to our own request for input, of which the server knows nothing.
+pub(super) fn without_response(params: Option<Box<RawValue>>) -> Option<Box<RawValue>> {
+    let params = params?;
+    let changed = changed_params(&params);
+    Some(changed.unwrap_or(params))
+}
+
+fn changed_params(params: &RawValue) -> Option<Box<RawValue>> {
+    let responses = edit::member(params, INPUT_RESPONSES)?;
+    let mut responses: BTreeMap<String, &RawValue> = serde_json::from_str(responses.get()).ok()?;
+    responses.remove(INPUT)?;
+    let mut edits = ObjectEdits::default();
+    match responses.is_empty() {
+        true => edits.remove.push(INPUT_RESPONSES),
+        false => {
+            let rest = serde_json::to_string(&responses).ok()?;
+            edits.set.push((INPUT_RESPONSES, rest.into()));
+        }
+    }
+    RawValue::from_string(edit::with_members(params, &edits)?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn each_era_opens_the_address_in_its_own_way() {
+        let server = ServerName::new("github").unwrap();
+        let answer = |era| answer(era, &server, "https://troupe.example/#/accounts", "Connect it.");
+        let Answer::Error { code, object, .. } = answer(Era::Legacy) else {
+            panic!("a result");
+        };
+        let error: serde_json::Value = serde_json::from_str(&object).unwrap();
+        assert_eq!(code, -32042);
+        assert_eq!(
+            error["data"]["elicitations"][0]["url"],
+            "https://troupe.example/#/accounts"
+        );
+        let Answer::Result(result) = answer(Era::Modern) else {
+            panic!("an error");
+        };
+        let result: serde_json::Value = serde_json::from_str(&result).unwrap();
+        assert_eq!(result["resultType"], "input_required");
+        assert_eq!(result["inputRequests"][INPUT]["params"]["mode"], "url");
+    }
+
+    #[test]
+    fn the_server_gets_the_repeated_request_as_the_first_one_was() {
+        let repeated = |responses: &str| {
+            let text = format!(r#"{{"name":"issues","n":1e400,"inputResponses":{responses}}}"#);
+            let params = without_response(RawValue::from_string(text).ok());
+            params.unwrap().get().to_owned()
+        };
+        assert_eq!(
+            repeated(r#"{"troupe-account":{"action":"accept"}}"#),
+            r#"{"name":"issues","n":1e400}"#
+        );
+        let with_own = repeated(r#"{"troupe-account":{"action":"accept"},"x":{"n":1e400}}"#);
+        assert!(
+            with_own.contains(r#""inputResponses":{"x":{"n":1e400}}"#),
+            "{with_own}"
+        );
+        assert!(without_response(None).is_none());
+    }
+}

@@ -1,0 +1,334 @@
+//! The aggregate endpoint: every server behind one, under exposed names.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+use troupe_protocol::access::ToolsShown;
+use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
+use troupe_protocol::jsonrpc::string_of;
+use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::server::name::BUILTIN_SERVER;
+
+use crate::translation::bridge;
+use super::client_lists::ListClient;
+use super::exchange::NOTIFICATIONS_WAITING_MAX;
+use crate::translation::exposed_list::ExposedList;
+use super::{Client, ClientRequest, Gateway, note_log_level, owned, translate};
+use crate::translation::merge::{self, Listing, Page, Position};
+use crate::translation::readdress::{readdressed, readdressed_error};
+use crate::answer::Answer;
+use super::refusal::Refusal;
+use super::tasks::{self, exposed::AboutTask};
+
+/// How long a client may cache a complete list of several servers without a TTL. Clients are also notified of changes.
+const LIST_TTL: Duration = Duration::from_secs(5);
+/// How long it may at most, whatever they say: others may be registered.
+const LIST_TTL_MAX: Duration = Duration::from_secs(60);
+
+/// The tools that find and call all others.
+const SEARCH_TOOLS: [&str; 2] = ["find_tools", "call_tool"];
+
+impl Gateway {
+    pub(super) async fn answer_for_all(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+        let is_legacy = request.client.era == Era::Legacy;
+        match request.method.as_str() {
+            method::TOOLS_LIST => self.list_all(ListKind::Tools, &request).await,
+            method::RESOURCES_LIST => self.list_all(ListKind::Resources, &request).await,
+            method::RESOURCES_TEMPLATES_LIST => self.list_all(ListKind::ResourceTemplates, &request).await,
+            method::PROMPTS_LIST => self.list_all(ListKind::Prompts, &request).await,
+            method::TOOLS_CALL => self.call_exposed(request).await,
+            method::PROMPTS_GET => self.get_exposed_prompt(request).await,
+            method::SKILLS_LIST => Box::pin(self.list_skills(None, &request)).await,
+            method::RESOURCES_READ | method::SKILLS_GET => self.by_uri(request).await,
+            method::COMPLETION_COMPLETE => self.by_reference(request).await,
+            method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
+                let AboutTask { server, params } = tasks::exposed::about(&request, |name| self.knows(name))?;
+                self.forward_exposed(server, request, params).await
+            }
+            method::TASKS_LIST if is_legacy => {
+                self.list_tasks(&request, |server| self.knows(server.as_str()))
+                    .await
+            }
+            method::PING | method::LOGGING_SET_LEVEL if is_legacy => {
+                note_log_level(&request).map(|()| Answer::Result("{}".into()))
+            }
+            _ => Err(Refusal::MethodNotFound(request.method.into())),
+        }
+    }
+
+    /// A tool call: the name of the tool says which server is meant.
+    async fn call_exposed(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+        let params = request.params.as_deref();
+        let called = name_in(params)?;
+        let (server, name) = self.resolve_tool(&request.client.principal, &called).await?;
+        let params = (name != called)
+            .then(|| with_member(params, "name", json_string(&name)))
+            .flatten();
+        self.forward_exposed(server, request, params).await
+    }
+
+    /// A prompt: its exposed name says which server is meant.
+    async fn get_exposed_prompt(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+        let params = request.params.as_deref();
+        let exposed = name_in(params)?;
+        let unknown = || {
+            let unknown = Refusal::UnknownPrompt(exposed.to_string());
+            self.unresolved(&request.client.principal, &exposed, unknown)
+        };
+        let (server, name) = self.resolve(&exposed).ok_or_else(unknown)?;
+        let params = (name != exposed)
+            .then(|| with_member(params, "name", json_string(name)))
+            .flatten();
+        self.forward_exposed(server, request, params).await
+    }
+
+    /// A resource: its exposed address says which server is meant.
+    async fn by_uri(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+        let params = request.params.as_deref();
+        let exposed = required_uri(params)?;
+        let unknown = || {
+            let unknown = Refusal::UnknownResource(exposed.to_string());
+            self.unresolved(&request.client.principal, &exposed, unknown)
+        };
+        let (server, uri) = match self.resolve_uri(&exposed) {
+            Some(found) => found,
+            None => Box::pin(self.resource_of_interface(&request.client.principal, &exposed))
+                .await
+                .ok_or_else(unknown)?,
+        };
+        let params = with_member(params, "uri", json_string(&uri));
+        // The client finds the address for which it asked, also one in a form of version 0.1.
+        let own = uri.into_owned();
+        let asked = exposed.into_owned();
+        let at_server = server.clone();
+        self.forward(&server, request, params, None, |uri| match uri == own {
+            true => Some(asked.clone()),
+            false => Some(names::exposed_uri(at_server.as_str(), uri)),
+        })
+        .await
+    }
+
+    /// A completion: the prompt or resource template that it refers to says which server is meant.
+    async fn by_reference(&self, request: ClientRequest) -> Result<Answer, Refusal> {
+        let (params, principal) = (request.params.as_deref(), &request.client.principal);
+        let reference = params
+            .and_then(|params| edit::member(params, "ref"))
+            .ok_or_else(no_reference)?;
+        let (server, changed) = if let Some(exposed) = edit::string_member(reference, "name") {
+            let unknown =
+                || self.unresolved(principal, &exposed, Refusal::UnknownPrompt(exposed.to_string()));
+            let (server, name) = self.resolve(&exposed).ok_or_else(unknown)?;
+            (server, with_member(Some(reference), "name", json_string(name)))
+        } else {
+            let exposed = edit::string_member(reference, "uri").ok_or_else(no_reference)?;
+            let unknown =
+                || self.unresolved(principal, &exposed, Refusal::UnknownResource(exposed.to_string()));
+            let (server, uri) = self.resolve_uri(&exposed).ok_or_else(unknown)?;
+            (server, with_member(Some(reference), "uri", json_string(&uri)))
+        };
+        let params = changed.and_then(|reference| with_member(params, "ref", reference.get().to_owned()));
+        self.forward_exposed(server, request, params).await
+    }
+
+    /// Asks the server that was found, with changed parameters where they had to be changed.
+    async fn forward_exposed(
+        &self,
+        server: ServerName,
+        request: ClientRequest,
+        changed: Option<Box<RawValue>>,
+    ) -> Result<Answer, Refusal> {
+        let is_bare = server.as_str() == BUILTIN_SERVER;
+        self.forward(&server, request, changed, None, |uri| {
+            (!is_bare).then(|| names::exposed_uri(server.as_str(), uri))
+        })
+        .await
+    }
+
+    /// Asks a server on behalf of a client that sees several as one: with changed parameters where they had to be
+    /// changed, within a time of its own where it has one, and with the addresses in the result as they are `exposed`.
+    pub(super) async fn forward(
+        &self,
+        server: &ServerName,
+        request: ClientRequest,
+        changed: Option<Box<RawValue>>,
+        time_max: Option<Duration>,
+        exposed: impl Fn(&str) -> Option<String> + Send,
+    ) -> Result<Answer, Refusal> {
+        let request = ClientRequest {
+            params: changed.or(request.params),
+            ..request
+        };
+        let began = Instant::now();
+        let upstream = self.connect_for(server, &request).await?;
+        let (client_era, method) = (request.client.era, request.method.clone());
+        let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.params.as_deref());
+        let may_tell_of_task = method.starts_with("tasks/") || may_begin();
+        let info = upstream.info();
+        let to_client = request.notifications.clone();
+        let reply = match to_client.filter(|_| tasks::exposed::server_has(&info)) {
+            None => self.exchange(server, upstream, request, time_max, began).await?,
+            Some(to_client) => {
+                let (notifications, from_server) = mpsc::channel(NOTIFICATIONS_WAITING_MAX);
+                let request = ClientRequest {
+                    notifications: Some(notifications),
+                    ..request
+                };
+                // Of no type of its own: types of futures in futures can be too deep for the compiler.
+                let exchange: BoxFuture<'_, _> =
+                    Box::pin(self.exchange(server, upstream, request, time_max, began));
+                tasks::exposed::telling(server, &to_client, from_server, exchange).await?
+            }
+        };
+        let answer = translate(server, info.era, client_era, &method, reply)?;
+        let result = match answer {
+            Answer::Result(result) => result,
+            Answer::Error {
+                code,
+                object,
+                not_begun,
+            } => {
+                let changed = serde_json::from_str::<&RawValue>(&object)
+                    .ok()
+                    .and_then(|error| readdressed_error(&exposed, error));
+                let object = changed.map_or(object, Into::into);
+                return Ok(Answer::Error {
+                    code,
+                    object,
+                    not_begun,
+                });
+            }
+        };
+        let readdressed =
+            edit::known(&result).and_then(|result| owned(readdressed(&method, &exposed, result)));
+        let result = readdressed.unwrap_or(result);
+        let of_task = may_tell_of_task.then(|| tasks::exposed::exposed(&method, server, &result));
+        Ok(Answer::Result(of_task.flatten().unwrap_or(result)))
+    }
+
+    /// What a client is listed that must not be given all tools: how it finds them, and how it calls what it has found.
+    async fn search_tools(&self) -> Vec<Listing<Vec<Descriptor>>> {
+        let builtin = ServerName::new(BUILTIN_SERVER).into_iter().collect();
+        let mut listings = self.listings_of(ListKind::Tools, builtin, None).await;
+        for listing in &mut listings {
+            if let Ok(tools) = &mut listing.items {
+                let is_shown = |tool: &&Descriptor| SEARCH_TOOLS.contains(&tool.name.as_str());
+                *tools = Arc::new(tools.iter().filter(is_shown).cloned().collect());
+            }
+        }
+        listings
+    }
+
+    /// A server's list as clients of this generation are shown it.
+    fn exposed_listing(
+        &self,
+        kind: ListKind,
+        client: &Client,
+        listing: Listing<Vec<Descriptor>>,
+    ) -> Listing<ExposedList> {
+        let Listing { server, items, ttl } = listing;
+        let (principal, client) = (&client.principal, client.era);
+        let make = |items: &Arc<Vec<Descriptor>>| {
+            let with_tasks = match (kind, client, ServerName::new(&server)) {
+                (ListKind::Tools, Era::Legacy, Ok(server)) => self.tools_with_tasks(&server, items),
+                _ => None,
+            };
+            let items = with_tasks.as_deref().unwrap_or(items);
+            ExposedList::of_server(kind, client, &server, items)
+        };
+        let items = items.map(|items| {
+            let (exposed, named) = match server.is_empty() {
+                true => (Arc::new(ExposedList::of_builtin(&items)), BUILTIN_SERVER),
+                false => {
+                    let lists = &self.parts.exposed_lists;
+                    let is_known = |server: &str| self.knows(server);
+                    let exposed = lists.get((&server, kind, client), &items, || make(&items), is_known);
+                    (exposed, &*server)
+                }
+            };
+            match self
+                .parts
+                .upstreams
+                .gate()
+                .permitted(principal, named, kind, &items)
+            {
+                Some(permitted) => Arc::new(exposed.only(&permitted)),
+                None => exposed,
+            }
+        });
+        Listing { server, items, ttl }
+    }
+
+    async fn list_all(&self, kind: ListKind, request: &ClientRequest) -> Result<Answer, Refusal> {
+        let start = start_of(request)?;
+        let listings = match (kind, request.client.principal.tools) {
+            (ListKind::Tools, ToolsShown::Search) => self.search_tools().await,
+            _ => self.listings(kind, &start, &ListClient::of(request)).await,
+        };
+        let ttl = merge::ttl(&listings);
+        let listings: Vec<Listing<ExposedList>> = listings
+            .into_iter()
+            .map(|listing| self.exposed_listing(kind, &request.client, listing))
+            .collect();
+        let leads_to = |exposed: &str, server: &str| {
+            names::split_name(exposed, |name| self.knows(name)).is_some_and(|(found, _)| found == server)
+        };
+        let page = merge::page(kind, &listings, &start, self.parts.limits.page, leads_to);
+        Ok(listed(kind.method(), page, ttl, request.client.era))
+    }
+}
+
+/// The name of the tool or prompt that a request is about.
+fn name_in(params: Option<&RawValue>) -> Result<Cow<'_, str>, Refusal> {
+    let name = params.and_then(|params| edit::string_member(params, "name"));
+    name.ok_or_else(|| Refusal::InvalidParams("params.name is required and must be a string".to_owned()))
+}
+
+/// Where the page begins that a client asks for.
+pub(super) fn start_of(request: &ClientRequest) -> Result<Position, Refusal> {
+    let params = request.params.as_deref();
+    let Some(cursor) = params.and_then(|params| edit::member(params, "cursor")) else {
+        return Ok(Position::default());
+    };
+    let start = string_of(cursor).and_then(|cursor| Position::from_cursor(&cursor));
+    start.ok_or_else(|| {
+        Refusal::InvalidParams("params.cursor must be the nextCursor of the previous page".to_owned())
+    })
+}
+
+/// A page as the answer for a client of this era; `ttl` is the time for which the shortest-lived part of it counts,
+/// nothing if no part says.
+pub(super) fn listed(method: &str, page: Page, ttl: Option<Duration>, client: Era) -> Answer {
+    if client == Era::Legacy {
+        return Answer::Result(page.result.into());
+    }
+    let ttl = ttl.unwrap_or(LIST_TTL).min(LIST_TTL_MAX);
+    let ttl_ms = if page.is_incomplete { 0 } else { ttl.as_millis() };
+    let timed = page.result.replacen('{', &format!("{{\"ttlMs\":{ttl_ms},"), 1);
+    Answer::Result(bridge::completed(method, &timed).into())
+}
+
+/// The address of the resource that a request is about.
+pub(super) fn required_uri(params: Option<&RawValue>) -> Result<Cow<'_, str>, Refusal> {
+    let uri = params.and_then(|params| edit::string_member(params, "uri"));
+    uri.ok_or_else(|| Refusal::InvalidParams("params.uri is required and must be a string".to_owned()))
+}
+
+/// A completion does not say what it is for.
+pub(super) fn no_reference() -> Refusal {
+    Refusal::InvalidParams("params.ref is required and must refer to a prompt or resource".to_owned())
+}
+
+/// The object with one member set; nothing if there is no object.
+pub(super) fn with_member(object: Option<&RawValue>, key: &str, value: String) -> Option<Box<RawValue>> {
+    let edits = ObjectEdits {
+        set: vec![(key, Cow::Owned(value))],
+        remove: Vec::new(),
+    };
+    edit::known(&edit::with_members(object?, &edits)?).map(ToOwned::to_owned)
+}

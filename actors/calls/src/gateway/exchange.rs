@@ -1,0 +1,422 @@
+//! One request to a server, and what the server wants of the client before it answers.
+//!
+//! | client | server | what the server wants |
+//! |---|---|---|
+//! | modern | modern | is its answer, and passes as it is |
+//! | legacy | modern | is asked of the client on the call's stream; then the request is made again ([`super::input`]) |
+//! | legacy | legacy | is asked of the client on the call's stream, while the server waits |
+//! | modern | legacy | is the answer to the client, while the server waits and the call is parked ([`crate::parked`]) |
+
+use std::borrow::Cow;
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+use tokio_util::sync::{CancellationToken, DropGuard};
+use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
+use troupe_protocol::mcp::{Era, LogLevel, Profile, meta, method, wants_input};
+use troupe_protocol::server::ServerName;
+use troupe_policy::CallSource;
+use troupe_connections::upstream::{CallOptions, CallTimeout, CallerId, OnBehalfOf, Owner, Question, QuestionsTo, UpstreamHandle};
+
+use super::{account_link, Client, ClientRequest, Gateway, REQUEST_STATE, options_within, tasks};
+use crate::translation::bridge;
+use crate::endpoint::Endpoint;
+use super::input::{self, INPUT_ROUNDS_MAX};
+use super::refusal::Refusal;
+use crate::sessions::session::Session;
+use crate::suspended::{Listener, ParkedCall, ParkingError, ParkingHandle, Round, Whose};
+use super::url_elicitation::{self, Declined};
+
+/// Notifications of a call that wait for its client; further ones are dropped.
+pub(super) const NOTIFICATIONS_WAITING_MAX: usize = 1_024;
+
+/// A request on its way.
+pub(super) struct Exchange<'a> {
+    pub server: &'a ServerName,
+    pub upstream: UpstreamHandle,
+    pub client: &'a Client,
+    pub endpoint: &'a Endpoint,
+    pub method: &'a str,
+    /// The called tool, if the call may become a task.
+    pub tool: Option<&'a str>,
+    /// The tool whose call became the task that the request is about.
+    pub task_tool: Option<Arc<str>>,
+    pub notifications: Option<&'a mpsc::Sender<RawMessage>>,
+    /// What the client can do for a legacy server.
+    pub profile: Profile,
+    pub timeout: CallTimeout,
+    /// Tells the client apart from others that use the same process.
+    pub caller: CallerId,
+    /// From which level on it has said that it wants log messages.
+    pub log_level: Option<LogLevel>,
+    /// When the client's request arrived.
+    pub began: Instant,
+}
+
+impl Exchange<'_> {
+    /// The options of a request to the server, whose notifications go there.
+    fn options(&self, notifications: Option<mpsc::Sender<RawMessage>>) -> CallOptions {
+        CallOptions {
+            source: source_of(self.endpoint),
+            task_tool: self.task_tool.clone(),
+            log_level: self.log_level,
+            began: Some(self.began),
+            caller: Some(self.caller),
+            ..options_within(self.timeout, self.client, notifications)
+        }
+    }
+}
+
+/// The way in of calls at this endpoint.
+pub(super) fn source_of(endpoint: &Endpoint) -> CallSource {
+    match endpoint {
+        Endpoint::Aggregate => CallSource::Mcp,
+        Endpoint::Server(_) => CallSource::Server,
+        Endpoint::Virtual(name) => CallSource::Virtual(name.clone()),
+    }
+}
+
+impl Gateway {
+    /// Makes a request that arrived at `began`, and has the client give what the server wants for it. A `timeout` replaces that
+    /// of the server.
+    pub(super) async fn exchange(
+        &self,
+        server: &ServerName,
+        mut upstream: UpstreamHandle,
+        request: ClientRequest,
+        timeout: Option<Duration>,
+        began: Instant,
+    ) -> Result<RawReply, Refusal> {
+        let ClientRequest {
+            endpoint,
+            client,
+            method,
+            params,
+            notifications,
+            session,
+            param_headers,
+        } = request;
+        if let Some(given) = param_headers {
+            let checked = upstream.check_params(params.as_deref(), &given, self.deadline(server));
+            checked.await.map_err(Refusal::HeaderMismatch)?;
+        }
+        if method.starts_with("tasks/") {
+            Box::pin(self.learn_of_task(server, &client, params.as_deref())).await;
+        }
+        let params = match upstream.is_of_account() {
+            true => account_link::without_response(params),
+            false => params,
+        };
+        let info = upstream.info();
+        let (client, params) = match endpoint {
+            Endpoint::Aggregate | Endpoint::Virtual(_) if !tasks::exposed::server_has(&info) => {
+                tasks::without_tasks(client, &method, params)
+            }
+            _ => (client, params),
+        };
+        let (server_era, mut profile) = (info.era, Profile::NONE);
+        if server_era == Era::Legacy {
+            let of_task = self.profile_of_task(server, &client, &method, params.as_deref());
+            profile = match (of_task, &session) {
+                (Some(profile), _) => profile,
+                // Without a stream it can be asked nothing: it is as if it could answer nothing.
+                (None, Some(session)) if notifications.is_none() => session.profile.without_abilities(),
+                (None, Some(session)) => session.profile,
+                (None, None) => Profile::of(&client.capabilities),
+            };
+        }
+        let on_behalf_of = OnBehalfOf {
+            profile,
+            owner: Owner::Principal(&client.principal),
+            session: session.as_deref().map(|session| session.id.as_str()),
+        };
+        let upstreams = &self.parts.upstreams;
+        // A caller without an account is listed what everyone is.
+        let is_for_everyone = account_link::is_list(&method)
+            && upstreams.has_personal_accounts(server)
+            && !upstream.is_of_account();
+        if !is_for_everyone {
+            upstream = upstreams
+                .for_clients(upstream, &on_behalf_of, self.deadline(server))
+                .await?;
+        }
+        let tool = params.as_deref().filter(|params| {
+            method == method::TOOLS_CALL && tasks::may_tell_of_tasks(&method, &client, Some(*params))
+        });
+        let tool = tool.and_then(|params| edit::string_member(params, "name"));
+        let tool = tool.map(Cow::into_owned);
+        let mut exchange = Exchange {
+            server,
+            upstream,
+            client: &client,
+            endpoint: &endpoint,
+            method: &method,
+            tool: tool.as_deref(),
+            task_tool: None,
+            notifications: notifications.as_ref(),
+            profile,
+            timeout: match timeout {
+                Some(_) => upstreams.call_timeout_of(timeout),
+                None => upstreams.request_timeout(server, &method, params.as_deref()),
+            },
+            caller: match &session {
+                Some(session) => CallerId::of_session(session.id.as_str()),
+                None => CallerId::of_principal(&client.principal),
+            },
+            log_level: session.as_deref().and_then(Session::wanted_log_level),
+            began,
+        };
+        exchange.task_tool = self.check_task(&exchange, params.as_deref())?;
+        let is_of_one_era = client.era == server_era;
+        let may_tell_of_tasks =
+            is_of_one_era && tasks::may_tell_of_tasks(&method, &client, params.as_deref());
+        let reply = match (client.era, server_era, session) {
+            (Era::Legacy, Era::Modern, Some(session)) => {
+                let of_task = self.task_of_modern(&exchange, &session, params.as_deref());
+                if let Some(reply) = Box::pin(of_task).await {
+                    return reply;
+                }
+                let reply = Box::pin(self.in_rounds(&exchange, &session, params)).await?;
+                Ok(with_tasks_of_tools(&exchange, reply))
+            }
+            (Era::Legacy, Era::Legacy, Some(session)) if profile.can_be_asked() => {
+                Box::pin(self.with_questions(&exchange, &session, params)).await
+            }
+            (Era::Modern, Era::Legacy, _) => Box::pin(self.bridged(&exchange, params)).await,
+            _ => self.plain(&exchange, params).await,
+        }?;
+        if may_tell_of_tasks {
+            return Ok(self.seen_task(&exchange, reply));
+        }
+        Ok(reply)
+    }
+
+    /// Makes a modern client's request of a legacy server.
+    async fn bridged(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<Box<RawValue>>,
+    ) -> Result<RawReply, Refusal> {
+        let reply = match exchange.method {
+            method::TASKS_GET | method::TASKS_UPDATE | method::TASKS_CANCEL => {
+                return self.task_of_legacy(exchange, params).await;
+            }
+            method::TOOLS_CALL => {
+                let params = self.perhaps_a_task(exchange, params).await?;
+                let reply = self.parking(exchange, params).await?;
+                self.perhaps_begun(exchange, reply)
+            }
+            _ => self.parking(exchange, params).await?,
+        };
+        Ok(url_elicitation::for_modern(exchange.profile, reply))
+    }
+
+    /// Makes a request of whose client nothing can be asked, or need not be here.
+    async fn plain(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<Box<RawValue>>,
+    ) -> Result<RawReply, Refusal> {
+        let options = exchange.options(exchange.notifications.cloned());
+        let reply = exchange.upstream.request(exchange.method, params, options);
+        Ok(reply.await?)
+    }
+
+    /// Makes a request of a modern server, and makes it again with the client's input as often as the server wants some.
+    pub(super) async fn in_rounds(
+        &self,
+        exchange: &Exchange<'_>,
+        session: &Session,
+        mut params: Option<Box<RawValue>>,
+    ) -> Result<RawReply, Refusal> {
+        let Some(to_client) = exchange.notifications else {
+            return self.plain(exchange, params).await;
+        };
+        let server = exchange.server;
+        params = bridge::with_log_level(params, session.log_level().as_str());
+        for _ in 0..INPUT_ROUNDS_MAX {
+            let options = exchange.options(Some(to_client.clone()));
+            let request = exchange
+                .upstream
+                .request(exchange.method, params.clone(), options);
+            let reply = request.await?;
+            match &reply {
+                RawReply::Result(result) if wants_input(result) => {
+                    params =
+                        Some(input::gather(server, session, to_client, params.as_deref(), result).await?);
+                }
+                _ => return Ok(reply),
+            }
+        }
+        Err(input::too_many_rounds(server))
+    }
+
+    /// Makes a request of a legacy server, and puts to the client what the server asks meanwhile.
+    async fn with_questions(
+        &self,
+        exchange: &Exchange<'_>,
+        session: &Arc<Session>,
+        params: Option<Box<RawValue>>,
+    ) -> Result<RawReply, Refusal> {
+        let Some(to_client) = exchange.notifications else {
+            return self.plain(exchange, params).await;
+        };
+        let (to, mut questions) = QuestionsTo::channel(exchange.profile);
+        let options = CallOptions {
+            questions: Some(to),
+            ..exchange.options(Some(to_client.clone()))
+        };
+        let mut request = pin!(exchange.upstream.request(exchange.method, params, options));
+        // Cancelled when this call ends.
+        let mut call_ended: Option<(CancellationToken, DropGuard)> = None;
+        loop {
+            tokio::select! {
+                biased;
+                reply = &mut request => return Ok(reply?),
+                Some(question) = questions.recv() => {
+                    let (call_ended, _) = call_ended.get_or_insert_with(|| {
+                        let token = CancellationToken::new();
+                        (token.clone(), token.drop_guard())
+                    });
+                    let putting = put(exchange, session, to_client, question, call_ended.clone());
+                    self.parts.sessions.finish(Box::pin(putting));
+                }
+            }
+        }
+    }
+
+    /// Makes a request to a legacy server that may ask the client for input, or continues a suspended call whose client is
+    /// back with the input.
+    async fn parking(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<Box<RawValue>>,
+    ) -> Result<RawReply, Refusal> {
+        let state = params
+            .as_deref()
+            .and_then(|params| edit::string_member(params, REQUEST_STATE));
+        let state = state
+            .filter(|state| ParkingHandle::is_ours(state))
+            .map(Cow::into_owned);
+        let params = match state {
+            Some(_) => params,
+            None => url_elicitation::repeated(params).map_err(|Declined| Refusal::InputRefused {
+                server: exchange.server.clone(),
+                reason: "the user did not open the requested URL".to_owned(),
+            })?,
+        };
+        // Only some clients want log messages, and a legacy server does not know which.
+        let is_plain = !exchange.profile.can_be_asked() && exchange.notifications.is_none();
+        if state.is_none() && (is_plain || !may_want_input(exchange.method)) {
+            return self.plain(exchange, params).await;
+        }
+        let whose = Whose {
+            principal: &exchange.client.principal,
+            endpoint: exchange.endpoint,
+            server: exchange.server,
+            method: exchange.method,
+            params: params.as_deref(),
+        };
+        let (mut call, round) = match state {
+            Some(state) => {
+                let (mut call, round) = self.parts.parking.take(&whose, &state).await?;
+                let responses = params
+                    .as_deref()
+                    .and_then(|params| edit::member(params, "inputResponses"));
+                call.take_answers(responses);
+                (call, round)
+            }
+            None => (self.begin(exchange, params.clone()), 0),
+        };
+        let meta = params.as_deref().and_then(|params| edit::member(params, "_meta"));
+        let listener = Listener {
+            notifications: exchange.notifications,
+            progress_token: meta.and_then(|meta| edit::member(meta, meta::PROGRESS_TOKEN)),
+            log_level: meta
+                .and_then(|meta| edit::string_member(meta, meta::LOG_LEVEL))
+                .and_then(|level| LogLevel::of(&level)),
+            profile: exchange.profile,
+        };
+        match call.go_on(&listener).await {
+            Round::Answered(reply) => Ok(reply?),
+            Round::Asked => {
+                let result = self.parts.parking.park(&whose, call, round + 1).await?;
+                let result = RawValue::from_string(result)
+                    .map_err(|error| ParkingError::Unavailable(error.to_string()))?;
+                Ok(RawReply::Result(result))
+            }
+        }
+    }
+
+    /// Begins a call that can be parked: it owns all that it needs.
+    fn begin(&self, exchange: &Exchange<'_>, params: Option<Box<RawValue>>) -> ParkedCall {
+        let (to, questions) = QuestionsTo::channel(exchange.profile);
+        let (notify, notifications) = mpsc::channel(NOTIFICATIONS_WAITING_MAX);
+        let options = CallOptions {
+            questions: Some(to),
+            // Each request of a modern client says what it wants of that.
+            log_level: Some(LogLevel::Debug),
+            ..exchange.options(Some(notify))
+        };
+        let (upstream, method): (_, Arc<str>) = (exchange.upstream.clone(), exchange.method.into());
+        let call = async move { upstream.request(&method, params, options).await };
+        ParkedCall::new(Box::pin(call), questions, notifications)
+    }
+}
+
+/// A modern server's list of tools for a legacy client: each tool says whether its calls may become tasks.
+fn with_tasks_of_tools(exchange: &Exchange<'_>, reply: RawReply) -> RawReply {
+    if exchange.method != method::TOOLS_LIST
+        || !tasks::modern_server_has(&exchange.upstream.info().capabilities)
+    {
+        return reply;
+    }
+    match &reply {
+        RawReply::Result(result) => tasks::tools_for_legacy(result).map_or(reply, RawReply::Result),
+        RawReply::Error(_) => reply,
+    }
+}
+
+/// Whether a modern client may be answered with a wish for input (2026-07-28, basic/patterns/mrtr, "Supported Requests").
+fn may_want_input(method: &str) -> bool {
+    matches!(
+        method,
+        method::TOOLS_CALL | method::PROMPTS_GET | method::RESOURCES_READ
+    )
+}
+
+/// Puts a question to the client and gives the server the answer, whatever it is. A question that may belong to another call
+/// of the client outlasts this one.
+fn put(
+    exchange: &Exchange<'_>,
+    session: &Arc<Session>,
+    to_client: &mpsc::Sender<RawMessage>,
+    question: Question,
+    call_ended: CancellationToken,
+) -> impl Future<Output = ()> + Send + use<> {
+    let params = question.params.as_deref();
+    let of_task = match exchange.endpoint {
+        Endpoint::Server(_) => None,
+        _ => params.and_then(|params| tasks::exposed::with_exposed_mark(exchange.server, params)),
+    };
+    let (session, to_client) = (Arc::clone(session), to_client.clone());
+    async move {
+        if to_client.is_closed() {
+            // The question goes to another call of the client, if there is one.
+            return;
+        }
+        let params = of_task.as_deref().or(question.params.as_deref());
+        let answer = tokio::select! {
+            answer = input::ask_client(&session, &to_client, &question.method, params) => answer,
+            () = call_ended.cancelled(), if !question.may_belong_to_others() => return,
+        };
+        match answer {
+            Ok(reply) => question.answer(&reply),
+            Err(reason) => question.fail(&reason),
+        }
+    }
+}

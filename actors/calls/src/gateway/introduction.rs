@@ -1,0 +1,222 @@
+//! The answers to `initialize` and `server/discover`: name, capabilities and instructions.
+
+use serde_json::{Value, json};
+use troupe_protocol::access::Principal;
+use troupe_protocol::mcp::{Era, ListKind, extensions};
+use troupe_protocol::server::{Audience, ServerName};
+use troupe_protocol::upstream::UpstreamInfo;
+use troupe_registry::virtual_servers::view;
+use troupe_registry::{VirtualServer, VirtualServerError};
+
+use crate::endpoint::Endpoint;
+use super::{Gateway, tasks};
+use crate::translation::instructions::{self, ServerInstructions};
+use super::refusal::Refusal;
+
+/// What the aggregate endpoint says to models.
+const INSTRUCTIONS: &str = "Tools, resources and prompts of all registered MCP servers. Tool and prompt names have \
+    the form SERVER__NAME. If the list is long, search for tools with find_tools and call them with call_tool.";
+
+/// The parts of an `initialize` or `server/discover` result that do not depend on the revision.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Introduction {
+    pub capabilities: Value,
+    pub server_info: Value,
+    pub instructions: Option<String>,
+}
+
+impl Gateway {
+    /// Introduces the endpoint to a client of this era. A server's own endpoint introduces the server, which is
+    /// started if need be; only administrators read all of why it cannot be.
+    ///
+    /// # Errors
+    /// If the server cannot be reached.
+    pub async fn introduce(
+        &self,
+        endpoint: &Endpoint,
+        client: Era,
+        principal: &Principal,
+    ) -> Result<Introduction, Refusal> {
+        match endpoint {
+            Endpoint::Aggregate => {
+                let view = self.parts.registry.view();
+                let shown = |server: &ServerName| self.shows(principal, server);
+                let enabled = || view.enabled().map(|entry| entry.name.clone()).filter(shown);
+                let mut introduction = self.with_tasks(of_all(), enabled(), client);
+                self.add_what_servers_say(&mut introduction, enabled());
+                self.announce_skills(&mut introduction.capabilities, None, principal);
+                Ok(introduction)
+            }
+            Endpoint::Server(server) => {
+                let upstream = self.connect_to_introduce(server, principal).await;
+                let upstream = upstream.map_err(|refusal| self.told_to(Audience::of(principal), refusal))?;
+                let (info, gate) = (upstream.info(), self.parts.upstreams.gate());
+                Ok(Introduction {
+                    instructions: gate.shown_instructions(server, info.instructions.as_deref()),
+                    ..of_server(client, &info)
+                })
+            }
+            Endpoint::Virtual(name) => {
+                let server = self.parts.virtual_servers.get(name.as_str());
+                let gone = || Refusal::VirtualServer(VirtualServerError::NotFound(name.clone()));
+                let server = server.ok_or_else(gone)?;
+                let parts = server.definition.items.iter().map(|item| item.server.clone());
+                let mut introduction = self.with_tasks(of_virtual(&server), parts, client);
+                self.announce_skills(&mut introduction.capabilities, Some(&server), principal);
+                Ok(introduction)
+            }
+        }
+    }
+}
+
+impl Gateway {
+    /// The same with tasks among the capabilities if one of these servers has them.
+    fn with_tasks(
+        &self,
+        mut introduction: Introduction,
+        servers: impl Iterator<Item = ServerName>,
+        client: Era,
+    ) -> Introduction {
+        if self.any_has_tasks(servers) {
+            tasks::exposed::announce(&mut introduction.capabilities, client);
+        }
+        introduction
+    }
+
+    /// Adds the instructions of these servers, as far as they are known, and says whether any has interfaces (MCP Apps).
+    fn add_what_servers_say(
+        &self,
+        introduction: &mut Introduction,
+        servers: impl Iterator<Item = ServerName>,
+    ) {
+        let mut of_servers = Vec::new();
+        for server in servers {
+            let Some(info) = self.parts.upstreams.info(&server) else {
+                continue;
+            };
+            if let Some(apps) = info.capabilities["extensions"].get(extensions::APPS) {
+                introduction.capabilities["extensions"][extensions::APPS] = apps.clone();
+            }
+            let shown = self
+                .parts
+                .upstreams
+                .gate()
+                .shown_instructions(&server, info.instructions.as_deref());
+            of_servers.extend(ServerInstructions::of(server.as_str(), shown.as_deref()));
+        }
+        introduction.instructions = Some(instructions::together(INSTRUCTIONS, &of_servers));
+    }
+}
+
+fn of_all() -> Introduction {
+    let changes = json!({ "listChanged": true });
+    let resources = json!({ "listChanged": true, "subscribe": true });
+    Introduction {
+        capabilities: json!({
+            "tools": changes, "resources": resources, "prompts": changes, "completions": {}, "logging": {},
+        }),
+        server_info: json!({ "name": "troupe", "title": "Troupe", "version": env!("CARGO_PKG_VERSION") }),
+        instructions: Some(INSTRUCTIONS.to_owned()),
+    }
+}
+
+fn of_virtual(server: &VirtualServer) -> Introduction {
+    let definition = &server.definition;
+    let kinds = view::kinds(&definition.items);
+    let mut capabilities = json!({ "logging": {} });
+    for kind in &kinds {
+        capabilities[kind.capability()] = json!({ "listChanged": true });
+    }
+    if let Some(resources) = capabilities.get_mut("resources") {
+        resources["subscribe"] = json!(true);
+    }
+    if kinds.contains(&ListKind::Prompts) || kinds.contains(&ListKind::ResourceTemplates) {
+        capabilities["completions"] = json!({});
+    }
+    // It has no version of its own; who compares versions shall see every change.
+    let mut server_info = json!({ "name": server.name, "version": server.updated_at });
+    if let Some(title) = &definition.title {
+        server_info["title"] = json!(title);
+    }
+    let instructions = definition
+        .instructions
+        .as_ref()
+        .or(definition.description.as_ref());
+    Introduction {
+        capabilities,
+        server_info,
+        instructions: instructions.cloned(),
+    }
+}
+
+fn of_server(client: Era, info: &UpstreamInfo) -> Introduction {
+    let mut server_info = json!(info.server_info);
+    if let Some(members) = server_info.as_object_mut() {
+        members.retain(|_, value| !value.is_null());
+    }
+    Introduction {
+        capabilities: translated(client, info.era, info.capabilities.clone()),
+        server_info,
+        instructions: info.instructions.clone(),
+    }
+}
+
+/// The capabilities of a server without those that a client of the other era has no way to use.
+fn translated(client: Era, server: Era, capabilities: Value) -> Value {
+    let Value::Object(mut capabilities) = capabilities else {
+        return json!({});
+    };
+    if client == server {
+        return Value::Object(capabilities);
+    }
+    let own = Value::Object(capabilities.clone());
+    capabilities.remove("tasks");
+    let mut extensions = match capabilities.remove("extensions") {
+        Some(Value::Object(extensions)) => extensions,
+        _ => serde_json::Map::new(),
+    };
+    extensions.remove(tasks::EXTENSION);
+    match client {
+        Era::Modern if tasks::legacy_server_has(&own) => {
+            extensions.insert(tasks::EXTENSION.to_owned(), json!({}));
+        }
+        Era::Legacy if tasks::modern_server_has(&own) => {
+            let of_tools = json!({ "cancel": {}, "requests": { "tools": { "call": {} } } });
+            capabilities.insert("tasks".to_owned(), of_tools);
+        }
+        Era::Modern | Era::Legacy => {}
+    }
+    if !extensions.is_empty() {
+        capabilities.insert("extensions".to_owned(), Value::Object(extensions));
+    }
+    Value::Object(capabilities)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_is_introduced_as_it_is_within_its_era() {
+        let capabilities =
+            json!({"logging": {}, "resources": {"subscribe": true, "listChanged": true}, "x": {"y": 1}});
+        assert_eq!(
+            translated(Era::Legacy, Era::Legacy, capabilities.clone()),
+            capabilities
+        );
+        assert_eq!(
+            translated(Era::Modern, Era::Legacy, capabilities.clone()),
+            capabilities,
+            "log messages reach clients of both generations"
+        );
+        assert_eq!(translated(Era::Modern, Era::Legacy, Value::Null), json!({}));
+        let (core, extension) = (
+            json!({"tasks": {"cancel": {}, "requests": {"tools": {"call": {}}}}}),
+            json!({"extensions": {"io.modelcontextprotocol/tasks": {}}}),
+        );
+        assert_eq!(translated(Era::Modern, Era::Legacy, core.clone()), extension);
+        assert_eq!(translated(Era::Legacy, Era::Modern, extension), core);
+        let apps = json!({"extensions": {"io.modelcontextprotocol/ui": {}}});
+        assert_eq!(translated(Era::Legacy, Era::Modern, apps.clone()), apps);
+    }
+}

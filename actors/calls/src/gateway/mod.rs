@@ -1,0 +1,473 @@
+//! From a client's request to its answer, whatever the eras of client and server.
+//!
+//! On a server's own endpoint everything passes as it is, save what the other era does not know. The other endpoints find the server
+//! by the exposed name and then take the same way.
+//!
+//! # Layout
+//! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
+//! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
+//! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
+//! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
+//!   wants it of a legacy client; [`url_elicitation`]: the same where a legacy server needs a person to visit a web address
+//! - [`account_link`]: the link for callers who have to connect an account at a server
+//! - [`repeat`]: which requests may be made again; [`subscriptions`]: resources to which clients subscribe
+//! - [`tasks`]: tasks where client and server are of different eras
+
+mod virtual_server;
+mod url_elicitation;
+mod tasks;
+pub mod subscriptions;
+mod skills;
+mod resolve;
+mod repeat;
+pub mod refusal;
+mod permitted;
+mod listings;
+mod last_lists;
+pub mod introduction;
+mod input;
+mod exchange;
+mod client_lists;
+mod aggregate;
+mod account_link;
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use compact_str::CompactString;
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+use troupe_protocol::access::{Principal, Role};
+use troupe_protocol::id::NodeId;
+use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
+use troupe_protocol::mcp::{ClientCapabilities, Era, LogLevel, method, names};
+use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_protocol::server::{Audience, ServerName};
+use troupe_policy::CallContext;
+use troupe_registry::{RegistryHandle, VirtualServersHandle};
+use troupe_connections::upstream::{CallOptions, CallTimeout, ParamHeaders, UpstreamHandle, UpstreamsHandle};
+use troupe_outbound::UpstreamError;
+use troupe_runtime::{Deadline, OpaqueArc};
+
+use crate::translation::bridge;
+use crate::endpoint::Endpoint;
+use exchange::source_of;
+use crate::translation::exposed_list::ExposedLists;
+use last_lists::LastLists;
+use listings::LateLists;
+use crate::translation::merge::PageLimits;
+use crate::sessions::messages::{SessionError, SessionsHandle};
+use crate::answer::Answer;
+use refusal::Refusal;
+use crate::sessions::session::Session;
+use crate::suspended::ParkingHandle;
+use tasks::TaskTable;
+
+/// The member of a retry's parameters that names the call to continue (2026-07-28, basic/patterns/mrtr).
+pub(super) const REQUEST_STATE: &str = "requestState";
+
+/// The bounds on what the gateway does for one request.
+#[derive(Debug, Clone, Copy)]
+pub struct GatewayLimits {
+    /// How long the servers have to list what they offer before an aggregate list goes out without them.
+    pub list_wait: Duration,
+    /// The size of a page of an aggregate list.
+    pub page: PageLimits,
+}
+
+impl Default for GatewayLimits {
+    fn default() -> Self {
+        Self {
+            list_wait: Duration::from_secs(2),
+            page: PageLimits::default(),
+        }
+    }
+}
+
+/// Who asks, and what it understands.
+#[derive(Debug, Clone)]
+pub struct Client {
+    pub era: Era,
+    /// In whose name it asks.
+    pub principal: Arc<Principal>,
+    /// What it can do for servers.
+    pub capabilities: ClientCapabilities,
+}
+
+#[derive(Debug)]
+pub struct ClientRequest {
+    /// Where it came in.
+    pub endpoint: Endpoint,
+    pub client: Client,
+    pub method: CompactString,
+    /// The parameters, as the client wrote them.
+    pub params: Option<Box<RawValue>>,
+    /// Where notifications that belong to the request go; nothing if the client cannot take them.
+    pub notifications: Option<mpsc::Sender<RawMessage>>,
+    /// The session that it belongs to; modern clients have none.
+    pub session: Option<Arc<Session>>,
+    /// What a modern client says in headers of the arguments of a tool; nothing if there is nothing to be compared.
+    pub param_headers: Option<ParamHeaders>,
+}
+
+/// Answers clients. Cheap to clone.
+#[derive(Clone)]
+pub struct Gateway {
+    pub(super) parts: OpaqueArc<Parts>,
+}
+
+pub(super) struct Parts {
+    pub upstreams: UpstreamsHandle,
+    pub registry: RegistryHandle,
+    pub virtual_servers: VirtualServersHandle,
+    pub sessions: SessionsHandle,
+    pub parking: ParkingHandle,
+    pub tasks: Arc<TaskTable>,
+    pub limits: GatewayLimits,
+    /// The lists that are still being read after a client stopped waiting for them.
+    pub late_lists: LateLists,
+    pub last_lists: LastLists,
+    pub exposed_lists: ExposedLists,
+}
+
+impl Gateway {
+    /// A gateway to these servers.
+    pub fn new(
+        upstreams: UpstreamsHandle,
+        registry: RegistryHandle,
+        virtual_servers: VirtualServersHandle,
+        sessions: SessionsHandle,
+        parking: ParkingHandle,
+        limits: GatewayLimits,
+    ) -> Self {
+        let late_lists = LateLists::default();
+        let table = Arc::downgrade(&sessions.shared);
+        upstreams.keep_for_sessions(Box::new(move || {
+            let table = table.upgrade();
+            table.map(|table| table.open_in_cluster()).unwrap_or_default()
+        }));
+        Self {
+            parts: OpaqueArc::new(Parts {
+                upstreams,
+                registry,
+                virtual_servers,
+                tasks: tasks::shared_table(&sessions.shared.cluster),
+                sessions,
+                parking,
+                limits,
+                late_lists,
+                last_lists: LastLists::default(),
+                exposed_lists: ExposedLists::default(),
+            }),
+        }
+    }
+
+    /// The answer to a request. What goes wrong on the way is an answer too.
+    pub async fn answer(&self, request: ClientRequest) -> Answer {
+        let era = request.client.era;
+        let audience = Audience::of(&request.client.principal);
+        let is_tool_call = request.method == method::TOOLS_CALL;
+        if is_subscriber(&request) {
+            let answered = Box::pin(self.answer_subscriber(&request)).await;
+            return answered.unwrap_or_else(|refusal| self.told_to(audience, refusal).into_answer(era));
+        }
+        // Boxed: each is large, and who waits for this would have to have room for all of them at once.
+        let answered = match request.endpoint.clone() {
+            Endpoint::Aggregate => Box::pin(self.answer_for_all(request)).await,
+            Endpoint::Server(server) => Box::pin(self.pass_through(&server, request)).await,
+            Endpoint::Virtual(name) => Box::pin(self.answer_for_virtual(&name, request)).await,
+        };
+        answered.unwrap_or_else(|refusal| {
+            let refusal = self.told_to(audience, refusal);
+            if is_tool_call {
+                refusal.into_tool_answer(era)
+            } else {
+                refusal.into_answer(era)
+            }
+        })
+    }
+
+    /// A refusal in the words for this audience: only administrators read a server's arguments and address.
+    pub(super) fn told_to(&self, audience: Audience, refusal: Refusal) -> Refusal {
+        match refusal {
+            Refusal::Upstream(error) => Refusal::Upstream(self.parts.upstreams.error_for(audience, error)),
+            refusal => refusal,
+        }
+    }
+
+    /// Passes a legacy client's notification on to its server, on the connection of clients like it. A notification that is
+    /// not accepted in time is lost.
+    pub fn notify(&self, session: &Arc<Session>, method: &str, params: Option<&RawValue>) {
+        let Endpoint::Server(server) = session.settled.endpoint.clone() else {
+            return;
+        };
+        // Some servers carry out a request without an id, which has passed no gate.
+        if !method.starts_with("notifications/") {
+            return;
+        }
+        let (gateway, session) = (self.clone(), Arc::clone(session));
+        let (method, params) = (method.to_owned(), params.map(RawValue::to_owned));
+        self.parts.sessions.finish(Box::pin(async move {
+            let deadline = gateway.deadline(&server);
+            let upstreams = &gateway.parts.upstreams;
+            let notified = async {
+                let upstream = upstreams.get(&server, deadline).await?;
+                let upstream = upstreams
+                    .in_older_era(upstream, &session.on_behalf_of(), deadline)
+                    .await;
+                let upstream = upstreams
+                    .for_clients(upstream, &session.on_behalf_of(), deadline)
+                    .await?;
+                upstream.notify(&method, params, deadline).await
+            };
+            if let Err(error) = notified.await {
+                tracing::debug!(%server, %error, "cannot forward a client's notification to its server");
+            }
+        }));
+    }
+
+    /// A legacy client's roots have changed: servers with a connection for this client only request them again.
+    pub fn roots_changed(&self, session: &Arc<Session>) {
+        let (gateway, session) = (self.clone(), Arc::clone(session));
+        self.parts.sessions.finish(Box::pin(async move {
+            gateway.parts.upstreams.roots_changed(session.id.as_str()).await;
+        }));
+    }
+
+    /// Ends a session at its client's wish, with the connections to servers that only this session uses.
+    ///
+    /// # Errors
+    /// If the table of sessions does not answer.
+    pub async fn end_session(&self, session: &Session) -> Result<(), SessionError> {
+        let (id, sessions) = (session.id.clone(), &self.parts.sessions);
+        sessions.close(id.as_str(), &session.settled.owner).await?;
+        let upstreams = self.parts.upstreams.clone();
+        sessions.finish(Box::pin(
+            async move { upstreams.session_ended(id.as_str()).await },
+        ));
+        Ok(())
+    }
+
+    /// The other node that has the call to which a modern client is back with these parameters, if one has.
+    pub fn parked_at(&self, params: Option<&RawValue>) -> Option<NodeId> {
+        // Only requests that contain the word are parsed.
+        let params = params.filter(|params| params.get().contains(REQUEST_STATE))?;
+        self.parts
+            .parking
+            .elsewhere(&edit::string_member(params, REQUEST_STATE)?)
+    }
+
+    /// Whether a server of this name is registered (and not only catalogued) or built in.
+    pub fn knows(&self, server: &str) -> bool {
+        self.known_name(server).is_some()
+    }
+
+    /// The name of a server that the gateway [knows](Self::knows).
+    pub fn known_name(&self, server: &str) -> Option<ServerName> {
+        if server == BUILTIN_SERVER {
+            return ServerName::new(server).ok();
+        }
+        let registered = self.parts.registry.load();
+        let entry = registered.entry(server).filter(|entry| entry.operation.enabled)?;
+        Some(entry.name.clone())
+    }
+
+    /// Why an exposed name leads to no server: its server may be disabled. Callers without access to that server get the general
+    /// error.
+    pub(super) fn unresolved(&self, principal: &Principal, exposed: &str, unknown: Refusal) -> Refusal {
+        let view = self.parts.registry.view();
+        let is_disabled = |server: &str| {
+            let entry = view.get(server);
+            entry.is_some_and(|entry| !entry.operation.enabled && entry.operation.transport.is_some())
+        };
+        let of_name = names::split_name(exposed, is_disabled).map(|(server, _)| server);
+        let of_uri = names::split_uri(exposed).map(|(server, _)| server);
+        let server = of_name.or(of_uri.filter(|server| is_disabled(server)));
+        let server = server.and_then(|server| ServerName::new(server).ok());
+        match server.filter(|server| principal.may(Role::Operator) || self.shows(principal, server)) {
+            Some(server) => Refusal::Upstream(UpstreamError::Disabled(server)),
+            None => unknown,
+        }
+    }
+
+    async fn pass_through(&self, server: &ServerName, request: ClientRequest) -> Result<Answer, Refusal> {
+        let began = Instant::now();
+        let upstream = self.connect_for(server, &request).await?;
+        let server_era = upstream.era();
+        let wanted = wanted_log_level(&request)?;
+        if let Some(answer) = answer_here(request.client.era, server_era, &request.method) {
+            note_wanted(wanted);
+            return answer;
+        }
+        let (client_era, method) = (request.client.era, request.method.clone());
+        let listed = permitted::kind_of(&method).map(|kind| (kind, request.client.principal.clone()));
+        let mut reply = self.exchange(server, upstream, request, None, began).await?;
+        if let Some((kind, principal)) = listed {
+            reply = self.permitted_page(&principal, server, kind, reply);
+        }
+        // A server that refuses the level sends what it sent before.
+        note_wanted(wanted.filter(|_| matches!(reply, RawReply::Result(_))));
+        translate(server, server_era, client_era, &method, reply)
+    }
+
+    /// The session of this name, if it is this owner's and on this node. One that another node had until now gets its
+    /// subscriptions here, too.
+    pub async fn session(&self, id: &str, owner: &(impl PartialEq<str> + ?Sized)) -> Option<Arc<Session>> {
+        let found = self.parts.sessions.find(id, owner).await?;
+        if found.is_resumed {
+            self.subscribe_again(&found.session);
+        }
+        Some(found.session)
+    }
+
+    /// The connection to a server, started if need be.
+    pub(super) async fn connect(&self, server: &ServerName) -> Result<UpstreamHandle, Refusal> {
+        Ok(self.parts.upstreams.get(server, self.deadline(server)).await?)
+    }
+
+    /// The connection to a server over which this request goes: a client of the older era that takes requests gets one of
+    /// its era, if the server speaks it. Tasks stay with the era in which the server announces them.
+    pub(super) async fn connect_for(
+        &self,
+        server: &ServerName,
+        request: &ClientRequest,
+    ) -> Result<UpstreamHandle, Refusal> {
+        // Callers without access do not start the server, and do not learn its state.
+        self.parts.upstreams.gate().check_server(&CallContext::new(
+            &source_of(&request.endpoint),
+            &request.client.principal,
+            server,
+            &request.method,
+            request.params.as_deref(),
+        ))?;
+        let upstream = self.connect_as_caller(server, request).await?;
+        let Some(session) = &request.session else {
+            return Ok(upstream);
+        };
+        let wants_task =
+            |params: &RawValue| params.get().contains("\"task\"") && edit::member(params, "task").is_some();
+        let is_about_task = request.method.starts_with("tasks/")
+            || (request.method == method::TOOLS_CALL && request.params.as_deref().is_some_and(wants_task));
+        if request.notifications.is_none() || is_about_task {
+            return Ok(upstream);
+        }
+        let upstreams = &self.parts.upstreams;
+        let on_behalf_of = session.on_behalf_of();
+        Ok(upstreams
+            .in_older_era(upstream, &on_behalf_of, self.deadline(server))
+            .await)
+    }
+
+    /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.
+    pub(super) fn deadline(&self, server: &ServerName) -> Deadline {
+        Deadline::within(self.parts.upstreams.call_timeout(server).idle)
+    }
+}
+
+/// Options of a request on behalf of a client.
+pub(super) fn options_within(
+    timeout: CallTimeout,
+    client: &Client,
+    progress: Option<mpsc::Sender<RawMessage>>,
+) -> CallOptions {
+    CallOptions {
+        timeout: Some(timeout.idle),
+        progress,
+        client: client.capabilities.clone(),
+        ..CallOptions::on_behalf_of(client.principal.clone(), Deadline::within(timeout.total))
+    }
+}
+
+/// Whether a legacy client subscribes to a resource or unsubscribes. Not every such request reaches the server.
+fn is_subscriber(request: &ClientRequest) -> bool {
+    let method = request.method.as_str();
+    request.client.era == Era::Legacy
+        && matches!(
+            method,
+            method::RESOURCES_SUBSCRIBE | method::RESOURCES_UNSUBSCRIBE
+        )
+}
+
+/// The response to methods that the server's era or the client's does not have; the server is not asked.
+fn answer_here(client: Era, server: Era, method: &str) -> Option<Result<Answer, Refusal>> {
+    let not_found = || Some(Err(Refusal::MethodNotFound(method.to_owned())));
+    match (client, server, method) {
+        // 2026-07-28 has taken these away (changelog).
+        (
+            Era::Modern,
+            _,
+            method::INITIALIZE
+            | method::PING
+            | method::LOGGING_SET_LEVEL
+            | method::RESOURCES_SUBSCRIBE
+            | method::RESOURCES_UNSUBSCRIBE
+            | method::TASKS_RESULT,
+        ) => not_found(),
+        (Era::Legacy, _, method::DISCOVER | method::SUBSCRIPTIONS_LISTEN) => not_found(),
+        // Between legacy peers each client is shown its own ([`crate::gateway::tasks`]); the extension has no such thing.
+        (Era::Legacy, Era::Legacy, method::TASKS_LIST) => None,
+        (_, _, method::TASKS_LIST) => not_found(),
+        (Era::Legacy, Era::Modern, method::PING | method::LOGGING_SET_LEVEL) => {
+            Some(Ok(Answer::Result("{}".into())))
+        }
+        _ => None,
+    }
+}
+
+/// Notes from which level on a legacy client wants log messages, if this request says so.
+pub(super) fn note_log_level(request: &ClientRequest) -> Result<(), Refusal> {
+    note_wanted(wanted_log_level(request)?);
+    Ok(())
+}
+
+/// From which level on a legacy client wants log messages, and in which session, if this request says so.
+fn wanted_log_level(request: &ClientRequest) -> Result<Option<(Arc<Session>, LogLevel)>, Refusal> {
+    let session = request.session.as_ref();
+    let Some(session) = session.filter(|_| request.method == method::LOGGING_SET_LEVEL) else {
+        return Ok(None);
+    };
+    let params = request.params.as_deref();
+    let level = params.and_then(|params| edit::string_member(params, "level"));
+    let level = level.and_then(|level| LogLevel::of(&level)).ok_or_else(|| {
+        Refusal::InvalidParams("params.level is required and must be a log level such as \"info\"".to_owned())
+    })?;
+    Ok(Some((Arc::clone(session), level)))
+}
+
+fn note_wanted(wanted: Option<(Arc<Session>, LogLevel)>) {
+    if let Some((session, level)) = wanted {
+        session.set_log_level(level);
+    }
+}
+
+/// A server's reply as the client's era has it; between peers of one era the very bytes.
+pub(super) fn translate(
+    server: &ServerName,
+    server_era: Era,
+    client_era: Era,
+    method: &str,
+    reply: RawReply,
+) -> Result<Answer, Refusal> {
+    match reply {
+        RawReply::Result(result) => {
+            let changed = bridge::result_for(client_era, server_era, method, &result)
+                .map_err(|bridge::InputRequired| Refusal::InputRequired(server.clone()))?;
+            let changed = owned(changed);
+            Ok(Answer::Result(changed.unwrap_or_else(|| result.into())))
+        }
+        RawReply::Error(error) => {
+            let changed = owned(bridge::error_for(client_era, server_era, method, &error));
+            Ok(Answer::of_error(changed.unwrap_or_else(|| error.into())))
+        }
+    }
+}
+
+/// The text if it was changed: what was not is moved instead of copied.
+pub(super) fn owned(text: Cow<'_, str>) -> Option<Box<str>> {
+    match text {
+        Cow::Borrowed(_) => None,
+        Cow::Owned(text) => Some(text.into()),
+    }
+}

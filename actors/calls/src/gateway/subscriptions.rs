@@ -1,0 +1,246 @@
+//! Subscriptions to resources, of clients of both eras at servers of both, at a server's own endpoint and at that of all.
+//!
+//! A client's subscription belongs to its session or its stream. All subscriptions to a resource share one subscription of
+//! the gateway at the server ([`Watch`]). Updates of the server become notices to the subscribed clients.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use troupe_protocol::mcp::{Era, Profile, method};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_protocol::virtual_server::VirtualKind;
+use troupe_connections::upstream::{OnBehalfOf, Owner, Watch, WatchError};
+use troupe_runtime::Deadline;
+
+use super::aggregate::required_uri;
+use crate::endpoint::Endpoint;
+use super::{Client, ClientRequest, Gateway};
+use crate::answer::Answer;
+use super::refusal::Refusal;
+use crate::sessions::session::{SUBSCRIPTION_URI_BYTES_MAX, SUBSCRIPTIONS_MAX, Session};
+use crate::notices::Notices;
+
+/// What a modern client subscribed to when it began to listen.
+#[derive(Debug, Default)]
+pub struct Subscribed {
+    watches: Vec<(String, Watch)>,
+}
+
+impl Subscribed {
+    /// Whether the client is subscribed to this resource.
+    pub fn includes(&self, uri: &str) -> bool {
+        self.watches.iter().any(|(watched, _)| watched == uri)
+    }
+
+    /// The resources to which the client is subscribed.
+    pub fn uris(&self) -> impl Iterator<Item = &str> {
+        self.watches.iter().map(|(uri, _)| uri.as_str())
+    }
+}
+
+impl Gateway {
+    /// The notices for the clients of this endpoint, from now on.
+    pub fn notices(&self, endpoint: &Endpoint) -> Notices {
+        let parts = &self.parts;
+        Notices::new(endpoint, &parts.upstreams, &parts.registry, &parts.virtual_servers)
+    }
+
+    /// The answer to a legacy client that subscribes to a resource or unsubscribes.
+    pub(super) async fn answer_subscriber(&self, request: &ClientRequest) -> Result<Answer, Refusal> {
+        let session = request
+            .session
+            .as_ref()
+            .filter(|_| request.client.era == Era::Legacy);
+        let session = session.ok_or_else(|| Refusal::MethodNotFound(request.method.to_string()))?;
+        let uri = required_uri(request.params.as_deref())?;
+        if request.method == method::RESOURCES_UNSUBSCRIBE {
+            session.unsubscribe(&uri);
+        } else {
+            check_length(&uri)?;
+            if !session.may_subscribe(&uri) {
+                return Err(too_many());
+            }
+            let watch = match self.watch(&request.endpoint, &request.client, &uri).await? {
+                Ok(watch) => watch,
+                Err(refused) => return Ok(Answer::of_error(refused.into())),
+            };
+            if !session.subscribe(&uri, watch) {
+                return Err(too_many());
+            }
+        }
+        self.parts.sessions.keep(session).await;
+        Ok(Answer::Result("{}".into()))
+    }
+
+    /// Subscribes a modern client to these resources, as far as their servers support it.
+    pub async fn subscribe(&self, endpoint: &Endpoint, client: &Client, uris: &[String]) -> Subscribed {
+        let watching = uris.iter().take(SUBSCRIPTIONS_MAX).map(|uri| async move {
+            match self.watch(endpoint, client, uri).await {
+                Ok(Ok(watch)) => Some((uri.clone(), watch)),
+                Ok(Err(refused)) => {
+                    tracing::debug!(%endpoint, uri, %refused, "a server rejected a subscription");
+                    None
+                }
+                Err(error) => {
+                    tracing::debug!(%endpoint, uri, %error, "cannot subscribe to a resource");
+                    None
+                }
+            }
+        });
+        let watches = futures::future::join_all(watching).await;
+        Subscribed {
+            watches: watches.into_iter().flatten().collect(),
+        }
+    }
+
+    /// Subscribes to what the session was subscribed to over another node's connection to the server.
+    pub(super) fn subscribe_again(&self, session: &Arc<Session>) {
+        let subscriptions = session.subscriptions();
+        if subscriptions.is_empty() {
+            return;
+        }
+        let (gateway, session) = (self.clone(), Arc::clone(session));
+        let sessions = self.parts.sessions.clone();
+        sessions.finish(Box::pin(async move {
+            let endpoint = &session.settled.endpoint;
+            for uri in subscriptions {
+                let on_behalf_of = session.on_behalf_of();
+                match gateway
+                    .watch_for(endpoint, Era::Legacy, &on_behalf_of, &uri)
+                    .await
+                {
+                    Ok(Ok(watch)) => session.watched_again(&uri, watch),
+                    Ok(Err(error)) => {
+                        tracing::debug!(%endpoint, uri, %error, "cannot restore a subscription")
+                    }
+                    Err(error) => tracing::debug!(%endpoint, uri, %error, "cannot restore a subscription"),
+                }
+            }
+        }));
+    }
+
+    async fn watch(
+        &self,
+        endpoint: &Endpoint,
+        client: &Client,
+        uri: &str,
+    ) -> Result<Result<Watch, Box<serde_json::value::RawValue>>, Refusal> {
+        let on_behalf_of = OnBehalfOf {
+            profile: Profile::of(&client.capabilities),
+            ..OnBehalfOf::principal(&client.principal)
+        };
+        self.watch_for(endpoint, client.era, &on_behalf_of, uri).await
+    }
+
+    /// Has the server that is meant tell of the resource; or the error with which it refuses.
+    async fn watch_for(
+        &self,
+        endpoint: &Endpoint,
+        era: Era,
+        on_behalf_of: &OnBehalfOf<'_>,
+        uri: &str,
+    ) -> Result<Result<Watch, Box<serde_json::value::RawValue>>, Refusal> {
+        check_length(uri)?;
+        let (server, uri) = self.server_of(endpoint, uri)?;
+        // Of a session from another node, only the owner is known: access is checked with each notice.
+        if let Owner::Principal(principal) = on_behalf_of.owner {
+            self.check_read(&self.principal_at(principal, endpoint), &server)?;
+        }
+        if server.as_str() == BUILTIN_SERVER {
+            return Err(Refusal::MethodNotFound(method::RESOURCES_SUBSCRIBE.to_owned()));
+        }
+        let deadline: Deadline = self.deadline(&server);
+        let upstreams = &self.parts.upstreams;
+        let mut upstream = upstreams.get(&server, deadline).await?;
+        if era == Era::Legacy {
+            // A process sends updates for changes by its own calls, which are those of this client.
+            let older = upstreams
+                .in_older_era(upstream.clone(), on_behalf_of, deadline)
+                .await;
+            if older.info().capabilities["resources"]["subscribe"] == true {
+                upstream = older;
+            }
+        }
+        let upstream = upstreams.for_clients(upstream, on_behalf_of, deadline).await?;
+        match self.parts.upstreams.watch(&upstream, &uri, deadline).await {
+            Ok(watch) => Ok(Ok(watch)),
+            Err(WatchError::Refused(error)) => serde_json::value::RawValue::from_string(error.into_string())
+                .map(Err)
+                .map_err(|error| Refusal::InvalidParams(error.to_string())),
+            Err(WatchError::Upstream(error)) => Err(error.into()),
+            Err(error @ (WatchError::NotOffered(_) | WatchError::TooMany)) => {
+                Err(Refusal::NotSubscribed(error.to_string()))
+            }
+        }
+    }
+
+    /// The server that has the resource, and its own address for it.
+    pub(super) fn server_of<'a>(
+        &self,
+        endpoint: &Endpoint,
+        uri: &'a str,
+    ) -> Result<(ServerName, Cow<'a, str>), Refusal> {
+        match endpoint {
+            Endpoint::Server(server) => Ok((server.clone(), Cow::Borrowed(uri))),
+            Endpoint::Aggregate => {
+                let (server, own) = self
+                    .resolve_uri(uri)
+                    .ok_or_else(|| Refusal::UnknownResource(uri.to_owned()))?;
+                Ok((server, own))
+            }
+            Endpoint::Virtual(name) => {
+                let server = self.parts.virtual_servers.get(name.as_str());
+                let item = server.as_ref().and_then(|server| server.find_resource(uri));
+                // Resources of virtual servers have URIs of another form.
+                let item = item.ok_or_else(|| Refusal::NotChosen {
+                    server: name.clone(),
+                    kind: VirtualKind::Resource,
+                    name: uri.to_owned(),
+                })?;
+                let own = match item.exposed_as {
+                    Some(_) => Cow::Owned(item.name.clone()),
+                    None => Cow::Borrowed(uri),
+                };
+                Ok((item.server.clone(), own))
+            }
+        }
+    }
+}
+
+/// Addresses are stored in several places while there are subscriptions.
+fn check_length(uri: &str) -> Result<(), Refusal> {
+    if uri.len() <= SUBSCRIPTION_URI_BYTES_MAX {
+        return Ok(());
+    }
+    Err(Refusal::InvalidParams(format!(
+        "params.uri exceeds {SUBSCRIPTION_URI_BYTES_MAX} bytes"
+    )))
+}
+
+fn too_many() -> Refusal {
+    Refusal::NotSubscribed(format!(
+        "the session has reached its limit of {SUBSCRIPTIONS_MAX} subscriptions; unsubscribe from another \
+         resource"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reached_limit_is_no_invalid_parameter() {
+        let refused = too_many().to_string();
+        assert!(
+            refused.starts_with("cannot subscribe to the resource: "),
+            "{refused}"
+        );
+    }
+
+    #[test]
+    fn long_addresses_are_not_subscribed_to() {
+        assert!(check_length(&"a".repeat(SUBSCRIPTION_URI_BYTES_MAX)).is_ok());
+        assert!(check_length(&"a".repeat(SUBSCRIPTION_URI_BYTES_MAX + 1)).is_err());
+    }
+}

@@ -1,0 +1,145 @@
+//! Tasks that were created at other nodes: a node that does not know a task asks the others for its owner and tool, and adds the
+//! answer to its own table.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use futures::stream::FuturesUnordered;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_protocol::id::NodeId;
+use troupe_protocol::mcp::Profile;
+use troupe_protocol::server::ServerName;
+use troupe_runtime::Deadline;
+
+use super::{TaskTable, mapping};
+use crate::gateway::{Client, Gateway};
+
+const TOPIC: ObserveTopic = ObserveTopic::new("tasks");
+/// Timeout for the answers of other nodes.
+const TOLD_WITHIN: Duration = Duration::from_secs(1);
+
+/// Asks a node for the owner and tool of a task. Pinned: nodes of two releases run side by side.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Inquiry {
+    server: String,
+    id: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+enum Told {
+    Unknown,
+    Known {
+        owner: String,
+        profile: Profile,
+        /// The tool whose call created the task, if known.
+        tool: Option<String>,
+    },
+}
+
+/// This node's table, which answers other nodes.
+pub(crate) fn shared_table(cluster: &ClusterHandle) -> Arc<TaskTable> {
+    let table = Arc::<TaskTable>::default();
+    // The cluster holds the observer, and the gateway holds the cluster.
+    let weak = Arc::downgrade(&table);
+    let answer = move |inquiry: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+        let table = weak.upgrade();
+        Box::pin(async move {
+            let table = table.ok_or_else(ServiceError::stopping)?;
+            encode(&told(&table, &decode(&inquiry)?))
+        })
+    };
+    cluster.observe(TOPIC, Arc::new(answer));
+    table
+}
+
+fn told(table: &TaskTable, inquiry: &Inquiry) -> Told {
+    let server = ServerName::new(&inquiry.server).ok();
+    match server.and_then(|server| table.get(&server, &inquiry.id)) {
+        Some(task) => Told::Known {
+            owner: task.owner.to_string(),
+            profile: task.profile,
+            tool: task.tool.map(|tool| tool.to_string()),
+        },
+        None => Told::Unknown,
+    }
+}
+
+impl Gateway {
+    /// Asks other nodes for the task in the parameters if this node does not know the task.
+    pub(crate) async fn learn_of_task(
+        &self,
+        server: &ServerName,
+        client: &Client,
+        params: Option<&RawValue>,
+    ) {
+        let (tasks, cluster) = (&self.parts.tasks, &self.parts.sessions.shared.cluster);
+        let Some(id) = params.and_then(mapping::id_of) else {
+            return;
+        };
+        if tasks.get(server, &id).is_some() {
+            return;
+        }
+        let inquiry = Inquiry {
+            server: server.to_string(),
+            id: id.to_string(),
+        };
+        let (own, deadline) = (
+            cluster.node_id(),
+            Deadline::within(cluster.with_stall(TOLD_WITHIN)),
+        );
+        let membership = cluster.membership();
+        let nodes = membership.eligible().map(|member| member.id);
+        let others: Vec<NodeId> = nodes.filter(|node| *node != own).collect();
+        let mut asked: FuturesUnordered<_> = others
+            .into_iter()
+            .map(|node| cluster.ask_node::<_, Told>(node, TOPIC, &inquiry, deadline))
+            .collect();
+        while let Some(answer) = asked.next().await {
+            if let Ok(Told::Known { owner, profile, tool }) = answer {
+                let profile = profile.with_extensions_in(client.capabilities.as_str());
+                return tasks.begun(server, &id, &owner, profile, tool.as_deref());
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use troupe_cluster::pinned::Pinned;
+
+    #[test]
+    fn messages_are_pinned() {
+        Pinned::new("tasks")
+            .with::<Inquiry>("inquiry")
+            .with::<Told>("answer")
+            .check();
+    }
+
+    #[test]
+    fn a_node_knows_the_owner_and_tool_of_its_tasks() {
+        let (table, server) = (TaskTable::default(), ServerName::new("jobs").unwrap());
+        table.begun(&server, "t", "ann", Profile::NONE, Some("build"));
+        let ask = |id: &str| {
+            let inquiry = Inquiry {
+                server: "jobs".to_owned(),
+                id: id.to_owned(),
+            };
+            told(&table, &inquiry)
+        };
+        let known = Told::Known {
+            owner: "ann".to_owned(),
+            profile: Profile::NONE,
+            tool: Some("build".to_owned()),
+        };
+        assert_eq!(ask("t"), known);
+        assert_eq!(ask("u"), Told::Unknown);
+    }
+}

@@ -1,0 +1,382 @@
+//! Tasks at `/mcp` and at virtual servers, which combine several servers. There, the ID of a task begins with the server's
+//! name, `server__ID`, like the name of a tool.
+
+use std::borrow::Cow;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::future::BoxFuture;
+use serde_json::Value;
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
+use troupe_protocol::jsonrpc::{Kind, Message, RawMessage};
+use troupe_protocol::mcp::{Descriptor, Era, method, names};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::upstream::UpstreamInfo;
+
+use super::mapping::{self, RELATED_TASK};
+use crate::gateway::{ClientRequest, Gateway};
+use crate::answer::Answer;
+use crate::gateway::refusal::Refusal;
+
+/// What the methods of notifications about tasks begin with, in both eras.
+const TASKS_NOTIFICATIONS: &str = "notifications/tasks";
+/// How many tasks are on a page of `tasks/list`.
+const PAGE_TASKS: usize = 50;
+/// Maximum number of concurrent `tasks/get` for a page, and their timeout.
+const AT_ONCE_MAX: usize = 8;
+const LOOK_TIME_MAX: Duration = Duration::from_secs(5);
+
+/// A request about a task, with the parameters for the task's server.
+pub(crate) struct AboutTask {
+    pub server: ServerName,
+    pub params: Option<Box<RawValue>>,
+}
+
+/// Whether a server supports tool calls as tasks.
+pub(crate) fn server_has(info: &UpstreamInfo) -> bool {
+    match info.era {
+        Era::Legacy => mapping::legacy_server_has(&info.capabilities),
+        Era::Modern => mapping::modern_server_has(&info.capabilities),
+    }
+}
+
+/// Adds support for tool calls as tasks to the capabilities of an endpoint.
+pub(crate) fn announce(capabilities: &mut Value, client: Era) {
+    match client {
+        Era::Legacy => {
+            let of_tools = serde_json::json!({ "tools": { "call": {} } });
+            capabilities["tasks"] = serde_json::json!({ "list": {}, "cancel": {}, "requests": of_tools });
+        }
+        Era::Modern => capabilities["extensions"][super::EXTENSION] = serde_json::json!({}),
+    }
+}
+
+/// Finds the server of the task in a request.
+///
+/// # Errors
+/// If the endpoint has no such server, or the client's era does not have the method.
+pub(crate) fn about(
+    request: &ClientRequest,
+    is_part: impl Fn(&str) -> bool,
+) -> Result<AboutTask, Refusal> {
+    // Modern clients receive the result with `tasks/get`.
+    if request.client.era == Era::Modern && request.method == method::TASKS_RESULT {
+        return Err(Refusal::MethodNotFound(request.method.to_string()));
+    }
+    let params = request.params.as_deref();
+    let exposed = params
+        .and_then(mapping::id_of)
+        .ok_or_else(|| Refusal::InvalidParams("params.taskId is required and must be a string".to_owned()))?;
+    let unknown = || {
+        Refusal::InvalidParams(format!(
+            "task {exposed} does not exist; task IDs have the form SERVER__TASK"
+        ))
+    };
+    let (server, id) = names::split_name(&exposed, is_part).ok_or_else(unknown)?;
+    let server = ServerName::new(server).map_err(|_| unknown())?;
+    let params = params.and_then(|params| mapping::with(params, &[("taskId", json_string(id).into())], &[]));
+    Ok(AboutTask { server, params })
+}
+
+/// The result with the exposed id of its task; nothing if the result has no task.
+pub(crate) fn exposed(method: &str, server: &ServerName, result: &str) -> Option<Box<str>> {
+    let result: &RawValue = serde_json::from_str(result).ok()?;
+    let changed = match method {
+        method::TOOLS_CALL => match edit::member(result, "task") {
+            Some(task) => {
+                let task = with_exposed_id(server, task)?;
+                mapping::with(result, &[("task", Cow::Borrowed(task.get()))], &[])
+            }
+            None => {
+                mapping::created_id(result)?;
+                with_exposed_id(server, result)
+            }
+        },
+        method::TASKS_GET | method::TASKS_CANCEL => with_exposed_id(server, result),
+        method::TASKS_RESULT => with_exposed_mark(server, result),
+        _ => None,
+    };
+    changed.map(Into::into)
+}
+
+fn with_exposed_id(server: &ServerName, task: &RawValue) -> Option<Box<RawValue>> {
+    let id = names::exposed_name(server.as_str(), &mapping::id_of(task)?);
+    mapping::with(task, &[("taskId", json_string(&id).into())], &[])
+}
+
+/// The same object with the id in the mark that it belongs to a task, if it has one, as it is here.
+pub(crate) fn with_exposed_mark(server: &ServerName, object: &RawValue) -> Option<Box<RawValue>> {
+    let mark = edit::member(edit::member(object, "_meta")?, RELATED_TASK)?;
+    let id = names::exposed_name(server.as_str(), &mapping::id_of(mark)?);
+    mapping::related(object, &id)
+}
+
+/// A server's notification with exposed task IDs; `None` if it contains no task ID.
+fn with_exposed_ids(server: &ServerName, message: &RawMessage) -> Option<RawMessage> {
+    // Most notifications do not concern tasks.
+    let message = message.as_str();
+    let message = message
+        .contains("task")
+        .then(|| Message::parse_str(message).ok())??;
+    // Requests already have exposed IDs.
+    let params = message.params.filter(|_| message.kind == Kind::Notification)?;
+    let is_about_task = message.method().starts_with(TASKS_NOTIFICATIONS);
+    let with_id = is_about_task.then(|| with_exposed_id(server, params)).flatten();
+    let with_mark = with_exposed_mark(server, with_id.as_deref().unwrap_or(params));
+    let params = with_mark.or(with_id)?;
+    let changed = edit::call(None, message.method(), Some(&params), &ObjectEdits::default());
+    RawMessage::new(changed).ok()
+}
+
+/// Waits for a server's response, and forwards notifications before the response with exposed task IDs.
+pub(crate) async fn telling<Answered>(
+    server: &ServerName,
+    to_client: &mpsc::Sender<RawMessage>,
+    mut from_server: mpsc::Receiver<RawMessage>,
+    answer: impl Future<Output = Answered>,
+) -> Answered {
+    let exposed = |message: RawMessage| with_exposed_ids(server, &message).unwrap_or(message);
+    let mut answer = std::pin::pin!(answer);
+    let mut next = None;
+    loop {
+        tokio::select! {
+            biased;
+            Ok(room) = to_client.reserve(), if next.is_some() => {
+                if let Some(message) = next.take() {
+                    room.send(message);
+                }
+            }
+            Some(message) = from_server.recv(), if next.is_none() => next = Some(exposed(message)),
+            answer = &mut answer => {
+                let rest = std::iter::from_fn(|| from_server.try_recv().ok()).map(exposed);
+                for message in next.into_iter().chain(rest) {
+                    // Bounded; what does not fit is dropped, as notifications may be.
+                    let _ = to_client.try_send(message);
+                }
+                return answer;
+            }
+        }
+    }
+}
+
+/// The tools of a modern server for legacy clients: each supports calls as tasks.
+fn for_legacy(tools: &[Descriptor]) -> Vec<Descriptor> {
+    let changed = |tool: &Descriptor| {
+        let raw = mapping::tool_for_legacy(&tool.raw)?;
+        Some(Descriptor {
+            name: tool.name.clone(),
+            raw: raw.into(),
+        })
+    };
+    tools
+        .iter()
+        .map(|tool| changed(tool).unwrap_or_else(|| tool.clone()))
+        .collect()
+}
+
+impl Gateway {
+    /// Whether one of these servers supports tool calls as tasks, according to its last known capabilities.
+    pub(crate) fn any_has_tasks(&self, mut servers: impl Iterator<Item = ServerName>) -> bool {
+        servers.any(|server| {
+            let info = self.parts.upstreams.info(&server);
+            info.is_some_and(|info| server_has(&info))
+        })
+    }
+
+    /// A server's tools for legacy clients of `/mcp` and virtual servers; `None` if they are unchanged.
+    pub(crate) fn tools_with_tasks(
+        &self,
+        server: &ServerName,
+        tools: &[Descriptor],
+    ) -> Option<Vec<Descriptor>> {
+        let info = self.parts.upstreams.info(server)?;
+        (info.era == Era::Modern && server_has(&info)).then(|| for_legacy(tools))
+    }
+
+    /// The client's own tasks at these servers that this node knows, newest first.
+    pub(crate) async fn list_tasks(
+        &self,
+        request: &ClientRequest,
+        is_part: impl Fn(&ServerName) -> bool,
+    ) -> Result<Answer, Refusal> {
+        let mut own = self.parts.tasks.of_owner(&request.client.principal.identity());
+        own.retain(|(server, _)| is_part(server));
+        let cursor = request
+            .params
+            .as_deref()
+            .and_then(|params| edit::member(params, "cursor"));
+        if let Some(cursor) = cursor {
+            let is_last = |(server, id): &(ServerName, Box<str>)| {
+                json_string(&names::exposed_name(server.as_str(), id)) == cursor.get()
+            };
+            let last = own.iter().position(is_last);
+            let last = last.ok_or_else(|| {
+                Refusal::InvalidParams("params.cursor must be the nextCursor of the previous page".to_owned())
+            })?;
+            own.drain(..=last);
+        }
+        let has_more = own.len() > PAGE_TASKS;
+        own.truncate(PAGE_TASKS);
+        let next = own.last().filter(|_| has_more);
+        let next = next.map(|(server, id)| names::exposed_name(server.as_str(), id));
+        let looking = own
+            .into_iter()
+            .map(|(server, id)| -> BoxFuture<'_, Option<Box<str>>> {
+                let params = format!("{{\"taskId\":{}}}", json_string(&id));
+                let look = ClientRequest {
+                    endpoint: request.endpoint.clone(),
+                    client: request.client.clone(),
+                    method: method::TASKS_GET.into(),
+                    params: mapping::raw(&params),
+                    notifications: None,
+                    session: request.session.clone(),
+                    param_headers: None,
+                };
+                Box::pin(async move {
+                    let seen = self.forward(&server, look, None, None, |_| None);
+                    match timeout(LOOK_TIME_MAX, seen).await {
+                        Ok(Ok(Answer::Result(task))) => Some(task),
+                        // The task has expired, or its server is unavailable.
+                        _ => None,
+                    }
+                })
+            });
+        let looking: Vec<BoxFuture<'_, Option<Box<str>>>> = looking.collect();
+        let tasks: Vec<Option<Box<str>>> = futures::stream::iter(looking)
+            .buffered(AT_ONCE_MAX)
+            .collect()
+            .await;
+        let tasks: Vec<Box<str>> = tasks.into_iter().flatten().collect();
+        let next = next.map_or_else(String::new, |next| {
+            format!(",\"nextCursor\":{}", json_string(&next))
+        });
+        Ok(Answer::Result(
+            format!("{{\"tasks\":[{}]{next}}}", tasks.join(",")).into(),
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use crate::endpoint::Endpoint;
+    use crate::gateway::Client;
+    use troupe_protocol::access::Principal;
+    use troupe_protocol::mcp::ClientCapabilities;
+
+    fn asked(era: Era, method: &str, params: &str) -> ClientRequest {
+        ClientRequest {
+            endpoint: Endpoint::Aggregate,
+            client: Client {
+                era,
+                principal: Principal::anonymous().into(),
+                capabilities: ClientCapabilities::default(),
+            },
+            method: method.into(),
+            params: mapping::raw(params),
+            notifications: None,
+            session: None,
+            param_headers: None,
+        }
+    }
+
+    #[test]
+    fn an_exposed_id_leads_back_to_its_server_and_task() {
+        let server: ServerName = "jobs".parse().unwrap();
+        for (method, own, here) in [
+            (
+                "tools/call",
+                r#"{"task":{"taskId":"t__1","n":1e400}}"#,
+                r#"{"task":{"taskId":"jobs__t__1","n":1e400}}"#,
+            ),
+            (
+                "tools/call",
+                r#"{"resultType":"task","taskId":"t"}"#,
+                r#"{"resultType":"task","taskId":"jobs__t"}"#,
+            ),
+            (
+                "tasks/get",
+                r#"{"taskId":"t","status":"working"}"#,
+                r#"{"taskId":"jobs__t","status":"working"}"#,
+            ),
+            (
+                "tasks/result",
+                r#"{"content":[],"_meta":{"io.modelcontextprotocol/related-task":{"taskId":"t"}}}"#,
+                r#"{"content":[],"_meta":{"io.modelcontextprotocol/related-task":{"taskId":"jobs__t"}}}"#,
+            ),
+        ] {
+            assert_eq!(exposed(method, &server, own).as_deref(), Some(here), "{method}");
+        }
+        let of_tool = r#"{"content":[],"taskId":"t"}"#;
+        assert_eq!(
+            exposed("tools/call", &server, of_tool),
+            None,
+            "the tool's own word"
+        );
+
+        let found = about(
+            &asked(Era::Legacy, "tasks/get", r#"{"taskId":"jobs__t__1","x":1}"#),
+            |name| name == "jobs",
+        )
+        .unwrap();
+        assert_eq!(found.server.as_str(), "jobs");
+        assert_eq!(found.params.unwrap().get(), r#"{"taskId":"t__1","x":1}"#);
+    }
+
+    #[test]
+    fn only_task_notifications_get_exposed_ids() {
+        let server: ServerName = "jobs".parse().unwrap();
+        let forwarded = |text: &str| {
+            let message = RawMessage::new(text.to_owned()).unwrap();
+            with_exposed_ids(&server, &message).map(|message| message.into_text().into_string())
+        };
+        for (own, here) in [
+            (
+                r#"{"jsonrpc":"2.0","method":"notifications/tasks/status","params":{"taskId":"t","n":1e400}}"#,
+                r#"{"jsonrpc":"2.0","method":"notifications/tasks/status","params":{"taskId":"jobs__t","n":1e400}}"#,
+            ),
+            (
+                r#"{"jsonrpc":"2.0","method":"notifications/message","params":{"data":1,"_meta":{"io.modelcontextprotocol/related-task":{"taskId":"t"}}}}"#,
+                r#"{"jsonrpc":"2.0","method":"notifications/message","params":{"data":1,"_meta":{"io.modelcontextprotocol/related-task":{"taskId":"jobs__t"}}}}"#,
+            ),
+        ] {
+            assert_eq!(forwarded(own).as_deref(), Some(here));
+        }
+        for other in [
+            r#"{"jsonrpc":"2.0","method":"notifications/message","params":{"data":{"taskId":"t"}}}"#,
+            r#"{"jsonrpc":"2.0","id":1,"method":"elicitation/create","params":{"_meta":{"io.modelcontextprotocol/related-task":{"taskId":"jobs__t"}}}}"#,
+        ] {
+            assert_eq!(forwarded(other), None, "{other}");
+        }
+    }
+
+    #[test]
+    fn unknown_tasks_are_refused() {
+        let of = |era, method, params| about(&asked(era, method, params), |name| name == "jobs");
+        for params in [
+            r#"{"taskId":"t"}"#,
+            r#"{"taskId":"others__t"}"#,
+            r#"{"taskId":5}"#,
+        ] {
+            let refused = of(Era::Modern, "tasks/get", params).map(|_| ()).unwrap_err();
+            assert!(matches!(refused, Refusal::InvalidParams(_)), "{refused}");
+        }
+        let refused = of(Era::Modern, "tasks/result", r#"{"taskId":"jobs__t"}"#);
+        assert!(matches!(refused, Err(Refusal::MethodNotFound(_))));
+    }
+
+    #[test]
+    fn capabilities_have_the_format_of_the_clients_era() {
+        let announced = |era| {
+            let mut capabilities = serde_json::json!({ "tools": {} });
+            announce(&mut capabilities, era);
+            capabilities
+        };
+        assert!(announced(Era::Legacy)["tasks"]["requests"]["tools"]["call"].is_object());
+        assert!(announced(Era::Modern)["extensions"][super::super::EXTENSION].is_object());
+    }
+}

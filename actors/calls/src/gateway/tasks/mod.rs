@@ -1,0 +1,144 @@
+//! Tasks, translated between the core protocol of 2025-11-25 and the extension of 2026-07-28.
+//!
+//! # Layout
+//! - `mapping`: tasks in the format of each era (pure)
+//! - `table`: the owners of tasks, and open requests for input; `elsewhere`: the owners of tasks that other nodes know
+//! - `exposed`: tasks behind `/mcp` and virtual servers
+//! - `of_legacy`: tasks of legacy servers for modern clients; `of_modern`: tasks of modern servers for legacy clients
+//!
+//! Between peers of one era, requests about tasks pass unchanged, but only from the task's owner. The state of a task stays
+//! at its server. Behind `/mcp` and virtual servers, the task's ID contains the server's name.
+//!
+//! Differences between the eras:
+//! - `tasks/list` is refused, because the extension does not have this method. (Between legacy peers, a client receives its
+//!   own tasks. At `/mcp` and virtual servers, legacy clients receive their tasks that this node knows.)
+//! - A legacy server receives the client's capabilities only when the connection starts. So a task belongs to the
+//!   connection with the capabilities that the client had when it created the task.
+//! - Legacy servers cannot create tasks at modern clients (`tasks.requests.elicitation` in the capabilities of a client).
+//! - `notifications/tasks` and `notifications/tasks/status` are not translated: both eras require clients to poll.
+
+mod elsewhere;
+pub(super) mod exposed;
+mod mapping;
+mod of_legacy;
+mod of_modern;
+mod table;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+pub(super) use elsewhere::shared_table;
+pub(super) use mapping::{EXTENSION, legacy_server_has, modern_server_has, tools_for_legacy};
+pub(super) use table::TaskTable;
+
+use serde_json::value::RawValue;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{Era, method};
+
+use super::exchange::{Exchange, source_of};
+use super::{Client, Gateway, options_within};
+use super::permitted::denied;
+use super::refusal::Refusal;
+use troupe_connections::upstream::CallOptions;
+
+/// Timeout for the result of a task, including the time that the client takes to answer requests for input.
+const CALL_TIME_MAX: Duration = Duration::from_secs(3_600);
+
+impl Gateway {
+    /// Checks whether this client may make requests about the task in the parameters. Returns the tool whose call created the task
+    /// if access rules must still allow the tool; they need not for `tasks/cancel`.
+    ///
+    /// # Errors
+    /// If another client created the task: the error is the same as for an unknown task. Also if no node knows the tool, and the access
+    /// rules treat the tools of the server differently.
+    pub(super) fn check_task(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<&RawValue>,
+    ) -> Result<Option<Arc<str>>, Refusal> {
+        match exchange.method {
+            method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
+                let (_, task) = self.own_task(exchange, params)?;
+                let tool = task.and_then(|task| task.tool);
+                let (principal, server) = (&exchange.client.principal, exchange.server);
+                let gate = self.parts.upstreams.gate();
+                if exchange.method == method::TASKS_CANCEL {
+                    Ok(None)
+                } else if tool.is_some() || gate.shows_all_tools(principal, server.as_str()) {
+                    Ok(tool)
+                } else {
+                    let reason = "the record of this task was lost, so access rules cannot be checked. Call the tool again";
+                    Err(denied(server, "the task", reason))
+                }
+            }
+            _ => Ok(None),
+        }
+    }
+
+    /// Options of a request about the client's task.
+    fn options_about_task(&self, exchange: &Exchange<'_>) -> CallOptions {
+        let timeout = self.parts.upstreams.call_timeout(exchange.server);
+        CallOptions {
+            source: source_of(exchange.endpoint),
+            task_tool: exchange.task_tool.clone(),
+            ..options_within(timeout, exchange.client, None)
+        }
+    }
+
+    /// Stores the owner of a new task between peers of one era, and removes the tasks of other clients from lists.
+    pub(super) fn seen_task(&self, exchange: &Exchange<'_>, reply: RawReply) -> RawReply {
+        let RawReply::Result(result) = &reply else {
+            return reply;
+        };
+        match exchange.method {
+            method::TOOLS_CALL => self.note_task(exchange, result),
+            method::TASKS_LIST => {
+                let owner = exchange.client.principal.identity();
+                let is_own = |id: &str| {
+                    let task = self.parts.tasks.find(exchange.server, id, &owner);
+                    task.is_ok_and(|task| task.is_some())
+                };
+                if let Some(shown) = mapping::tasks_shown(result, is_own) {
+                    return RawReply::Result(shown);
+                }
+            }
+            _ => {}
+        }
+        reply
+    }
+}
+
+/// Whether the response to this request may contain tasks. Other responses are not parsed.
+pub(super) fn may_tell_of_tasks(method: &str, client: &Client, params: Option<&RawValue>) -> bool {
+    let wants_task = || match client.era {
+        Era::Legacy => params.is_some_and(|params| params.get().contains("\"task\"")),
+        Era::Modern => client.capabilities.as_str().contains(EXTENSION),
+    };
+    match method {
+        method::TOOLS_CALL => wants_task(),
+        method::TASKS_LIST => true,
+        _ => false,
+    }
+}
+
+/// Capabilities and parameters without tasks, for servers and endpoints that have none.
+pub(super) fn without_tasks(
+    mut client: Client,
+    method: &str,
+    params: Option<Box<RawValue>>,
+) -> (Client, Option<Box<RawValue>>) {
+    if mapping::client_knows(&client.capabilities)
+        && let Some(unknowing) = mapping::unknowing(&client.capabilities)
+    {
+        client.capabilities = unknowing;
+    }
+    let is_wish = method == method::TOOLS_CALL
+        && params
+            .as_ref()
+            .is_some_and(|params| params.get().contains("\"task\""));
+    let plain = params
+        .as_deref()
+        .filter(|_| is_wish)
+        .and_then(mapping::without_task);
+    (client, plain.or(params))
+}

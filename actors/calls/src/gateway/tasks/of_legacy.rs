@@ -1,0 +1,303 @@
+//! Tasks of legacy servers for modern clients.
+//!
+//! | Request of the client | Requests to the server |
+//! |---|---|
+//! | Tool call with the extension | Tool call as a task, if the tool supports tasks |
+//! | Tool call without the extension, of a tool that requires tasks | None: the client receives error -32021 |
+//! | `tasks/get` | `tasks/get`, and `tasks/result` for tasks that have ended or require input |
+//! | `tasks/update` | Responses to the requests that the server has sent on the stream of `tasks/result` |
+//! | `tasks/cancel` | `tasks/cancel`; succeeds for tasks that have already ended |
+
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use tokio::time::timeout;
+use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code, edit};
+use troupe_protocol::mcp::{ListKind, Profile, method};
+use troupe_protocol::server::ServerName;
+use troupe_connections::upstream::{CallOptions, Question, QuestionsTo};
+use troupe_runtime::Deadline;
+
+use super::CALL_TIME_MAX;
+use super::mapping::{self, Support};
+use super::table::Task;
+use crate::gateway::exchange::Exchange;
+use crate::gateway::{Client, Gateway};
+use crate::gateway::refusal::Refusal;
+
+/// Timeout for the first request for input after a task has the status `input_required`.
+const ASKED_WITHIN: Duration = Duration::from_millis(1_000);
+/// Time to wait for further requests after the first one: a server sends several requests one after the other.
+const ASKED_TOGETHER_WITHIN: Duration = Duration::from_millis(20);
+
+impl Gateway {
+    /// The parameters for a tool call of this modern client at a legacy server.
+    ///
+    /// # Errors
+    /// If the tool requires tasks, and the client does not support tasks.
+    pub(crate) async fn perhaps_a_task(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<Box<RawValue>>,
+    ) -> Result<Option<Box<RawValue>>, Refusal> {
+        let Some(given) = params else { return Ok(None) };
+        if !mapping::legacy_server_has(&exchange.upstream.info().capabilities) {
+            return Ok(Some(given));
+        }
+        let name = edit::string_member(&given, "name");
+        let tools = exchange
+            .upstream
+            .list(ListKind::Tools, self.deadline(exchange.server))
+            .await?;
+        let tool = tools.iter().find(|tool| Some(&*tool.name) == name.as_deref());
+        let support = tool.map_or(Support::Forbidden, |tool| Support::of(&tool.raw));
+        let knows = mapping::client_knows(&exchange.client.capabilities);
+        let changed = match support {
+            Support::Required if !knows => return Err(Refusal::NeedsTasks),
+            Support::Required | Support::Optional if knows => mapping::as_task(&given),
+            // The member `task` of earlier revisions has no meaning in a modern request.
+            _ => mapping::without_task(&given),
+        };
+        Ok(Some(changed.unwrap_or(given)))
+    }
+
+    /// Converts the reply to such a call.
+    pub(crate) fn perhaps_begun(&self, exchange: &Exchange<'_>, reply: RawReply) -> RawReply {
+        let RawReply::Result(result) = &reply else {
+            return reply;
+        };
+        match mapping::created_for_modern(result) {
+            Some(created) => {
+                self.note_task(exchange, &created);
+                RawReply::Result(created)
+            }
+            None => reply,
+        }
+    }
+
+    /// `tasks/get`, `tasks/update` and `tasks/cancel`.
+    pub(crate) async fn task_of_legacy(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<Box<RawValue>>,
+    ) -> Result<RawReply, Refusal> {
+        if !mapping::client_knows(&exchange.client.capabilities) {
+            return Err(Refusal::NeedsTasks);
+        }
+        let (id, task) = self.own_task(exchange, params.as_deref())?;
+        match exchange.method {
+            method::TASKS_GET => self.look_at(exchange, &id, task.as_ref()).await,
+            method::TASKS_UPDATE => self.update(exchange, &id, task.as_ref(), params.as_deref()).await,
+            _ => self.cancel_task(exchange, &id).await,
+        }
+    }
+
+    async fn look_at(
+        &self,
+        exchange: &Exchange<'_>,
+        id: &str,
+        known: Option<&Task>,
+    ) -> Result<RawReply, Refusal> {
+        let seen = match self.ask_about(exchange, method::TASKS_GET, id).await? {
+            RawReply::Result(seen) => seen,
+            refused @ RawReply::Error(_) => return Ok(refused),
+        };
+        let garbled = || Refusal::of_protocol(exchange.server, "the task in the response is not an object");
+        let task = match mapping::status(&seen).as_deref() {
+            Some("completed" | "failed") => {
+                let outcome = self.ask_about(exchange, method::TASKS_RESULT, id).await?;
+                mapping::ended_for_modern(&seen, &outcome)
+            }
+            Some("input_required") => {
+                if let Some(known) = known {
+                    self.listen_for_wishes(exchange, id, known);
+                    self.wait_for_wishes(known).await;
+                }
+                wishing(&seen, known)
+            }
+            _ => mapping::modern(&seen, &[]),
+        };
+        Ok(RawReply::Result(task.ok_or_else(garbled)?))
+    }
+
+    /// Receives the questions of the server, on the stream of `tasks/result` (2025-11-25,
+    /// basic/utilities/tasks, "Input Required Status").
+    fn listen_for_wishes(&self, exchange: &Exchange<'_>, id: &str, task: &Task) {
+        if !task.wishes.begin_listening() {
+            return;
+        }
+        let (to, questions) = QuestionsTo::channel(task.profile);
+        let options = CallOptions {
+            deadline: Deadline::within(CALL_TIME_MAX),
+            timeout: None,
+            questions: Some(to),
+            ..self.options_about_task(exchange)
+        };
+        let (upstream, params) = (exchange.upstream.clone(), task_params(id));
+        let listening = Listening(task.clone());
+        self.parts.sessions.finish(Box::pin(async move {
+            let request = upstream.request(method::TASKS_RESULT, params, options);
+            listening.until(request, questions).await;
+        }));
+    }
+
+    async fn wait_for_wishes(&self, task: &Task) {
+        let asked = task.wishes.asked.notified();
+        if task.wishes.is_empty() && timeout(ASKED_WITHIN, asked).await.is_ok() {
+            tokio::time::sleep(ASKED_TOGETHER_WITHIN).await;
+        }
+    }
+
+    async fn update(
+        &self,
+        exchange: &Exchange<'_>,
+        id: &str,
+        task: Option<&Task>,
+        params: Option<&RawValue>,
+    ) -> Result<RawReply, Refusal> {
+        let Some(task) = task else {
+            // The server decides whether the task exists.
+            return Ok(match self.ask_about(exchange, method::TASKS_GET, id).await? {
+                RawReply::Result(_) => done(),
+                refused @ RawReply::Error(_) => refused,
+            });
+        };
+        let responses = params.and_then(|params| edit::member(params, "inputResponses"));
+        for key in responses.map(|_| task.wishes.keys()).unwrap_or_default() {
+            let answer = responses.and_then(|responses| edit::member(responses, &key));
+            let answer = answer.filter(|answer| answer.get().starts_with('{'));
+            if let Some((answer, question)) =
+                answer.and_then(|answer| Some((answer, task.wishes.take(&key)?)))
+            {
+                question.answer(&RawReply::Result(answer.to_owned()));
+            }
+        }
+        Ok(done())
+    }
+
+    async fn cancel_task(&self, exchange: &Exchange<'_>, id: &str) -> Result<RawReply, Refusal> {
+        let refused = match self.ask_about(exchange, method::TASKS_CANCEL, id).await? {
+            RawReply::Result(_) => return Ok(done()),
+            RawReply::Error(error) => error,
+        };
+        let may_have_ended =
+            ErrorObject::read(&refused).is_some_and(|error| error.code == jsonrpc_code::INVALID_PARAMS);
+        if may_have_ended
+            && let RawReply::Result(seen) = self.ask_about(exchange, method::TASKS_GET, id).await?
+            && matches!(
+                mapping::status(&seen).as_deref(),
+                Some("completed" | "failed" | "cancelled")
+            )
+        {
+            return Ok(done());
+        }
+        Ok(RawReply::Error(refused))
+    }
+
+    async fn ask_about(&self, exchange: &Exchange<'_>, method: &str, id: &str) -> Result<RawReply, Refusal> {
+        let options = self.options_about_task(exchange);
+        let asked = exchange.upstream.request(method, task_params(id), options);
+        Ok(asked.await?)
+    }
+
+    /// The task that the parameters name, if this node knows it.
+    pub(super) fn own_task(
+        &self,
+        exchange: &Exchange<'_>,
+        params: Option<&RawValue>,
+    ) -> Result<(String, Option<Task>), Refusal> {
+        let id = params.and_then(mapping::id_of).ok_or_else(|| {
+            Refusal::InvalidParams("params.taskId is required and must be a string".to_owned())
+        })?;
+        let owner = exchange.client.principal.identity();
+        let task = self.parts.tasks.find(exchange.server, &id, &owner);
+        let task = task.map_err(|_| Refusal::InvalidParams(format!("task {id} does not exist")))?;
+        Ok((id.into_owned(), task))
+    }
+
+    /// The client's capabilities when it created the task of a request.
+    pub(crate) fn profile_of_task(
+        &self,
+        server: &ServerName,
+        client: &Client,
+        method: &str,
+        params: Option<&RawValue>,
+    ) -> Option<Profile> {
+        if !method.starts_with("tasks/") {
+            return None;
+        }
+        let id = params.and_then(mapping::id_of)?;
+        let task = self.parts.tasks.find(server, &id, &client.principal.identity());
+        task.ok().flatten().map(|task| task.profile)
+    }
+
+    pub(super) fn note_task(&self, exchange: &Exchange<'_>, created: &RawValue) {
+        if let Some(id) = mapping::created_id(created) {
+            let owner = exchange.client.principal.identity();
+            self.parts
+                .tasks
+                .begun(exchange.server, &id, &owner, exchange.profile, exchange.tool);
+        }
+    }
+}
+
+/// Receives the server's requests for the input of a task.
+struct Listening(Task);
+
+impl Listening {
+    async fn until<Reply>(
+        self,
+        request: impl Future<Output = Reply>,
+        mut questions: mpsc::Receiver<Question>,
+    ) {
+        let mut request = std::pin::pin!(request);
+        loop {
+            tokio::select! {
+                biased;
+                Some(question) = questions.recv() => self.0.wishes.ask(question),
+                _ = &mut request => return,
+            }
+        }
+    }
+}
+
+impl Drop for Listening {
+    fn drop(&mut self) {
+        self.0.wishes.end_listening();
+    }
+}
+
+/// A task that requires input, with the server's requests. Until the first request arrives, the status is `working`.
+fn wishing(seen: &RawValue, task: Option<&Task>) -> Option<Box<RawValue>> {
+    let mut requests = "{".to_owned();
+    if let Some(task) = task {
+        task.wishes.each(|key, question| {
+            if requests.len() > 1 {
+                requests.push(',');
+            }
+            edit::push_string(&mut requests, key);
+            requests.push(':');
+            question.push_to(&mut requests);
+        });
+    }
+    requests.push('}');
+    let (working, requests) = (mapping::raw("\"working\"")?, mapping::raw(&requests)?);
+    if requests.get() == "{}" {
+        return mapping::modern(seen, &[("status", &working)]);
+    }
+    mapping::modern(seen, &[("inputRequests", &requests)])
+}
+
+fn task_params(id: &str) -> Option<Box<RawValue>> {
+    let mut params = String::from("{\"taskId\":");
+    edit::push_string(&mut params, id);
+    params.push('}');
+    mapping::raw(&params)
+}
+
+/// An empty result.
+fn done() -> RawReply {
+    let empty = RawValue::from_string("{}".to_owned());
+    RawReply::Result(empty.unwrap_or_else(|_| RawValue::NULL.to_owned()))
+}

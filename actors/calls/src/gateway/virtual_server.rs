@@ -1,0 +1,503 @@
+//! A virtual server's endpoint: chosen things of several servers, as its definition shows them.
+//!
+//! Only what was chosen can be listed, called and read here; everything else is unknown. A call takes the same way as
+//! on any other endpoint once its server is found, so questions, progress and cancellation pass.
+
+use std::borrow::Cow;
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::edit::{self, json_string};
+use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::virtual_server::{
+    VirtualDefinition, VirtualDetail, VirtualItem, VirtualKind, VirtualWarning,
+};
+use troupe_policy::guards;
+use troupe_registry::virtual_servers::{self, members, view};
+use troupe_registry::{VirtualServer, VirtualServerError};
+
+use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
+use super::client_lists::ListClient;
+use crate::translation::exposed_list::{ExposedItem, ExposedList};
+use super::{ClientRequest, Gateway, note_log_level};
+use crate::translation::merge::{self, Listing, Missing};
+use crate::translation::readdress::interface_of;
+use crate::answer::Answer;
+use super::refusal::Refusal;
+use super::tasks::{self, exposed::AboutTask};
+
+/// What the servers behind a virtual one have of a kind.
+type Lists = HashMap<ServerName, Result<HashMap<String, Descriptor>, Missing>>;
+
+impl Gateway {
+    /// Whether there is a virtual server of this name.
+    pub fn knows_virtual(&self, name: &str) -> bool {
+        self.parts.virtual_servers.get(name).is_some()
+    }
+
+    /// Stores a virtual server, unless an item could never be used. Temporary problems (a server is down, or has no such
+    /// tool) are warnings in the answer.
+    ///
+    /// # Errors
+    /// When the definition says something that is not allowed, hides what is required, or cannot be kept.
+    pub async fn put_virtual(
+        &self,
+        name: ServerName,
+        definition: VirtualDefinition,
+        by: &Principal,
+    ) -> Result<VirtualDetail, VirtualServerError> {
+        virtual_servers::check(&name, &definition)?;
+        for (index, (item, found)) in self.look_up(&definition).await.into_iter().enumerate() {
+            if let Ok(thing) = found
+                && let Err(view::HiddenRequired { argument }) = view::shape(&thing, item)
+            {
+                return Err(VirtualServerError::hidden_required(index, item, argument));
+            }
+        }
+        let kept = self.parts.virtual_servers.put(name, definition, by).await?;
+        Ok(self.detail_of(&kept).await)
+    }
+
+    /// Everything about a virtual server, with what of it does not fit the servers behind it now.
+    pub async fn describe_virtual(&self, name: &str) -> Option<VirtualDetail> {
+        let server = self.parts.virtual_servers.get(name)?;
+        Some(self.detail_of(&server).await)
+    }
+
+    async fn detail_of(&self, server: &VirtualServer) -> VirtualDetail {
+        let found = self.look_up(&server.definition).await.into_iter();
+        let warnings = found.flat_map(|(item, found)| warnings_of(item, found));
+        VirtualDetail {
+            summary: server.summary(),
+            definition: server.definition.clone(),
+            updated_by: server.updated_by.clone(),
+            warnings: warnings.collect(),
+        }
+    }
+
+    pub(super) async fn answer_for_virtual(
+        &self,
+        name: &ServerName,
+        mut request: ClientRequest,
+    ) -> Result<Answer, Refusal> {
+        // It may have been removed since the client came.
+        let server = self.parts.virtual_servers.get(name.as_str());
+        let server =
+            server.ok_or_else(|| Refusal::VirtualServer(VirtualServerError::NotFound(name.clone())))?;
+        // A call gets the way to its own item later.
+        if request.method != method::TOOLS_CALL {
+            request.client.principal =
+                Arc::new(self.through(&request.client.principal, &server, &server.definition.items));
+        }
+        let is_legacy = request.client.era == Era::Legacy;
+        match request.method.as_str() {
+            method::TOOLS_LIST => self.list_chosen(&server, ListKind::Tools, &request).await,
+            method::RESOURCES_LIST => self.list_chosen(&server, ListKind::Resources, &request).await,
+            method::RESOURCES_TEMPLATES_LIST => {
+                self.list_chosen(&server, ListKind::ResourceTemplates, &request)
+                    .await
+            }
+            method::PROMPTS_LIST => self.list_chosen(&server, ListKind::Prompts, &request).await,
+            method::TOOLS_CALL => self.call_chosen(&server, VirtualKind::Tool, request).await,
+            method::PROMPTS_GET => self.call_chosen(&server, VirtualKind::Prompt, request).await,
+            method::RESOURCES_READ => self.read_chosen(&server, request).await,
+            method::SKILLS_LIST => Box::pin(self.list_skills(Some(&server), &request)).await,
+            method::SKILLS_GET => Box::pin(self.get_chosen_skill(&server, request)).await,
+            method::COMPLETION_COMPLETE => self.complete_chosen(&server, request).await,
+            method::TASKS_GET | method::TASKS_RESULT | method::TASKS_UPDATE | method::TASKS_CANCEL => {
+                let is_part = |name: &str| server.has_part(name);
+                let AboutTask {
+                    server: behind,
+                    params,
+                } = tasks::exposed::about(&request, is_part)?;
+                self.forward_behind(&server, &behind, request, params, None).await
+            }
+            method::TASKS_LIST if is_legacy => {
+                self.list_tasks(&request, |name| server.has_part(name.as_str()))
+                    .await
+            }
+            method::PING | method::LOGGING_SET_LEVEL if is_legacy => {
+                note_log_level(&request).map(|()| Answer::Result("{}".into()))
+            }
+            _ => Err(Refusal::MethodNotFound(request.method.into())),
+        }
+    }
+
+    async fn list_chosen(
+        &self,
+        server: &VirtualServer,
+        kind: ListKind,
+        request: &ClientRequest,
+    ) -> Result<Answer, Refusal> {
+        let start = start_of(request)?;
+        let items = server
+            .definition
+            .items
+            .iter()
+            .filter(|item| item.kind.list() == kind);
+        let (lists, ttl) = self
+            .lists_of(kind, items.clone(), Some(&ListClient::of(request)))
+            .await;
+        let client = request.client.era;
+        let (mut shown, mut missing) = (ExposedList::default(), Vec::new());
+        for item in items {
+            let principal = &self.through(&request.client.principal, server, [item]);
+            let found = find_in(&lists, item);
+            let is_shown = match &found {
+                Ok(thing) => self.shows_thing(principal, &item.server, kind, thing),
+                Err(_) => self.shows(principal, &item.server),
+            };
+            if !is_shown {
+                continue;
+            }
+            let gate = self.parts.upstreams.gate();
+            let masked = found
+                .as_ref()
+                .ok()
+                .and_then(|thing| gate.shown_item(principal, &item.server, kind, thing));
+            let thing = match found.and_then(|thing| shaped(masked.as_ref().unwrap_or(thing), item)) {
+                Ok(thing) => thing,
+                Err(reason) => {
+                    missing.push((item.server.clone(), reason));
+                    continue;
+                }
+            };
+            let with_tasks = match (kind, client) {
+                (ListKind::Tools, Era::Legacy) => {
+                    self.tools_with_tasks(&item.server, std::slice::from_ref(&thing))
+                }
+                _ => None,
+            };
+            let thing = with_tasks.and_then(|mut changed| changed.pop()).unwrap_or(thing);
+            let address = |uri: &str| address_at(server, &item.server, uri);
+            let entry = ExposedItem::of_virtual(kind, client, &thing, &address);
+            shown.push(entry, || thing.name.clone());
+        }
+        // One warning for an unavailable server, whatever the number of its items.
+        missing.dedup();
+        let mut listings = vec![Listing::of("", Ok(Arc::new(shown)))];
+        listings.extend(
+            missing
+                .into_iter()
+                .map(|(server, reason)| Listing::of(server.as_str(), Err(reason))),
+        );
+        let page = merge::page(kind, &listings, &start, self.parts.limits.page, |_, _| true);
+        Ok(listed(kind.method(), page, ttl, request.client.era))
+    }
+
+    /// A tool call or prompt.
+    async fn call_chosen(
+        &self,
+        server: &VirtualServer,
+        kind: VirtualKind,
+        request: ClientRequest,
+    ) -> Result<Answer, Refusal> {
+        let params = request.params.as_deref();
+        unambiguous(params, &["name", "arguments", "task"])?;
+        let name = params.and_then(|params| edit::string_member(params, "name"));
+        let name = name.ok_or_else(|| {
+            Refusal::InvalidParams("params.name is required and must be a string".to_owned())
+        })?;
+        let item = server
+            .find(kind, &name)
+            .or_else(|| by_short_name(server, kind, &name))
+            .ok_or_else(|| not_chosen(server, kind, &name))?;
+        let changed = match params {
+            Some(params) => view::arguments(params, item),
+            None => Ok(None),
+        };
+        let mut changed = changed.map_err(not_offered)?;
+        if item.exposed_as.is_none() && name != item.name {
+            changed = with_member(changed.as_deref().or(params), "name", json_string(&item.name));
+        }
+        self.forward_chosen(server, item, request, changed).await
+    }
+
+    async fn read_chosen(&self, server: &VirtualServer, request: ClientRequest) -> Result<Answer, Refusal> {
+        let params = request.params.as_deref();
+        unambiguous(params, &["uri"])?;
+        let uri = required_uri(params)?;
+        let Some(item) = server.find_resource(&uri) else {
+            if let Some((behind, own)) = kept_result(server, &uri) {
+                let changed = with_member(params, "uri", json_string(&own));
+                return self.forward_behind(server, &behind, request, changed, None).await;
+            }
+            let uri = uri.into_owned();
+            return Box::pin(self.read_interface(server, &uri, request)).await;
+        };
+        let changed = item
+            .exposed_as
+            .as_ref()
+            .and_then(|_| with_member(params, "uri", json_string(&item.name)));
+        self.forward_chosen(server, item, request, changed).await
+    }
+
+    /// Reads the interface of a chosen tool (MCP Apps), which needs no item of its own in the definition.
+    async fn read_interface(
+        &self,
+        server: &VirtualServer,
+        uri: &str,
+        request: ClientRequest,
+    ) -> Result<Answer, Refusal> {
+        let unknown = || not_chosen(server, VirtualKind::Resource, uri);
+        let (behind, own) = names::split_uri(uri)
+            .filter(|(_, own)| own.starts_with(names::INTERFACE_SCHEME))
+            .ok_or_else(unknown)?;
+        let is_tool_of =
+            |item: &&VirtualItem| item.kind == VirtualKind::Tool && item.server.as_str() == behind;
+        let tools: Vec<&VirtualItem> = server.definition.items.iter().filter(is_tool_of).collect();
+        let behind = tools.first().ok_or_else(unknown)?.server.clone();
+        let client = ListClient::of(&request);
+        let lists = self.lists_of(ListKind::Tools, tools.iter().copied(), Some(&client));
+        let (lists, _) = lists.await;
+        let has_interface = |item: &&VirtualItem| {
+            let tool = find_in(&lists, item);
+            tool.is_ok_and(|tool| interface_of(&tool.raw).is_some_and(|interface| interface == own))
+        };
+        if !tools.iter().any(has_interface) {
+            return Err(unknown());
+        }
+        let changed = with_member(request.params.as_deref(), "uri", json_string(&own));
+        self.forward_behind(server, &behind, request, changed, None).await
+    }
+
+    /// A completion: of an argument that clients may give to a prompt, or of a part of a template.
+    async fn complete_chosen(
+        &self,
+        server: &VirtualServer,
+        request: ClientRequest,
+    ) -> Result<Answer, Refusal> {
+        let params = request.params.as_deref();
+        unambiguous(params, &["ref", "argument", "context"])?;
+        let reference = params
+            .and_then(|params| edit::member(params, "ref"))
+            .ok_or_else(no_reference)?;
+        let kind = edit::string_member(reference, "type").ok_or_else(no_reference)?;
+        // A new object: other members of the client could mean something else to the server.
+        let (item, changed) = if kind == "ref/prompt" {
+            let name = edit::string_member(reference, "name").ok_or_else(no_reference)?;
+            let item = server.find(VirtualKind::Prompt, &name);
+            let item = item.ok_or_else(|| not_chosen(server, VirtualKind::Prompt, &name))?;
+            let own = json_string(&item.name);
+            (item, format!(r#"{{"type":"ref/prompt","name":{own}}}"#))
+        } else if kind == "ref/resource" {
+            let uri = edit::string_member(reference, "uri").ok_or_else(no_reference)?;
+            let template = server.find(VirtualKind::ResourceTemplate, &uri);
+            let item = template
+                .or_else(|| server.find_resource(&uri))
+                .ok_or_else(|| not_chosen(server, VirtualKind::Resource, &uri))?;
+            let own = if item.exposed_as.is_some() {
+                item.name.as_str()
+            } else {
+                &uri
+            };
+            let own = json_string(own);
+            (item, format!(r#"{{"type":"ref/resource","uri":{own}}}"#))
+        } else {
+            return Err(no_reference());
+        };
+        let argument = params.and_then(|params| edit::member(params, "argument"));
+        unambiguous(argument, &["name", "value"])?;
+        let argument = argument.and_then(|argument| edit::string_member(argument, "name"));
+        let context = params.and_then(|params| edit::member(params, "context"));
+        unambiguous(context, &["arguments"])?;
+        let given = context.and_then(|context| edit::member(context, "arguments"));
+        let given = given.filter(|given| given.get() != "null");
+        let given = given
+            .map_or(Ok(Vec::new()), members::members_of)
+            .map_err(not_offered)?;
+        let mut spoken_of = given.into_iter().chain(argument.map(Cow::into_owned));
+        if let Some(concealed) = spoken_of.find(|argument| view::conceals(item, argument)) {
+            return Err(not_offered(view::NotOffered::Argument(concealed)));
+        }
+        let changed = with_member(params, "ref", changed);
+        self.forward_chosen(server, item, request, changed).await
+    }
+
+    /// Asks the server behind a thing.
+    async fn forward_chosen(
+        &self,
+        server: &VirtualServer,
+        item: &VirtualItem,
+        mut request: ClientRequest,
+        changed: Option<Box<RawValue>>,
+    ) -> Result<Answer, Refusal> {
+        let behind = &item.server;
+        request.client.principal = Arc::new(self.through(&request.client.principal, server, [item]));
+        let request = match item.fixed.is_empty() {
+            true => request,
+            // The client cannot say in headers what it does not know of.
+            false => ClientRequest {
+                param_headers: None,
+                ..request
+            },
+        };
+        let time_max = item.timeout_ms.map(Duration::from_millis);
+        self.forward_behind(server, behind, request, changed, time_max)
+            .await
+    }
+
+    /// Asks a server behind a virtual one; the resources in the answer are called as they are there.
+    async fn forward_behind(
+        &self,
+        server: &VirtualServer,
+        behind: &ServerName,
+        request: ClientRequest,
+        changed: Option<Box<RawValue>>,
+        time_max: Option<Duration>,
+    ) -> Result<Answer, Refusal> {
+        self.forward(behind, request, changed, time_max, |uri| {
+            address_at(server, behind, uri)
+        })
+        .await
+    }
+
+    /// Each thing of a definition as its server describes it now, or why it cannot be seen.
+    async fn look_up<'a>(
+        &self,
+        definition: &'a VirtualDefinition,
+    ) -> Vec<(&'a VirtualItem, Result<Descriptor, Missing>)> {
+        let mut of_kinds = HashMap::new();
+        for kind in view::kinds(&definition.items) {
+            let items = definition.items.iter().filter(|item| item.kind.list() == kind);
+            of_kinds.insert(kind, self.lists_of(kind, items, None).await.0);
+        }
+        let found = |item: &VirtualItem| find_in(&of_kinds[&item.kind.list()], item).cloned();
+        definition.items.iter().map(|item| (item, found(item))).collect()
+    }
+
+    /// What the servers behind these things have of this kind, and how long the shortest-lived of it counts.
+    async fn lists_of<'a>(
+        &self,
+        kind: ListKind,
+        items: impl Iterator<Item = &'a VirtualItem>,
+        whose: Option<&ListClient>,
+    ) -> (Lists, Option<Duration>) {
+        let servers: BTreeSet<ServerName> = items.map(|item| item.server.clone()).collect();
+        let listings = self
+            .listings_of(kind, servers.iter().cloned().collect(), whose)
+            .await;
+        let ttl = merge::ttl(&listings);
+        let mut lists = Lists::new();
+        for listing in listings {
+            // The built-in server's things have bare names, and so its listing.
+            let server = servers.iter().find(|server| {
+                *listing.server == *server.as_str() || (listing.server.is_empty() && server.is_builtin())
+            });
+            let things = listing.items.map(|things| {
+                let things = things.iter().cloned();
+                things.map(|thing| (thing.name.clone(), thing)).collect()
+            });
+            lists.extend(server.map(|server| (server.clone(), things)));
+        }
+        (lists, ttl)
+    }
+}
+
+/// The address that a resource of this server has at the virtual server; `None` where it is the same.
+fn address_at(server: &VirtualServer, behind: &ServerName, uri: &str) -> Option<String> {
+    let mut items = server.definition.items.iter();
+    let chosen =
+        items.find(|item| item.kind == VirtualKind::Resource && item.server == *behind && item.name == uri);
+    match chosen {
+        Some(item) => item.exposed_as.clone(),
+        None if guards::is_kept(uri) => Some(names::exposed_uri(behind.as_str(), uri)),
+        None if !uri.starts_with(names::INTERFACE_SCHEME) => None,
+        None => match server.exposed_uri(behind, uri) {
+            Some(_same) => None,
+            // Two servers may have interfaces at the same address.
+            None => Some(names::exposed_uri(behind.as_str(), uri)),
+        },
+    }
+}
+
+/// The server and its own address for a result that a guard has kept.
+fn kept_result(server: &VirtualServer, uri: &str) -> Option<(ServerName, String)> {
+    let (behind, own) = names::split_uri(uri)?;
+    let is_kept = guards::is_kept(&own) && server.has_part(behind);
+    Some((
+        ServerName::new(behind).ok().filter(|_| is_kept)?,
+        own.into_owned(),
+    ))
+}
+
+/// The tool that is listed under this short name, because language models refuse its own.
+fn by_short_name<'a>(server: &'a VirtualServer, kind: VirtualKind, name: &str) -> Option<&'a VirtualItem> {
+    if kind != VirtualKind::Tool || !names::may_be_short_name(name) {
+        return None;
+    }
+    let mut items = server.definition.items.iter();
+    items.find(|item| item.kind == kind && names::listed_tool_name("", item.exposed_name()) == name)
+}
+
+fn not_offered(refused: view::NotOffered) -> Refusal {
+    Refusal::InvalidParams(refused.to_string())
+}
+
+/// What some servers would read otherwise than it is read here is refused.
+pub(super) fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Result<(), Refusal> {
+    // `null` and absent are the same.
+    let object = object.filter(|object| object.get() != "null");
+    object.map_or(Ok(()), |object| {
+        members::check_members(object, looked_at).map_err(not_offered)
+    })
+}
+
+fn find_in<'a>(lists: &'a Lists, item: &VirtualItem) -> Result<&'a Descriptor, Missing> {
+    let nothing = || Missing {
+        code: if item.kind == VirtualKind::Tool {
+            Code::ToolNotFound
+        } else {
+            Code::NotFound
+        },
+        reason: format!(
+            "the server does not list the {} {:?}",
+            item.kind.words(),
+            item.name
+        ),
+    };
+    match lists.get(&item.server) {
+        Some(Ok(things)) => things.get(&item.name).ok_or_else(nothing),
+        Some(Err(missing)) => Err(missing.clone()),
+        None => Err(nothing()),
+    }
+}
+
+fn shaped(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, Missing> {
+    view::shape(thing, item).map_err(|refused| Missing {
+        code: Code::HiddenArgumentRequired,
+        reason: format!("{} {:?}: {refused}", item.kind.words(), item.exposed_name()),
+    })
+}
+
+fn warnings_of(item: &VirtualItem, found: Result<Descriptor, Missing>) -> Vec<VirtualWarning> {
+    let reasons = match found {
+        Err(missing) => vec![missing.reason],
+        Ok(thing) => {
+            let unknown = view::unknown_arguments(&thing, item).into_iter();
+            let refused = view::shape(&thing, item).err().map(|refused| refused.to_string());
+            let unknown = unknown.map(|argument| format!("the argument {argument:?} does not exist"));
+            unknown.chain(refused).collect()
+        }
+    };
+    let warning = |reason| VirtualWarning {
+        kind: item.kind,
+        name: item.exposed_name().to_owned(),
+        server: item.server.clone(),
+        reason,
+    };
+    reasons.into_iter().map(warning).collect()
+}
+
+pub(super) fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> Refusal {
+    Refusal::NotChosen {
+        server: server.name.clone(),
+        kind,
+        name: name.to_owned(),
+    }
+}

@@ -1,0 +1,101 @@
+//! The replicated records about language models. Their API keys are in the vault.
+
+use serde::{Deserialize, Serialize};
+use troupe_protocol::language_model::{ModelApi, ModelPrices};
+use troupe_store::{ReplicatedTree, Store};
+
+pub(super) const TREES: &[&str] = &[TREE, SETTINGS_TREE];
+const TREE: &str = "language_model";
+const SETTINGS_TREE: &str = "language_model_settings";
+const SCHEMA: u16 = 1;
+/// The key of the first model, under which release 0.2 stored its only one.
+pub(super) const FIRST_KEY: &str = "model";
+/// The only record of its tree.
+pub(super) const SETTINGS_KEY: &str = "settings";
+
+/// Opens the trees of this family, for [`troupe::stored_trees`].
+pub fn open_trees(store: &Store) {
+    tree(store);
+    settings_tree(store);
+}
+
+pub(super) fn tree(store: &Store) -> ReplicatedTree<LanguageModelRecord> {
+    store.replicated(TREE, SCHEMA)
+}
+
+pub(super) fn settings_tree(store: &Store) -> ReplicatedTree<ModelSettings> {
+    store.replicated(SETTINGS_TREE, SCHEMA)
+}
+
+/// The secret with the API key of the model under this key.
+pub(super) fn secret_of(key: &str) -> String {
+    match key {
+        FIRST_KEY => "language-model/key".to_owned(),
+        key => format!("language-model/{key}/key"),
+    }
+}
+
+/// What holds for all models.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ModelSettings {
+    /// The name of the default model. Nothing: the first model.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub default: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fallback: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub instructions: Option<String>,
+}
+
+/// A model that all nodes can use.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct LanguageModelRecord {
+    /// Base URL of the endpoint.
+    pub url: String,
+    pub model: String,
+    pub has_key: bool,
+    /// Increases with each change, so that a replaced key is noticed.
+    #[serde(default)]
+    pub revision: u64,
+    /// Time until the first answer, which may include loading the model.
+    #[serde(default, skip_serializing_if = "is_unknown")]
+    pub load_ms: u64,
+    /// Time of an answer of the loaded model.
+    #[serde(default, skip_serializing_if = "is_unknown")]
+    pub reply_ms: u64,
+    /// The context length in tokens, as the endpoint reported it when the model was connected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub context_tokens: Option<u32>,
+    /// Nothing: the API that the provider at `url` recommends.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub api: Option<ModelApi>,
+    /// Members that are added to each request.
+    #[serde(default, skip_serializing_if = "serde_json::Map::is_empty")]
+    pub extra: serde_json::Map<String, serde_json::Value>,
+    /// The name by which people choose the model, if it differs from `model`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub prices: Option<ModelPrices>,
+    /// The context length in tokens that holds whatever the endpoint reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub context_override: Option<u32>,
+    /// The secret with the API key, if a setup names one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_secret: Option<String>,
+}
+
+impl LanguageModelRecord {
+    pub fn name(&self) -> &str {
+        self.name.as_deref().unwrap_or(&self.model)
+    }
+
+    /// The secret with the API key of this model, which is stored under this key.
+    pub fn secret(&self, key: &str) -> String {
+        self.key_secret.clone().unwrap_or_else(|| secret_of(key))
+    }
+}
+
+fn is_unknown(ms: &u64) -> bool {
+    *ms == 0
+}

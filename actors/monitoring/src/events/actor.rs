@@ -1,0 +1,389 @@
+//! The actor that looks for events.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::json;
+use tokio::sync::broadcast::error::RecvError;
+use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};
+use troupe_protocol::console::{ClusterEvent, ClusterEventKind};
+use troupe_protocol::health::HealthStatus;
+use troupe_protocol::id::NodeId;
+use troupe_protocol::observe::ExitReason;
+use troupe_protocol::server::Audience;
+use troupe_protocol::text::shortened;
+use troupe_store::{RecordBatch, WriteError};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
+use troupe_policy::audit::AuditHandle;
+use troupe_connections::health::HealthHandle;
+use troupe_registry::RegistryHandle;
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_secrets::vault::VaultHandle;
+
+use super::sentences::{self, Announcement};
+use super::{EventsHandle, NODE, WRITTEN_AT_ONCE_MAX, failover};
+use crate::history::HistoryHandle;
+
+const MAILBOX_MESSAGES_MAX: u32 = 1_024;
+/// Changes by people wait this long, to be written together.
+const GATHER_TIME: Duration = Duration::from_secs(1);
+/// A write without a majority must not delay the end of the node.
+const CHECK_WITHIN: Duration = Duration::from_secs(2);
+const REASON_CHARS_MAX: usize = 300;
+
+/// What events are about.
+#[derive(Clone)]
+pub struct EventSources {
+    pub registry: RegistryHandle,
+    pub health: HealthHandle,
+    pub upstreams: UpstreamsHandle,
+    pub history: HistoryHandle,
+    pub audit: AuditHandle,
+    /// The number of this start of the node.
+    pub generation: Generation,
+    /// The warnings that only this node can know.
+    pub own_warnings: Arc<dyn Fn() -> Vec<Warning> + Send + Sync>,
+}
+
+#[derive(Debug, Clone, Copy, strum::IntoStaticStr)]
+enum Due {
+    MembersChanged,
+    CheckMembers,
+    CheckServers,
+    CheckWarnings,
+    Prune,
+}
+
+impl Due {
+    fn schedule(self, ctx: &Context<Events>) {
+        let interval_s = match self {
+            Self::MembersChanged => return,
+            Self::CheckMembers => 1,
+            Self::CheckServers => 5,
+            Self::CheckWarnings => 30,
+            Self::Prune => 600,
+        };
+        ctx.send_after(Duration::from_secs(interval_s), self);
+    }
+}
+
+impl Message for Due {
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+struct Events {
+    events: EventsHandle,
+    sources: EventSources,
+    vault: VaultHandle,
+    /// For each member, the last membership in which it was up: it tells which servers the member ran.
+    last_up: BTreeMap<NodeId, Arc<Membership>>,
+}
+
+impl EventsHandle {
+    /// The actor that looks for events, and sends them to the webhook.
+    pub fn child(
+        &self,
+        system: &System,
+        path: ActorPath,
+        sources: EventSources,
+        vault: VaultHandle,
+    ) -> ChildSpec {
+        failover::serve(&self.cluster, sources.upstreams.downgrade());
+        let events = self.clone();
+        ChildSpec::actor(Mailbox::new(system, path, MAILBOX_MESSAGES_MAX), move || Events {
+            events: events.clone(),
+            sources: sources.clone(),
+            vault: vault.clone(),
+            last_up: BTreeMap::new(),
+        })
+    }
+
+    /// Replaces the states below `prefix`, and adds the event that `describe` makes of each name whose state has changed.
+    async fn announce(
+        &self,
+        prefix: &str,
+        current: impl FnOnce(&States) -> States,
+        describe: impl Fn(&str, Option<&str>, Option<&str>) -> Option<ClusterEvent>,
+    ) -> Result<(), WriteError> {
+        let named = |(key, state): (String, String)| (key[prefix.len()..].to_owned(), state);
+        let announced: States = self
+            .states
+            .scan_prefix(prefix)
+            .map(|record| record.map(named))
+            .collect::<Result<_, _>>()?;
+        let (current, mut batch) = (current(&announced), RecordBatch::default());
+        let names: BTreeSet<&String> = announced.keys().chain(current.keys()).collect();
+        let changed: Vec<_> = names
+            .into_iter()
+            .filter(|name| announced.get(*name) != current.get(*name))
+            .collect();
+        for name in changed.into_iter().take(WRITTEN_AT_ONCE_MAX) {
+            let (key, before, after) = (format!("{prefix}{name}"), announced.get(name), current.get(name));
+            self.states.guard_into(
+                &mut batch,
+                &key,
+                before.and_then(|state| self.states.version_of(&key, state)),
+            );
+            match after {
+                Some(state) => self.states.put_into(&mut batch, &key, state)?,
+                None => self.states.remove_into(&mut batch, &key),
+            }
+            if let Some(event) = describe(name, before.map(String::as_str), after.map(String::as_str)) {
+                self.put_into(&mut batch, event)?;
+            }
+        }
+        self.write(batch).await
+    }
+
+    /// Adds the changes that people make at this node. The audit log has those that cannot be written.
+    async fn follow_changes(self, audit: AuditHandle) {
+        let mut audited = audit.subscribe();
+        loop {
+            let first = match audited.recv().await {
+                Err(RecvError::Closed) => return,
+                first => first.ok(),
+            };
+            tokio::time::sleep(GATHER_TIME).await;
+            let mut batch = RecordBatch::default();
+            let waiting = (0..audited.len().min(WRITTEN_AT_ONCE_MAX)).filter_map(|_| audited.try_recv().ok());
+            let mut changes = first
+                .into_iter()
+                .chain(waiting)
+                .filter_map(|action| sentences::of_change(&action));
+            if changes
+                .try_for_each(|event| self.put_into(&mut batch, event))
+                .is_ok()
+                && let Err(error) = self.write(batch).await
+            {
+                tracing::debug!(%error, "changes are missing in the events");
+            }
+        }
+    }
+}
+
+type States = BTreeMap<String, String>;
+
+fn event(kind: ClusterEventKind, subject: &str, announcement: Announcement) -> ClusterEvent {
+    sentences::event(jiff::Timestamp::now().into(), kind, subject, announcement)
+}
+
+impl Events {
+    async fn check_members(&mut self) -> Result<(), WriteError> {
+        let (events, membership) = (&self.events, self.events.cluster.membership());
+        self.last_up
+            .retain(|node, _| membership.members.contains_key(node));
+        self.last_up.extend(
+            membership
+                .eligible()
+                .map(|member| (member.id, Arc::clone(&membership))),
+        );
+        if !events.leads() {
+            return Ok(());
+        }
+        let Some(crashed) = events.crashed_unnoticed(&membership).await else {
+            return Ok(());
+        };
+        let members = || membership.members.values();
+        let states = |announced: &States| {
+            let state = |member: &Member| {
+                let name = member.name.to_string();
+                let state = sentences::state_of(member, &membership, announced.get(&name))?;
+                Some((name, state))
+            };
+            members().filter_map(state).collect()
+        };
+        let describe = |name: &str, before: Option<&str>, after: Option<&str>| {
+            let announcement = sentences::of_member(name, before, after);
+            let event = event(ClusterEventKind::Node, name, announcement);
+            let is_down = |member: &Member| {
+                member.state == MemberState::Down && !membership.drain_when_back.contains(&member.id)
+            };
+            let failed = members().find(|member| {
+                member.name.as_str() == name && (is_down(member) || crashed.contains(&member.id))
+            });
+            Some(
+                match failed.zip(before.and_then(|state| state.strip_prefix("up "))) {
+                    Some((member, run)) => {
+                        events.begin_failover(event, member, run, self.last_up.get(&member.id), &self.sources)
+                    }
+                    None => event,
+                },
+            )
+        };
+        events.announce(NODE, states, describe).await?;
+        let name = events.cluster.name_of(events.cluster.node_id());
+        let elected = |_: &str, before: Option<&str>, _: Option<&str>| {
+            before.map(|_| {
+                event(
+                    ClusterEventKind::Node,
+                    &name,
+                    (Severity::Info, format!("{name} became the leader.")),
+                )
+            })
+        };
+        events
+            .announce(
+                "cluster/leader",
+                |_| States::from([(String::new(), name.clone())]),
+                elected,
+            )
+            .await
+    }
+
+    async fn check_servers(&self) -> Result<(), WriteError> {
+        let (registry, health) = (self.sources.registry.view(), self.sources.health.view());
+        let enabled = |server: &str| registry.enabled().find(|entry| entry.name.as_str() == server);
+        let offline = |announced: &States| {
+            let offline = registry.enabled().filter(|entry| {
+                match health.get(&entry.name).map(|report| report.status) {
+                    Some(HealthStatus::Offline) => true,
+                    Some(HealthStatus::Online | HealthStatus::Degraded) => false,
+                    _ => announced.contains_key(entry.name.as_str()),
+                }
+            });
+            offline
+                .map(|entry| (entry.name.to_string(), String::new()))
+                .collect()
+        };
+        let describe = |server: &str, _: Option<&str>, after: Option<&str>| {
+            let entry = enabled(server)?;
+            let reason = health
+                .get(&entry.name)
+                .and_then(|report| report.last_error.as_deref());
+            let reason = Audience::Others.message(
+                reason.unwrap_or("no response"),
+                entry.operation.transport.as_ref(),
+            );
+            let announcement = match after {
+                Some(_) => (
+                    Severity::Warning,
+                    format!("{server} went offline: {}", shortened(&reason, REASON_CHARS_MAX)),
+                ),
+                None => (Severity::Info, format!("{server} is online again.")),
+            };
+            Some(event(ClusterEventKind::Server, server, announcement))
+        };
+        self.events
+            .announce("cluster/offline/", offline, describe)
+            .await?;
+
+        let Ok(warnings) = self.sources.history.warnings().await else {
+            return Ok(());
+        };
+        let warnings: BTreeMap<String, _> = warnings
+            .iter()
+            .map(|found| {
+                (
+                    format!(
+                        "{}/{}",
+                        found.warning.subject,
+                        found.tool.as_deref().unwrap_or_default()
+                    ),
+                    found,
+                )
+            })
+            .collect();
+        let describe = |name: &str, _: Option<&str>, _: Option<&str>| {
+            let (server, tool) = name.split_once('/')?;
+            let announcement = sentences::of_calls(server, tool, warnings.get(name).copied());
+            enabled(server).map(|_| event(ClusterEventKind::Server, server, announcement))
+        };
+        self.events
+            .announce("cluster/calls/", |_| present(&warnings), describe)
+            .await
+    }
+
+    /// One event for each kind of warning, however many actors have it.
+    async fn check_warnings(&self) -> Result<(), WriteError> {
+        let name = self.events.cluster.name_of(self.events.cluster.node_id());
+        let warnings = (self.sources.own_warnings)()
+            .into_iter()
+            .filter(|warning| warning.severity > Severity::Info);
+        let warnings: BTreeMap<String, Warning> =
+            warnings.map(|warning| (warning.code.clone(), warning)).collect();
+        let describe = |code: &str, _: Option<&str>, _: Option<&str>| {
+            let Warning {
+                severity,
+                text,
+                subject,
+                ..
+            } = warnings.get(code)?;
+            let place = format!("{name} {subject}");
+            let text = format!("{}: {}", place.trim_end(), shortened(text, REASON_CHARS_MAX));
+            Some(event(ClusterEventKind::Node, &name, (*severity, text)))
+        };
+        self.events
+            .announce(&format!("warning/{name}/"), |_| present(&warnings), describe)
+            .await
+    }
+}
+
+/// States that only say that something is present.
+fn present<T>(found: &BTreeMap<String, T>) -> States {
+    found.keys().map(|name| (name.clone(), String::new())).collect()
+}
+
+impl Actor for Events {
+    type Message = Due;
+    const KIND: &'static str = "events";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        self.events.mark_running(true).await;
+        let (events, sources) = (|| self.events.clone(), &self.sources);
+        ctx.spawn("follow changes", events().follow_changes(sources.audit.clone()));
+        ctx.spawn(
+            "follow failovers",
+            events().follow_failovers(sources.upstreams.clone()),
+        );
+        ctx.spawn("wait for a drill", events().wait_for_drill(sources.generation));
+        ctx.spawn(
+            "send to the webhook",
+            events().send_to_webhook(self.vault.clone()),
+        );
+        let (mut epochs, mailbox) = (self.events.cluster.epochs(), ctx.mailbox().clone());
+        ctx.spawn("follow members", async move {
+            while mailbox.tell(Due::MembersChanged).is_ok() && epochs.changed().await.is_ok() {}
+        });
+        for due in [
+            Due::CheckMembers,
+            Due::CheckServers,
+            Due::CheckWarnings,
+            Due::Prune,
+        ] {
+            due.schedule(ctx);
+        }
+        Ok(())
+    }
+
+    async fn handle(&mut self, due: Due, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let checking = async {
+            match due {
+                Due::MembersChanged | Due::CheckMembers => self.check_members().await,
+                Due::CheckServers if self.events.leads() => self.check_servers().await,
+                Due::CheckWarnings if self.events.cluster.holds_lease() => self.check_warnings().await,
+                Due::Prune if self.events.leads() => self.events.prune().await,
+                _ => Ok(()),
+            }
+        };
+        // The next check finds the same difference.
+        if let Ok(Err(error)) = tokio::time::timeout(CHECK_WITHIN, checking).await {
+            tracing::debug!(%error, "cannot write events yet");
+        }
+        due.schedule(ctx);
+        Ok(())
+    }
+
+    async fn stopped(&mut self, reason: &ExitReason) {
+        if reason.is_clean() {
+            self.events.mark_running(false).await;
+        }
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        json!({ "leads": self.events.leads(), "webhook_failure": *self.events.webhook_failure.lock() })
+    }
+}

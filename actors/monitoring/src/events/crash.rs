@@ -1,0 +1,72 @@
+//! Finds crashes of nodes that were back before the others counted them as down, as under a service manager.
+//!
+//! A file in the data folder exists while the node runs, so the node finds it after a crash.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use troupe_cluster::dispatcher::encode;
+use troupe_cluster::{EntityContext, ObserveTopic};
+use troupe_protocol::cluster::Membership;
+use troupe_protocol::id::NodeId;
+use troupe_runtime::Deadline;
+use troupe_store::files;
+
+use super::{EventsHandle, NODE};
+
+const TOPIC: ObserveTopic = ObserveTopic::new("has_crashed");
+const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
+
+impl EventsHandle {
+    fn marker(&self) -> PathBuf {
+        self.store.folder().join("running")
+    }
+
+    /// Tells other nodes whether the last run of this node ended in a crash.
+    pub(super) fn serve_crash(&self) {
+        let has_crashed = self.marker().exists();
+        let answer = move |_: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+            Box::pin(async move { encode(&has_crashed) })
+        };
+        self.cluster.observe(TOPIC, Arc::new(answer));
+    }
+
+    /// A failure costs at most the type of one event.
+    pub(super) async fn mark_running(&self, is_running: bool) {
+        let marker = self.marker();
+        let marking = move || match is_running {
+            true => drop(files::write_private(&marker, &[])),
+            false => drop(std::fs::remove_file(&marker)),
+        };
+        let _ = tokio::task::spawn_blocking(marking).await;
+    }
+
+    /// The members that are back from a crash without an event. `None` while a restarted member does not answer yet.
+    pub(super) async fn crashed_unnoticed(&self, membership: &Membership) -> Option<BTreeSet<NodeId>> {
+        let mut crashed = BTreeSet::new();
+        for member in membership.eligible() {
+            let announced = self
+                .states
+                .get(&format!("{NODE}{}", member.name))
+                .ok()?
+                .unwrap_or_default();
+            let has_restarted = announced
+                .strip_prefix("up ")
+                .is_some_and(|run| run != member.generation.to_string());
+            if has_restarted
+                && self
+                    .cluster
+                    .ask_node(member.id, TOPIC, &(), Deadline::within(ANSWERED_WITHIN))
+                    .await
+                    .ok()?
+            {
+                crashed.insert(member.id);
+            }
+        }
+        Some(crashed)
+    }
+}

@@ -1,0 +1,199 @@
+//! The report of a failover. The event appears at once, and the leader updates it until the servers run and the repeated calls have ended.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_protocol::cluster::{Member, MemberState, Membership};
+use troupe_protocol::console::{ClusterEvent, ClusterEventKind, Failover};
+use troupe_protocol::id::NodeId;
+use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
+use troupe_protocol::upstream::UpstreamState;
+use troupe_runtime::Deadline;
+use troupe_store::{RecordBatch, Versioned, WriteError};
+use troupe_policy::InterruptedCalls;
+use troupe_connections::upstream::{UpstreamsHandle, WeakUpstreams};
+
+use super::{EventSources, EventsHandle, OPEN, sentences};
+
+const TOPIC: ObserveTopic = ObserveTopic::new("interrupted_calls");
+const SERVERS_MAX: usize = 500;
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// Nodes notice a failure at slightly different times.
+const MARGIN: Duration = Duration::from_secs(1);
+/// Then the report is final, whatever still runs.
+const OPEN_FOR_MAX: Duration = Duration::from_secs(120);
+
+/// Tells other nodes how many calls of this node a failed node has interrupted.
+pub(super) fn serve(cluster: &ClusterHandle, upstreams: WeakUpstreams) {
+    let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+        let upstreams = upstreams.upgrade();
+        Box::pin(async move {
+            let (node, within): (NodeId, Duration) = decode(&question)?;
+            encode(
+                &upstreams
+                    .ok_or_else(ServiceError::stopping)?
+                    .gate()
+                    .meter()
+                    .interruptions
+                    .by(node, within),
+            )
+        })
+    };
+    cluster.observe(TOPIC, Arc::new(answer));
+}
+
+impl EventsHandle {
+    /// Turns the event of a member that failed in this `generation` into a report. `before` is a membership in which the member was up.
+    pub(super) fn begin_failover(
+        &self,
+        mut event: ClusterEvent,
+        member: &Member,
+        generation: &str,
+        before: Option<&Arc<Membership>>,
+        sources: &EventSources,
+    ) -> ClusterEvent {
+        let mut before = Arc::unwrap_or_clone(before.cloned().unwrap_or_else(|| self.cluster.membership()));
+        before
+            .members
+            .entry(member.id)
+            .and_modify(|member| member.state = MemberState::Up);
+        let registry = sources.registry.view();
+        let ran = registry
+            .enabled()
+            .filter(|entry| sources.upstreams.node_of(&entry.name, &before) == Some(member.id));
+        let mut failover = Failover {
+            node: member.id,
+            is_drill: self.is_run_drilled(member.id, generation),
+            servers: ran
+                .take(SERVERS_MAX)
+                .map(|entry| entry.name.to_string())
+                .collect(),
+            moved_to: Vec::new(),
+            moved_ms: None,
+            servers_not_started: 0,
+            calls_repeated: 0,
+            calls_lost: 0,
+            is_complete: false,
+        };
+        let down_for = self
+            .cluster
+            .links()
+            .and_then(|links| links.since_last_loss(member.id));
+        // Without a majority, a node may have been gone for long; its failover begins only now.
+        let down_for = down_for
+            .filter(|time| *time < OPEN_FOR_MAX / 4)
+            .unwrap_or_default();
+        self.note_servers(&mut failover, down_for, &sources.upstreams);
+        (event.severity, event.text) = sentences::of_failover(&event.subject, &failover);
+        ClusterEvent {
+            at: Timestamp::from_unix_ms(event.at.unix_ms() - down_for.as_millis() as i64),
+            kind: ClusterEventKind::Failover,
+            failover: Some(failover),
+            ..event
+        }
+    }
+
+    fn note_servers(&self, failover: &mut Failover, age: Duration, upstreams: &UpstreamsHandle) {
+        let (membership, mut nodes) = (self.cluster.membership(), BTreeSet::new());
+        let (mut starting, mut failed) = (0, 0);
+        for server in failover
+            .servers
+            .iter()
+            .filter_map(|name| ServerName::new(name).ok())
+        {
+            let Some(node) = upstreams.node_of(&server, &membership) else {
+                continue;
+            };
+            nodes.insert(self.cluster.name_of(node));
+            match upstreams.state_at(&server, node) {
+                Some(UpstreamState::Ready) => {}
+                Some(UpstreamState::Waiting { .. }) => failed += 1,
+                _ => starting += 1,
+            }
+        }
+        failover.moved_to = nodes.into_iter().collect();
+        if starting == 0 || age > OPEN_FOR_MAX {
+            failover.moved_ms = Some(age.as_millis() as u32);
+            failover.servers_not_started = failed + starting;
+        }
+    }
+
+    /// Ends with the store.
+    pub(super) async fn follow_failovers(self, upstreams: UpstreamsHandle) {
+        let mut changes = self.states.follow();
+        loop {
+            let open: Vec<(String, String)> = self.states.scan_prefix(OPEN).flatten().collect();
+            for (_, id) in &open {
+                if self.leads()
+                    && let Err(error) = self.update_failover(id, &upstreams).await
+                {
+                    tracing::debug!(%error, "cannot update the report of a failover yet");
+                }
+            }
+            if !open.is_empty() {
+                tokio::time::sleep(LOOK_EVERY).await;
+            } else if changes.next().await.is_none() {
+                return;
+            }
+        }
+    }
+
+    async fn update_failover(&self, id: &str, upstreams: &UpstreamsHandle) -> Result<(), WriteError> {
+        let stored = self.events.get_versioned(id)?;
+        let failover = stored.as_ref().and_then(|stored| stored.value.failover.clone());
+        let Some((
+            Versioned {
+                value: mut event,
+                version,
+            },
+            mut failover,
+        )) = stored.zip(failover)
+        else {
+            return self.states.remove(&format!("{OPEN}{id}")).await;
+        };
+        let age = jiff::Timestamp::now()
+            .duration_since(event.at.as_jiff())
+            .unsigned_abs();
+        if failover.moved_ms.is_none() {
+            self.note_servers(&mut failover, age, upstreams);
+        }
+        let (membership, question) = (self.cluster.membership(), (failover.node, age + MARGIN));
+        let others = membership
+            .members
+            .values()
+            .filter(|member| member.state != MemberState::Down);
+        let asked: Vec<_> = others
+            .map(|member| {
+                self.cluster
+                    .ask_node(member.id, TOPIC, &question, Deadline::within(MARGIN))
+            })
+            .collect();
+        let answers: Result<Vec<InterruptedCalls>, _> = join_all(asked).await.into_iter().collect();
+        if let Ok(answers) = answers {
+            failover.calls_repeated = answers.iter().map(|calls| calls.repeated + calls.running).sum();
+            failover.calls_lost = answers.iter().map(|calls| calls.lost).sum();
+            // Calls of sessions are repeated only after the lease of the failed node has run out.
+            let has_settled = failover.moved_ms.is_some() && age > self.cluster.with_failover(MARGIN);
+            failover.is_complete = has_settled && answers.iter().all(|calls| calls.running == 0);
+        }
+        failover.is_complete |= age > OPEN_FOR_MAX;
+        if event.failover.as_ref() == Some(&failover) {
+            return Ok(());
+        }
+        let mut batch = RecordBatch::default();
+        self.events.guard_into(&mut batch, id, Some(version));
+        if failover.is_complete {
+            self.states.remove_into(&mut batch, &format!("{OPEN}{id}"));
+        }
+        (event.severity, event.text) = sentences::of_failover(&event.subject, &failover);
+        event.failover = Some(failover);
+        self.put_into(&mut batch, event)?;
+        self.write(batch).await
+    }
+}

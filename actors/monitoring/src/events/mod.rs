@@ -1,0 +1,149 @@
+//! What happens in the cluster, in sentences.
+//!
+//! The leader compares the members and servers with their last announced states, and writes each difference together with the new state.
+//! So a change of the leader neither loses nor repeats an event. Each node adds its own warnings, and the changes that people make at it.
+//!
+//! # Layout
+//! - here: the stored events; `actor`: looking for new ones
+//! - `sentences`: states and their events; pure
+//! - `failover`: what becomes of a failed node's work; `drill`: ending a node on purpose; `webhook`: sending events
+//!
+//! State: replicated (trees `events` and `event_states`), once all nodes have format 3.
+
+mod actor;
+mod crash;
+mod drill;
+mod failover;
+mod sentences;
+mod webhook;
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use troupe_cluster::ClusterHandle;
+use troupe_protocol::api::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX};
+use troupe_protocol::console::{ClusterEvent, ClusterEventPage, ClusterEventQuery};
+use troupe_runtime::Deadline;
+use troupe_store::replicated::WRITE_WITHIN;
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
+use ulid::Ulid;
+
+pub use actor::EventSources;
+pub use drill::DrillError;
+pub use webhook::Webhook;
+
+const EVENTS_MAX: usize = 10_000;
+const WRITTEN_AT_ONCE_MAX: usize = 200;
+/// With the ID of an event, in `event_states`: a failover whose figures are not final, and an event that the webhook has not taken.
+const OPEN: &str = "open/";
+const UNSENT: &str = "unsent/";
+/// With the name of a member: its announced state.
+const NODE: &str = "cluster/node/";
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) -> (ReplicatedTree<ClusterEvent>, ReplicatedTree<String>) {
+    (store.replicated("events", 1), store.replicated("event_states", 1))
+}
+
+/// Lists events and starts drills. Cheap to clone.
+#[derive(Clone)]
+pub struct EventsHandle {
+    store: Store,
+    cluster: ClusterHandle,
+    events: ReplicatedTree<ClusterEvent>,
+    states: ReplicatedTree<String>,
+    webhook: Option<Webhook>,
+    /// Why the webhook did not take the last event.
+    webhook_failure: Arc<Mutex<Option<String>>>,
+}
+
+impl EventsHandle {
+    pub fn new(store: &Store, cluster: ClusterHandle, webhook: Option<Webhook>) -> Self {
+        let (events, states) = open_trees(store);
+        let handle = Self {
+            store: store.clone(),
+            cluster,
+            events,
+            states,
+            webhook,
+            webhook_failure: Arc::default(),
+        };
+        handle.serve_crash();
+        handle
+    }
+
+    /// A page of events, newest first. Blocks.
+    ///
+    /// # Errors
+    /// When the store cannot read.
+    pub fn list(&self, query: &ClusterEventQuery) -> Result<ClusterEventPage, StoreError> {
+        let limit = query.limit.unwrap_or(PAGE_ITEMS_DEFAULT).clamp(1, PAGE_ITEMS_MAX) as usize;
+        let mut page = ClusterEventPage::default();
+        for record in self.events.scan_prefix("").rev() {
+            let (_, event) = record?;
+            match query.matches(&event) {
+                _ if query.since.is_some_and(|since| event.at < since) => break,
+                true if page.items.len() == limit => {
+                    page.next_cursor = page.items.last().map(|last| last.id.clone());
+                    break;
+                }
+                true => page.items.push(event),
+                false => {}
+            }
+        }
+        Ok(page)
+    }
+
+    fn leads(&self) -> bool {
+        self.cluster.holds_lease() && self.cluster.leads()
+    }
+
+    /// Adds a new event or a later version of one. The webhook gets the final version.
+    fn put_into(&self, batch: &mut RecordBatch, mut event: ClusterEvent) -> Result<(), StoreError> {
+        if event.id.is_empty() {
+            event.id = Ulid::from_datetime(event.at.as_jiff().into()).to_string();
+        }
+        let is_open = event
+            .failover
+            .as_ref()
+            .is_some_and(|failover| !failover.is_complete);
+        if is_open || self.webhook.is_some() {
+            let list = if is_open { OPEN } else { UNSENT };
+            self.states
+                .put_into(batch, &format!("{list}{}", event.id), &event.id)?;
+        }
+        self.events.put_into(batch, &event.id, &event)
+    }
+
+    async fn write(&self, batch: RecordBatch) -> Result<(), WriteError> {
+        match batch.is_empty() {
+            true => Ok(()),
+            false => {
+                self.store
+                    .write_records(batch, Deadline::within(WRITE_WITHIN))
+                    .await
+            }
+        }
+    }
+
+    /// Removes the oldest events if there are too many.
+    async fn prune(&self) -> Result<(), WriteError> {
+        let surplus: Vec<String> = self
+            .events
+            .keys()
+            .rev()
+            .skip(EVENTS_MAX)
+            .collect::<Result<_, _>>()?;
+        for ids in surplus.chunks(WRITTEN_AT_ONCE_MAX) {
+            let mut batch = RecordBatch::default();
+            for id in ids {
+                self.events.remove_into(&mut batch, id);
+                for list in [OPEN, UNSENT] {
+                    self.states.remove_into(&mut batch, &format!("{list}{id}"));
+                }
+            }
+            self.write(batch).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,110 @@
+//! The leader sends each event to a webhook, oldest first, until the webhook has taken it.
+
+use std::time::{Duration, SystemTime};
+
+use serde_json::json;
+use troupe_protocol::access::SecretName;
+use troupe_protocol::api::{Severity, Warning};
+use troupe_protocol::console::ClusterEvent;
+use troupe_protocol::retry::{Backoff, retry_after};
+use troupe_runtime::Deadline;
+use url::Url;
+use troupe_policy::guards::webhook_request;
+use troupe_outbound::http_client::in_words;
+use troupe_secrets::vault::VaultHandle;
+
+use super::{EventsHandle, UNSENT};
+
+const BACKOFF: Backoff = Backoff {
+    first: Duration::from_secs(1),
+    max: Duration::from_secs(60),
+};
+const SENT_WITHIN: Duration = Duration::from_secs(10);
+/// An older event gets one more attempt, so that it does not hold back the others for ever.
+const REPEATED_FOR_MS: i64 = 3_600_000;
+
+/// Where events are sent. The address may be a secret, and is never shown.
+#[derive(Clone)]
+pub struct Webhook {
+    pub url: Url,
+    /// Signs the requests.
+    pub secret: Option<SecretName>,
+}
+
+impl EventsHandle {
+    pub fn webhook_warning(&self) -> Option<Warning> {
+        let reason = self.webhook_failure.lock().clone().filter(|_| self.leads())?;
+        Some(Warning {
+            code: "event_webhook_failed".to_owned(),
+            severity: Severity::Warning,
+            text: format!(
+                "the webhook did not take the last event ({reason}); check console.webhook_url and console.webhook_secret"
+            ),
+            subject: String::new(),
+        })
+    }
+
+    pub(super) async fn send_to_webhook(self, vault: VaultHandle) {
+        let Some(webhook) = &self.webhook else { return };
+        let (mut retries, mut last_sent) = (0, String::new());
+        loop {
+            let next = self
+                .states
+                .scan_prefix(UNSENT)
+                .flatten()
+                .next()
+                .filter(|_| self.leads());
+            let Some((key, id)) = next else {
+                tokio::time::sleep(BACKOFF.first).await;
+                continue;
+            };
+            if id != last_sent
+                && let Ok(Some(event)) = self.events.get(&id)
+            {
+                let (failure, requested) = send(webhook, &vault, &event).await.err().unzip();
+                *self.webhook_failure.lock() = failure;
+                if let Some(requested) = requested
+                    && jiff::Timestamp::now().as_millisecond() - event.at.unix_ms() < REPEATED_FOR_MS
+                {
+                    tokio::time::sleep(BACKOFF.pause_at_least(requested, retries, fastrand::f64())).await;
+                    retries += 1;
+                    continue;
+                }
+            }
+            (retries, last_sent) = (0, id);
+            if self.states.remove(&key).await.is_err() {
+                tokio::time::sleep(BACKOFF.first).await;
+            }
+        }
+    }
+}
+
+/// The error is the reason, and the pause that the webhook requests.
+async fn send(
+    webhook: &Webhook,
+    vault: &VaultHandle,
+    event: &ClusterEvent,
+) -> Result<(), (String, Option<Duration>)> {
+    // Chat programs show `text`, and would read these characters as mentions and links.
+    let text = event
+        .text
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;");
+    let body = json!({ "type": format!("event.{}", event.kind), "timestamp": event.at, "text": text, "data": event });
+    let (url, secret, deadline) = (
+        webhook.url.clone(),
+        webhook.secret.as_ref(),
+        Deadline::within(SENT_WITHIN),
+    );
+    let request = webhook_request(url, secret, vault, &event.id, body.to_string(), deadline).await;
+    let sent = request.map_err(|reason| (reason, None))?.send().await;
+    let response = sent.map_err(|error| (in_words(&error), None))?;
+    match response.status() {
+        status if status.is_success() => Ok(()),
+        status => Err((
+            format!("HTTP {}", status.as_u16()),
+            retry_after(response.headers(), SystemTime::now()),
+        )),
+    }
+}

@@ -1,0 +1,387 @@
+//! The history of all calls: their number and duration by server, tool, client, outcome and error, in steps of time.
+//!
+//! A node counts its own calls in memory, and writes the changed rows once a second. Each row has an origin (one run of one node) and a
+//! version. When a node has new rows, the others ask it for the versions that they lack, also of third nodes (anti-entropy). So every node
+//! has the whole history, and answers alone.
+//!
+//! # Layout
+//! - here: the actor and its handle
+//! - `counting`: calls into rows; `report`: rows into totals; `troubles`: totals into warnings. All pure
+//! - `database`: the rows on disk; `key_uses`: when each API key was last used at any node
+//!
+//! State: local, and copied to all nodes (`history/` in the data folder); expected durations are replicated. The rows change too often for
+//! the replicated log, and for sled's synchronous file.
+
+mod counting;
+mod database;
+mod key_uses;
+mod report;
+#[cfg(test)]
+mod tests;
+mod troubles;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use serde_json::value::RawValue;
+use tokio::time::Instant;
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
+use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_protocol::access::Role;
+use troupe_protocol::console::{Attention, CallHistory, CallHistoryQuery};
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::id::NodeId;
+use troupe_store::{ReplicatedTree, Store, WriteError};
+use troupe_runtime::{
+    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Message, System,
+};
+use troupe_identity::access::AccessHandle;
+use troupe_policy::call_records::CallRecordsHandle;
+use troupe_policy::{CallRecorder, FinishedCall};
+
+use self::counting::{Counts, KEPT_S, OwnSteps, Row};
+use self::database::{Database, Versions};
+use self::report::{Period, Report};
+use self::troubles::{RecentCalls, UsualDurations};
+
+const TOPIC: ObserveTopic = ObserveTopic::new("history");
+const CHANGES_TOPIC: ObserveTopic = ObserveTopic::new("history_changes");
+const MAILBOX_MESSAGES_MAX: u32 = 16;
+const EVERY: Duration = Duration::from_secs(1);
+const FETCHED_WITHIN: Duration = Duration::from_secs(2);
+const WARNINGS_FRESH_FOR: Duration = Duration::from_secs(2);
+
+/// Who sees the error messages of servers.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ErrorMessages {
+    #[default]
+    Operator,
+    Admin,
+    /// They are not kept.
+    None,
+}
+
+impl ErrorMessages {
+    pub fn are_shown_to(self, role: Role) -> bool {
+        match self {
+            Self::Operator => role >= Role::Operator,
+            Self::Admin => role >= Role::Admin,
+            Self::None => false,
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, thiserror::Error)]
+pub enum HistoryError {
+    #[error("`period_s` is {0}; allowed: 1 to {KEPT_S} (seven days)")]
+    Period(u32),
+    #[error("cannot use the history of calls in the data folder ({0}); check the disk")]
+    Storage(String),
+}
+
+impl Coded for HistoryError {
+    fn code(&self) -> Code {
+        match self {
+            Self::Period(_) => Code::InvalidField,
+            Self::Storage(_) => Code::StoreUnavailable,
+        }
+    }
+}
+
+/// The expected milliseconds of a server's tools.
+type ExpectedDurations = ReplicatedTree<BTreeMap<String, u32>>;
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) -> ExpectedDurations {
+    store.replicated("expected_durations", 1)
+}
+
+/// Counts calls and reports on them. Cheap to clone.
+#[derive(Clone)]
+pub struct HistoryHandle(Arc<Shared>);
+
+struct Shared {
+    cluster: ClusterHandle,
+    /// Gets each call next.
+    records: Option<CallRecordsHandle>,
+    error_messages: ErrorMessages,
+    expected: ExpectedDurations,
+    unwritten: Mutex<Counts>,
+    stored: Mutex<Stored>,
+    changes: Arc<SharedStatus>,
+    warnings: tokio::sync::Mutex<Option<(Instant, Vec<Attention>)>>,
+}
+
+struct Stored {
+    database: Database,
+    own: OwnSteps,
+    usual: UsualDurations,
+}
+
+impl CallRecorder for HistoryHandle {
+    fn record(&self, mut call: FinishedCall) {
+        call.error
+            .take_if(|_| self.0.error_messages == ErrorMessages::None);
+        self.0.unwritten.lock().count(&call);
+        if let Some(records) = &self.0.records {
+            records.record(call);
+        }
+    }
+
+    fn keep_params(&self, params: &RawValue) -> Option<Box<str>> {
+        self.0.records.as_ref()?.keep_params(params)
+    }
+}
+
+impl HistoryHandle {
+    pub fn new(
+        store: &Store,
+        cluster: ClusterHandle,
+        records: Option<CallRecordsHandle>,
+        error_messages: ErrorMessages,
+    ) -> Self {
+        let shared = Arc::new(Shared {
+            stored: Mutex::new(Stored {
+                database: Database::new(store.folder()),
+                own: OwnSteps::new(cluster.node_id()),
+                usual: UsualDurations::default(),
+            }),
+            cluster,
+            records,
+            error_messages,
+            expected: open_trees(store),
+            unwritten: Mutex::default(),
+            changes: Arc::default(),
+            warnings: tokio::sync::Mutex::default(),
+        });
+        let weak = Arc::downgrade(&shared);
+        let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {
+            let history = weak.upgrade().map(Self);
+            Box::pin(async move {
+                let (history, known): (_, Versions) =
+                    (history.ok_or_else(ServiceError::stopping)?, decode(&question)?);
+                let page = history
+                    .with(move |stored| stored.database.later_than(&known))
+                    .await;
+                encode(&page.map_err(|error| ServiceError::from(&error))?)
+            })
+        };
+        shared.cluster.observe(TOPIC, Arc::new(answer));
+        shared.changes.serve(&shared.cluster, CHANGES_TOPIC);
+        Self(shared)
+    }
+
+    /// The actor that writes the history and exchanges it with other nodes.
+    pub fn child(&self, system: &System, path: ActorPath, access: AccessHandle) -> ChildSpec {
+        let history = self.clone();
+        ChildSpec::actor(Mailbox::new(system, path, MAILBOX_MESSAGES_MAX), move || {
+            History {
+                history: history.clone(),
+                access: access.clone(),
+                failure: None,
+            }
+        })
+    }
+
+    /// The calls of a period, as this role may see them.
+    ///
+    /// # Errors
+    /// When the period is out of range, or the disk fails.
+    pub async fn report(&self, query: CallHistoryQuery, role: Role) -> Result<CallHistory, HistoryError> {
+        let period = Period::of(&query, now_s())?;
+        let mut report = Report::new(period, self.0.error_messages.are_shown_to(role));
+        self.with(move |stored| {
+            stored.database.scan(period, &query, |row| report.add(&row))?;
+            Ok(report.finish(jiff::Timestamp::now().into()))
+        })
+        .await
+    }
+
+    /// Warnings about the calls of the last minutes, as operators may see them.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn warnings(&self) -> Result<Vec<Attention>, HistoryError> {
+        let mut known = self.0.warnings.lock().await;
+        if let Some((_, warnings)) = known.as_ref().filter(|(at, _)| at.elapsed() < WARNINGS_FRESH_FOR) {
+            return Ok(warnings.clone());
+        }
+        let (expected, shows_messages) = (
+            self.0.expected.clone(),
+            self.0.error_messages.are_shown_to(Role::Operator),
+        );
+        let finding = self.with(move |Stored { database, usual, .. }| {
+            let (mut recent, all) = (RecentCalls::default(), CallHistoryQuery::default());
+            database.scan(RecentCalls::period(now_s()), &all, |row| recent.add(row))?;
+            if !recent.is_empty()
+                && let Some(mut later) = usual.successor(now_s())
+            {
+                database.scan(later.period, &all, |row| later.add(row))?;
+                *usual = later;
+            }
+            let usual_ms = |server: &str, tool: &str| {
+                let stated = expected
+                    .get(server)
+                    .ok()
+                    .flatten()
+                    .and_then(|tools| tools.get(tool).copied());
+                stated.map(f64::from).or_else(|| usual.of(server, tool))
+            };
+            Ok(recent.warnings(shows_messages, usual_ms))
+        });
+        let warnings = finding.await?;
+        *known = Some((Instant::now(), warnings.clone()));
+        Ok(warnings)
+    }
+
+    /// Sets how long a tool usually takes; 0 removes the value.
+    ///
+    /// # Errors
+    /// When the cluster does not take the change.
+    pub async fn expect(&self, server: &str, tool: &str, duration_ms: u32) -> Result<(), WriteError> {
+        let mut tools = self.0.expected.get(server)?.unwrap_or_default();
+        tools.insert(tool.to_owned(), duration_ms);
+        tools.retain(|_, duration_ms| *duration_ms > 0);
+        self.0.expected.put(server, &tools).await?;
+        *self.0.warnings.lock().await = None;
+        Ok(())
+    }
+
+    /// Works on the database, on a thread that may wait for the disk.
+    async fn with<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&mut Stored) -> Result<T, HistoryError> + Send + 'static,
+    ) -> Result<T, HistoryError> {
+        let shared = Arc::clone(&self.0);
+        let done = tokio::task::spawn_blocking(move || work(&mut shared.stored.lock()));
+        done.await
+            .map_err(|error| HistoryError::Storage(error.to_string()))?
+    }
+
+    async fn write(&self) -> Result<(), HistoryError> {
+        let (calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), now_s());
+        let rows = self.with(move |Stored { database, own, .. }| {
+            let rows = own.add(&calls, now_s);
+            database.prune(now_s).map(|()| rows)
+        });
+        self.put(rows.await?).await
+    }
+
+    async fn put(&self, rows: Vec<Row>) -> Result<(), HistoryError> {
+        if !rows.is_empty() {
+            self.with(move |stored| stored.database.put(&rows)).await?;
+            self.0.changes.publish("rows", String::new());
+        }
+        Ok(())
+    }
+
+    /// Asks one node after the other, so that no row arrives twice. Never ends.
+    async fn fetch_from_all(self, changed: Arc<ChangedNodes>) {
+        loop {
+            tokio::time::sleep(EVERY).await;
+            let nodes = changed.0.lock().clone();
+            for (node, change) in nodes {
+                let mut has_more = Some(true);
+                while has_more == Some(true) {
+                    has_more = self.fetch_from(node).await;
+                }
+                if has_more.is_some() {
+                    changed
+                        .0
+                        .lock()
+                        .retain(|other, latest| (*other, *latest) != (node, change));
+                }
+            }
+        }
+    }
+
+    /// Returns whether the node has more rows.
+    async fn fetch_from(&self, node: NodeId) -> Option<bool> {
+        let known = self.with(|stored| stored.database.versions()).await.ok()?;
+        let asked = self
+            .0
+            .cluster
+            .ask_node(node, TOPIC, &known, Deadline::within(FETCHED_WITHIN));
+        let (rows, has_more): (Vec<Row>, bool) = asked.await.ok()?;
+        self.put(rows).await.ok()?;
+        Some(has_more)
+    }
+}
+
+/// The nodes with rows that this node may lack, and how often each has announced some.
+#[derive(Default)]
+struct ChangedNodes(Mutex<BTreeMap<NodeId, u64>>);
+
+impl Reader for ChangedNodes {
+    fn heard(&self, node: NodeId, _: &Page) {
+        *self.0.lock().entry(node).or_default() += 1;
+    }
+
+    fn lost(&self, node: NodeId) {
+        self.0.lock().remove(&node);
+    }
+}
+
+fn now_s() -> i64 {
+    jiff::Timestamp::now().as_second()
+}
+
+struct History {
+    history: HistoryHandle,
+    access: AccessHandle,
+    failure: Option<HistoryError>,
+}
+
+struct WriteDue;
+
+impl Message for WriteDue {
+    fn name(&self) -> &'static str {
+        "WriteDue"
+    }
+}
+
+impl Actor for History {
+    type Message = WriteDue;
+    const KIND: &'static str = "history";
+
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let (cluster, changed) = (&self.history.0.cluster, Arc::<ChangedNodes>::default());
+        ctx.spawn(
+            "follow changes",
+            read_all(cluster.clone(), CHANGES_TOPIC, changed.clone()),
+        );
+        ctx.spawn("fetch history", self.history.clone().fetch_from_all(changed));
+        ctx.spawn(
+            "share uses of keys",
+            key_uses::share(cluster.clone(), self.access.clone()),
+        );
+        ctx.send_after(EVERY, WriteDue);
+        Ok(())
+    }
+
+    async fn handle(&mut self, _: WriteDue, ctx: &Context<Self>) -> Result<(), ActorError> {
+        if let Err(error) = self.history.write().await
+            && self.failure.replace(error.clone()).as_ref() != Some(&error)
+        {
+            tracing::warn!(%error, "calls are missing in the history");
+        }
+        ctx.send_after(EVERY, WriteDue);
+        Ok(())
+    }
+
+    async fn stopped(&mut self, _: &ExitReason) {
+        self.failure = self.history.write().await.err();
+    }
+
+    fn snapshot(&self) -> serde_json::Value {
+        json!({ "last_failure": self.failure.as_ref().map(ToString::to_string) })
+    }
+}

@@ -1,0 +1,192 @@
+use tempfile::TempDir;
+use troupe_cluster::pinned::Pinned;
+use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
+use troupe_policy::{CallOutcome, CallSource, InterruptedCalls};
+
+use super::counting::{HOUR_S, ROWS_PER_DETAIL};
+use super::*;
+
+const NOW_S: i64 = 1_800_000_000;
+
+fn call(tool: &str, client: &str, duration_ms: u64, error: Option<&str>) -> FinishedCall {
+    FinishedCall {
+        source: CallSource::Mcp,
+        principal: client.into(),
+        user: None,
+        server: ServerName::new("shop").unwrap(),
+        method: "tools/call",
+        name: Some(tool.into()),
+        params: None,
+        rule: None,
+        approved_by: None,
+        guards: Vec::new(),
+        error: error.map(str::to_owned),
+        interrupted_by: None,
+        correlation_id: None,
+        began_at: Timestamp::default(),
+        duration: Duration::from_millis(duration_ms),
+        outcome: error.map_or(CallOutcome::Succeeded, |_| CallOutcome::ServerError),
+    }
+}
+
+struct Node {
+    database: Database,
+    own: OwnSteps,
+    folder: TempDir,
+}
+
+impl Node {
+    fn new() -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        Self {
+            database: Database::new(folder.path()),
+            own: OwnSteps::new(NodeId::from_ulid(ulid::Ulid(1))),
+            folder,
+        }
+    }
+
+    fn restart(&mut self) {
+        (self.database, self.own) = (Database::new(self.folder.path()), Self::new().own);
+    }
+
+    fn count(&mut self, at_s: i64, calls: impl IntoIterator<Item = FinishedCall>) -> Vec<Row> {
+        let mut counts = Counts::default();
+        calls.into_iter().for_each(|call| counts.count(&call));
+        let rows = self.own.add(&counts, at_s);
+        self.database.put(&rows).unwrap();
+        rows
+    }
+
+    fn report(&mut self, period_s: i64, shows_messages: bool) -> CallHistory {
+        let period = Period::between(NOW_S - period_s, NOW_S + 1, NOW_S);
+        let mut report = Report::new(period, shows_messages);
+        self.database
+            .scan(period, &CallHistoryQuery::default(), |row| report.add(&row))
+            .unwrap();
+        report.finish(Timestamp::from_unix_ms(NOW_S * 1_000))
+    }
+}
+
+fn fetch(nodes: &mut [Node], to: usize, from: usize) {
+    let known = nodes[to].database.versions().unwrap();
+    let (rows, has_more) = nodes[from].database.later_than(&known).unwrap();
+    nodes[to].database.put(&rows).unwrap();
+    if has_more {
+        fetch(nodes, to, from);
+    }
+}
+
+#[test]
+fn all_nodes_count_each_call_once_in_any_order_of_restarts_and_exchanges() {
+    let (mut random, mut nodes, mut made) = (fastrand::Rng::with_seed(41), [(); 3].map(|()| Node::new()), 0);
+    for at_s in NOW_S - 200..NOW_S {
+        let (node, calls) = (random.usize(..3), random.u64(..40));
+        match random.u8(..10) {
+            0 => nodes[node].restart(),
+            1..4 => fetch(&mut nodes, node, random.usize(..3)),
+            _ => {
+                made += calls;
+                nodes[node].count(
+                    at_s,
+                    (0..calls).map(|client| call("order", &client.to_string(), client, None)),
+                );
+            }
+        }
+    }
+    for (to, from) in [(1, 0), (2, 1), (1, 2)] {
+        fetch(&mut nodes, to, from);
+    }
+    // A node with a damaged file gets everything back, its own calls too.
+    nodes[0].restart();
+    std::fs::write(nodes[0].folder.path().join("history/calls.sqlite"), [7; 9_000]).unwrap();
+    assert!(nodes[0].database.versions().is_err());
+    fetch(&mut nodes, 0, 1);
+    for period_s in [900, 2 * HOUR_S, KEPT_S] {
+        let [first, second, third] = nodes.each_mut().map(|node| node.report(period_s, true));
+        assert_eq!(first.total.calls, made);
+        assert!(first == second && first == third);
+    }
+}
+
+#[test]
+fn old_calls_stay_in_longer_steps_for_seven_days() {
+    let mut node = Node::new();
+    for age_hours in [200, 100, 5, 0] {
+        node.count(NOW_S - age_hours * HOUR_S, [call("order", "bot", 700, None)]);
+    }
+    node.database.prune(NOW_S).unwrap();
+    for (period_s, expected) in [
+        (HOUR_S, (10, 1)),
+        (24 * HOUR_S, (300, 2)),
+        (2 * KEPT_S, (3_600, 3)),
+    ] {
+        let report = node.report(period_s, true);
+        assert_eq!((report.step_s, report.total.calls), expected);
+        assert!((665.0..735.0).contains(&report.total.p95_ms.unwrap()));
+    }
+}
+
+#[test]
+fn many_names_cost_detail_but_no_call_and_no_failure() {
+    let mut node = Node::new();
+    let answered = (0..5_000).map(|number| call(&number.to_string(), &number.to_string(), 1, None));
+    let rows = node.count(
+        NOW_S,
+        answered.chain([call("order", "bot", 1, Some("disk full"))]),
+    );
+    assert!(rows.len() < 3 * 4 * ROWS_PER_DETAIL, "{}", rows.len());
+    let report = node.report(60, true);
+    assert_eq!(
+        (&*report.servers[0].name, report.servers[0].totals.calls),
+        ("shop", 5_001)
+    );
+    assert_eq!(
+        [&report.clients[0].name, &report.errors[0].name],
+        ["bot", "disk full"]
+    );
+    assert_eq!(
+        node.report(60, false).errors[0].name,
+        "the tool reported an error"
+    );
+}
+
+#[test]
+fn warnings_name_the_cause_and_compare_a_tool_with_itself() {
+    let texts = |failed: usize, duration_ms, usual_ms: Option<f64>| {
+        let calls = [
+            vec![call("order", "bot", 1, Some("disk full")); failed],
+            vec![call("report", "ada", duration_ms, None); 5],
+        ];
+        let (rows, mut recent) = (Node::new().count(NOW_S, calls.concat()), RecentCalls::default());
+        rows.into_iter()
+            .filter(|row| row.step_s == 10)
+            .for_each(|row| recent.add(row));
+        let warnings = recent.warnings(true, |_, _| usual_ms).into_iter();
+        warnings
+            .map(|found| found.warning.text)
+            .collect::<Vec<_>>()
+            .join("; ")
+    };
+    assert_eq!(
+        texts(15, 1, None),
+        "shop: 75 % of calls failed in the last 5 minutes (15 of 20), all from bot: “disk full”"
+    );
+    assert_eq!(texts(0, 7_000, None), "shop/report takes 7.1 s (median)");
+    assert_eq!(
+        texts(0, 2_100, Some(50.0)),
+        "shop/report takes 2.1 s (median), usually 0.05 s"
+    );
+    assert_eq!(
+        texts(4, 2_100, None) + &texts(0, 7_000, Some(6_000.0)) + &texts(0, 90, Some(1.0)),
+        ""
+    );
+}
+
+#[test]
+fn messages_are_pinned() {
+    let pinned = Pinned::new("console")
+        .with::<Versions>("versions")
+        .with::<(Vec<Row>, bool)>("rows");
+    pinned.with::<InterruptedCalls>("interrupted_calls").check();
+}

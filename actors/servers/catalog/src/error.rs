@@ -1,0 +1,41 @@
+//! What can be wrong with a request about catalogues.
+
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::server::ServerName;
+use troupe_registry::RegistryError;
+use troupe_store::{StoreError, WriteError};
+
+#[derive(Debug, thiserror::Error)]
+pub enum CatalogError {
+    #[error("catalogue {0} does not exist; see `troupe catalog list`")]
+    NotFound(String),
+    #[error("cannot read the catalogue: {0}")]
+    Unreadable(String),
+    #[error("{0}")]
+    EntryNotFound(String),
+    #[error("{0}")]
+    Invalid(String),
+    #[error("server {0} is being installed or upgraded; retry later")]
+    Busy(ServerName),
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl Coded for CatalogError {
+    fn code(&self) -> Code {
+        match self {
+            Self::NotFound(_) => Code::CatalogNotFound,
+            Self::Unreadable(_) => Code::CatalogUnreadable,
+            Self::EntryNotFound(_) => Code::CatalogEntryNotFound,
+            Self::Invalid(_) => Code::InvalidField,
+            Self::Busy(_) => Code::WriteConflict,
+            Self::Registry(error) => error.code(),
+            Self::Store(error) => error.code(),
+            Self::Write(error) => error.code(),
+        }
+    }
+}

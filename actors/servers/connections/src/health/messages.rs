@@ -1,0 +1,311 @@
+//! Messages to probers and their keeper, and the handle for reading the health of servers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, broadcast};
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus, TestReport};
+use troupe_protocol::server::{ServerName, Transport};
+use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
+use troupe_registry::Health;
+use troupe_outbound::{ConnectOptions, UpstreamError};
+use troupe_cluster::{ActorLocation, ClusterHandle};
+use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+
+use super::board::Board;
+use super::placed;
+use super::reach::{Answer, Failure};
+use crate::upstream::{UpstreamEvent, UpstreamsHandle};
+
+/// How long a connection test waits for others to end.
+const TEST_QUEUE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How many connections are tested at once before they are saved.
+const TESTS_AT_ONCE_MAX: usize = 4;
+/// How many lines of a tested server's log are reported.
+const LOG_TAIL_LINES_MAX: usize = 50;
+
+/// How servers are probed.
+#[derive(Debug, Clone)]
+pub struct HealthSettings {
+    /// The time between two probes of a server, give or take a tenth.
+    pub probe_interval: Duration,
+    /// How long a probe may take, a start of the server included.
+    pub probe_timeout: Duration,
+    /// From which round-trip time on an answer is slow.
+    pub slow_from: Duration,
+}
+
+impl Default for HealthSettings {
+    fn default() -> Self {
+        Self {
+            probe_interval: Duration::from_secs(30),
+            probe_timeout: Duration::from_secs(10),
+            slow_from: Duration::from_secs(2),
+        }
+    }
+}
+
+/// Messages to the prober of one server.
+#[derive(Debug, strum::IntoStaticStr)]
+pub(super) enum ProberMessage {
+    /// The time for a probe has come. Timers that were replaced carry an old number.
+    ProbeDue { timer: u64 },
+    /// Probe at once, and answer with what came out.
+    ProbeNow { reply: Reply<Arc<HealthReport>> },
+    /// A probe has ended.
+    Probed { outcome: Box<Result<Answer, Failure>> },
+    /// The connection says that it is up, or that a list has changed.
+    Stirred,
+    /// The connection was lost.
+    Lost { reason: String },
+    /// The server is reached in another way from now on: nothing is known of it.
+    Reconfigured,
+}
+
+impl Message for ProberMessage {
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+/// Messages to the keeper of the probers.
+#[derive(Debug, strum::IntoStaticStr)]
+pub(super) enum KeeperMessage {
+    /// The registry has changed.
+    RegistryChanged,
+    /// What this node probes may have changed: answered when nothing is probed that is not its business.
+    Settle(Reply<()>),
+    /// Something happened to a connection.
+    Connection(UpstreamEvent),
+    /// Events of connections were missed: look at all servers.
+    ConnectionsUnknown,
+    /// A secret was set or removed.
+    SecretsChanged,
+    /// The change of a secret has reached all nodes.
+    SecretsSettled,
+    /// Who probes this server?
+    FindProber {
+        name: ServerName,
+        reply: Reply<Result<Mailbox<ProberMessage>, HealthError>>,
+    },
+}
+
+impl Message for KeeperMessage {
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+/// Why a server was not probed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum HealthError {
+    /// It is not registered.
+    #[error("server {0} is not registered; see `troupe server list`")]
+    NotFound(ServerName),
+    #[error("server {0} is disabled; enable the server with `troupe server enable {0}`")]
+    Disabled(ServerName),
+    /// The node that probes it answered with an error, or none could be asked.
+    #[error("{detail}")]
+    Elsewhere { code: Code, detail: String },
+    /// The prober did not answer.
+    #[error(transparent)]
+    Unavailable(#[from] AskError),
+}
+
+impl Coded for HealthError {
+    fn code(&self) -> Code {
+        match self {
+            Self::NotFound(_) => Code::ServerNotFound,
+            Self::Disabled(_) => Code::ServerDisabled,
+            Self::Elsewhere { code, .. } => *code,
+            Self::Unavailable(error) => error.code(),
+        }
+    }
+}
+
+/// Tells how servers fare. Cheap to clone.
+#[derive(Clone)]
+pub struct HealthHandle {
+    pub(super) keeper: Mailbox<KeeperMessage>,
+    pub(super) board: Arc<Board>,
+    pub(super) upstreams: UpstreamsHandle,
+    pub(super) cluster: ClusterHandle,
+    pub(super) tests: Arc<Semaphore>,
+}
+
+impl std::fmt::Debug for HealthHandle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "HealthHandle({})", self.keeper.path())
+    }
+}
+
+impl HealthHandle {
+    pub(super) fn new(
+        keeper: Mailbox<KeeperMessage>,
+        board: Arc<Board>,
+        upstreams: UpstreamsHandle,
+        cluster: ClusterHandle,
+    ) -> Self {
+        Self {
+            keeper,
+            board,
+            upstreams,
+            cluster,
+            tests: Arc::new(Semaphore::new(TESTS_AT_ONCE_MAX)),
+        }
+    }
+
+    /// How all enabled servers fare, and those that were enabled before. While this node has no majority, servers whose
+    /// node is lost are offline.
+    pub fn view(&self) -> Arc<Health> {
+        let view = self.board.view();
+        let lost = self.cluster.lost_members();
+        if lost.is_empty() {
+            return view;
+        }
+        let runs_nowhere = |name: &ServerName| match self.upstreams.locate(name) {
+            Some(ActorLocation::At(node, _)) => lost.contains(&node),
+            Some(ActorLocation::Nowhere(_)) => true,
+            Some(ActorLocation::Here(_)) | None => false,
+        };
+        let shown = view.iter().map(|(name, report)| {
+            let report = if runs_nowhere(name) {
+                Arc::new(without_majority(report))
+            } else {
+                Arc::clone(report)
+            };
+            (name.clone(), report)
+        });
+        Arc::new(shown.collect())
+    }
+
+    /// The health of a server; nothing before it was first enabled.
+    pub fn report(&self, name: &ServerName) -> Option<Arc<HealthReport>> {
+        self.board.report(name)
+    }
+
+    /// How a server fared in the last 24 hours.
+    pub fn history(&self, name: &ServerName) -> HealthHistory {
+        self.board.history(name)
+    }
+
+    /// Hears of every probe and change of status from now on. Who misses some reads the view again.
+    pub fn subscribe(&self) -> broadcast::Receiver<HealthEvent> {
+        self.board.subscribe()
+    }
+
+    /// Probes a server at once.
+    ///
+    /// # Errors
+    /// When it is not registered or disabled, or no answer came before the deadline. That the server itself does not
+    /// answer is no error but a report.
+    pub async fn probe(
+        &self,
+        name: &ServerName,
+        deadline: Deadline,
+    ) -> Result<Arc<HealthReport>, HealthError> {
+        if !placed::is_here(&self.cluster, name) {
+            return placed::probe_elsewhere(&self.cluster, name, deadline).await;
+        }
+        placed::probe_here(&self.keeper, name.clone(), deadline).await
+    }
+
+    /// Connects to a server that is not registered (yet), asks what it offers, and disconnects. Without a start timeout, the
+    /// node's default counts.
+    pub async fn test(
+        &self,
+        transport: &Transport,
+        options: ConnectOptions,
+        start_timeout: Option<Duration>,
+    ) -> TestReport {
+        let permit = tokio::time::timeout(TEST_QUEUE_TIMEOUT, self.tests.acquire()).await;
+        if !matches!(permit, Ok(Ok(_))) {
+            return TestReport {
+                error: Some("too many connection tests are running; retry later".to_owned()),
+                error_code: Some(Code::TooManyRequests.to_string()),
+                ..TestReport::default()
+            };
+        }
+        let Ok(name) = ServerName::new("test") else {
+            return TestReport::default();
+        };
+        let trial = self
+            .upstreams
+            .try_out(&name, transport, options, start_timeout)
+            .await;
+        let log = trial
+            .log
+            .iter()
+            .rev()
+            .take(LOG_TAIL_LINES_MAX)
+            .rev()
+            .map(|line| line.text.clone());
+        let report = TestReport {
+            latency_ms: Some(trial.connected_within.as_secs_f64() * 1_000.0),
+            log_tail: log.collect(),
+            ..TestReport::default()
+        };
+        match trial.outcome {
+            Ok((info, tools)) => TestReport {
+                ok: true,
+                era: Some(info.era),
+                protocol_version: Some(info.protocol_version.clone()),
+                server_info: Some(implementation(&info)),
+                tools_count: Some(u32::try_from(tools.len()).unwrap_or(u32::MAX)),
+                ..report
+            },
+            Err(error) => TestReport {
+                error: Some(of_unregistered(&error)),
+                error_code: Some(error.code().to_string()),
+                ..report
+            },
+        }
+    }
+}
+
+/// The error of a server that has no name and no page yet.
+fn of_unregistered(error: &UpstreamError) -> String {
+    match error {
+        UpstreamError::Unreachable { reason, .. } | UpstreamError::Secret { reason, .. } => {
+            format!("cannot connect to the server: {reason}")
+        }
+        UpstreamError::Rejected { method, reason, .. } => format!("the server rejected {method}: {reason}"),
+        UpstreamError::NeedsLogin(_) => {
+            "the server requires a login. Add the server, then log in on its page".to_owned()
+        }
+        error => error.to_string(),
+    }
+}
+
+/// The report of a server that no node can run for this one. One that was offline before keeps its reason.
+fn without_majority(report: &HealthReport) -> HealthReport {
+    let mut shown = report.clone();
+    if !matches!(report.status, HealthStatus::Offline | HealthStatus::Disabled) {
+        shown.status = HealthStatus::Offline;
+        shown.since = None;
+        shown.failures_in_a_row = report.failures_in_a_row.max(1);
+        shown.last_error = Some(
+            "the server is not available, because this node cannot reach a majority of the cluster"
+                .to_owned(),
+        );
+        shown.last_error_code = Some(Code::NoQuorum.to_string());
+        shown.last_error_at = None;
+    }
+    shown
+}
+
+/// A server's own name and version, as `everything 1.0.0`.
+pub(super) fn implementation(info: &UpstreamInfo) -> String {
+    let ServerInfo { name, version, .. } = &info.server_info;
+    format!("{name} {version}").trim().to_owned()
+}
+
+/// What a server offers, as it declared it: `tools`, `resources`, `prompts`, …
+pub(super) fn capabilities(info: &UpstreamInfo) -> Vec<String> {
+    let declared = info.capabilities.as_object().into_iter().flatten();
+    declared
+        .filter(|(_, value)| !value.is_null())
+        .map(|(name, _)| name.clone())
+        .collect()
+}

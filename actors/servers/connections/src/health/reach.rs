@@ -1,0 +1,204 @@
+//! How a server is reached: a trait, so that the judging of servers is tested without any.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use tokio::time::Instant;
+use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code};
+use troupe_protocol::mcp::{Era, ListKind, method};
+use troupe_protocol::server::{Audience, ServerName};
+use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
+use troupe_outbound::UpstreamError;
+use troupe_runtime::Deadline;
+
+use crate::upstream::{CallOptions, UpstreamsHandle};
+
+/// A server's answer to a probe.
+#[derive(Debug, Clone)]
+pub struct Answer {
+    /// The round-trip time of the exchange, without what a start took.
+    pub latency: Duration,
+    /// The server's description of itself.
+    pub info: Arc<UpstreamInfo>,
+    /// The names of its tools; nothing when the server did not list them.
+    pub tool_names: Option<Vec<String>>,
+    /// The transport that was found, if it is another than the registered one.
+    pub transport: Option<&'static str>,
+    /// Why the server does not work although it is reached.
+    pub rejection: Option<Rejection>,
+}
+
+/// The error with which a server answers a request that working servers serve.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rejection {
+    /// The server's own words.
+    pub reason: String,
+    pub code: Code,
+}
+
+/// Why there is no answer.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Failure {
+    /// What is wrong, for people.
+    pub reason: String,
+    /// The PATH that was searched for a missing command.
+    pub search_path: Option<String>,
+    pub code: Code,
+    /// Whether the failure lasts until the entry, a secret or the machine is changed.
+    pub is_lasting: bool,
+    /// Whether the server is still being started.
+    pub is_starting: bool,
+}
+
+/// How a server is reached, and its log.
+pub trait Reach: Send + Sync + 'static {
+    /// Makes a cheap exchange with a server, which is started if need be.
+    fn probe<'a>(
+        &'a self,
+        name: &'a ServerName,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<Answer, Failure>>;
+
+    /// Progress of a server's start, while it lasts.
+    fn start_progress(&self, _name: &ServerName) -> Option<StartProgress> {
+        None
+    }
+
+    /// Adds a line to a server's log.
+    fn note(&self, _name: &ServerName, _text: &str) {}
+}
+
+impl Reach for UpstreamsHandle {
+    fn probe<'a>(
+        &'a self,
+        name: &'a ServerName,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<Answer, Failure>> {
+        Box::pin(async move {
+            let exchange = exchange(self, name, deadline).await;
+            exchange.map_err(|error| Failure {
+                search_path: error.search_path().map(str::to_owned),
+                code: error.code(),
+                is_lasting: is_lasting(error.code()),
+                is_starting: matches!(
+                    self.state(name, Audience::Others),
+                    UpstreamState::Connecting { .. }
+                ),
+                reason: error.without_search_path().to_string(),
+            })
+        })
+    }
+
+    fn start_progress(&self, name: &ServerName) -> Option<StartProgress> {
+        match self.state(name, Audience::Others) {
+            UpstreamState::Connecting { progress } => progress,
+            _ => None,
+        }
+    }
+
+    fn note(&self, name: &ServerName, text: &str) {
+        self.note(name, text);
+    }
+}
+
+async fn exchange(
+    upstreams: &UpstreamsHandle,
+    name: &ServerName,
+    deadline: Deadline,
+) -> Result<Answer, UpstreamError> {
+    let server = upstreams.get(name, deadline).await?;
+    let info = server.info();
+    let method = match info.era {
+        Era::Legacy => method::PING,
+        Era::Modern => method::DISCOVER,
+    };
+    let server = &server;
+    let timed = |method: &'static str| async move {
+        let began = Instant::now();
+        let reply = server.request(method, None, CallOptions::own(deadline)).await?;
+        Ok::<_, UpstreamError>((reply, began.elapsed()))
+    };
+    // Some working servers ignore a ping.
+    let listed = async {
+        tokio::time::sleep(deadline.remaining() / 2).await;
+        timed(method::TOOLS_LIST).await
+    };
+    let (reply, latency) = tokio::select! {
+        biased;
+        answered = timed(method) => answered?,
+        Ok(answered) = listed, if info.era == Era::Legacy => answered,
+    };
+    let mut answer = Answer {
+        latency,
+        tool_names: None,
+        transport: server.other_transport(),
+        rejection: rejection_in(method, &reply),
+        info,
+    };
+    if answer.rejection.is_some() {
+        // Some working servers reject a ping. Their list tells, as long as it is not a cached one.
+        let method = method::TOOLS_LIST;
+        let reply = server.request(method, None, CallOptions::own(deadline)).await?;
+        if let Some(rejection) = rejection_in(method, &reply) {
+            answer.rejection = Some(rejection);
+            return Ok(answer);
+        }
+        answer.rejection = None;
+    }
+    if !answer.info.offers(ListKind::Tools) {
+        answer.tool_names = Some(Vec::new());
+        return Ok(answer);
+    }
+    match server.tools(deadline).await {
+        Ok(tools) => answer.tool_names = Some(tools.iter().map(|tool| tool.name.clone()).collect()),
+        Err(UpstreamError::Protocol { reason, .. }) => {
+            let code = Code::UpstreamProtocol;
+            answer.rejection = Some(Rejection { reason, code });
+        }
+        Err(UpstreamError::Rejected {
+            method, reason, code, ..
+        }) => {
+            let reason = format!("{method} failed: {reason}");
+            answer.rejection = Some(Rejection { reason, code });
+        }
+        Err(error) => {
+            answer.rejection = Some(Rejection {
+                code: error.code(),
+                reason: error.to_string(),
+            });
+        }
+    }
+    Ok(answer)
+}
+
+/// The rejection of a request. A method that the server does not know says nothing about its health.
+fn rejection_in(method: &str, reply: &RawReply) -> Option<Rejection> {
+    let RawReply::Error(error) = reply else {
+        return None;
+    };
+    let (code, words) = match ErrorObject::read(error) {
+        Some(error) => (error.code, error.message),
+        None => (jsonrpc_code::INTERNAL_ERROR, error.get().to_owned()),
+    };
+    (code != jsonrpc_code::METHOD_NOT_FOUND).then(|| Rejection {
+        reason: format!("{method} failed: {words}"),
+        code: Code::UpstreamProtocol,
+    })
+}
+
+/// Whether an error lasts until the entry, a secret or the machine is changed.
+fn is_lasting(code: Code) -> bool {
+    matches!(
+        code,
+        Code::CommandNotFound
+            | Code::NoTransport
+            | Code::SecretNotFound
+            | Code::InvalidSecretTemplate
+            | Code::VaultSealed
+            | Code::ServerNotFound
+            | Code::ServerDisabled
+            | Code::UpstreamNeedsLogin
+    )
+}

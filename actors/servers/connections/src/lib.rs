@@ -1,0 +1,9 @@
+//! Connections to MCP servers.
+//!
+//! # Layout
+//! - [`upstream`]: starts and reaches servers, and carries calls to them
+//! - [`health`]: checks how they fare
+
+pub mod upstream;
+pub mod health;
+

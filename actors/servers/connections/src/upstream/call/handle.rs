@@ -1,0 +1,472 @@
+//! The handle of all servers, for the rest of the node.
+
+use std::collections::HashMap;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use arc_swap::ArcSwap;
+use tokio::sync::broadcast;
+use troupe_protocol::cluster::Membership;
+use troupe_protocol::id::{ActorPath, NodeId};
+use troupe_protocol::mcp::{Era, ListKind, Profile};
+use troupe_protocol::server::{Audience, ServerName};
+use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
+use troupe_policy::{CallGate, CallSource};
+use troupe_cluster::{ActorLocation, ClusterHandle};
+use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System};
+use troupe_outbound::{UpstreamError, BuiltinServer};
+
+use super::calls::CallTable;
+use super::connection_key::{ConnectionKey, Identity, OnBehalfOf};
+use super::connection_pool::UpstreamConnectionPool;
+use crate::upstream::credentials::account::{AccountBearers, Exchanges, RejectedAccounts};
+use crate::upstream::credentials::oauth::{Bearers, Logins};
+use crate::upstream::lifecycle::starter::Starter;
+use crate::upstream::log::ServerLogs;
+use crate::upstream::messages::UpstreamEvent;
+use crate::upstream::placed::{self, FinishingServers, PlacedServer, RemoteStatuses, UpstreamsHost};
+use crate::upstream::sources::{SecretSource, ServerSource};
+use crate::upstream::to_client::watch::{Watch, WatchError};
+use crate::upstream::transport::builtin::Builtin;
+use crate::upstream::transport::endpoint::UpstreamSettings;
+
+mod error_message;
+mod guarded;
+mod logins;
+mod screened;
+mod server;
+mod trials;
+
+pub(in crate::upstream) use server::Target;
+pub use server::{OwnProblem, UpstreamHandle};
+pub use trials::Trial;
+
+/// Capacity of the event channel: events buffered for a slow subscriber.
+const EVENTS_MAX: usize = 1_024;
+/// Capacity of the starter's mailbox.
+const STARTER_MESSAGES_MAX: u32 = 4_096;
+/// The last segment of the starter's path: no server can have this name.
+const STARTER: &str = ".starter";
+
+/// Handle of all registered servers. Cheap to clone.
+#[derive(Clone)]
+pub struct UpstreamsHandle {
+    pub(in crate::upstream) connection_pool: OpaqueArc<UpstreamConnectionPool>,
+    /// The endpoint that calls come from, for the call record.
+    source: CallSource,
+}
+
+/// A weak [`UpstreamsHandle`], for components that the handle itself refers to.
+#[derive(Clone)]
+pub struct WeakUpstreams {
+    connection_pool: std::sync::Weak<UpstreamConnectionPool>,
+}
+
+impl WeakUpstreams {
+    /// The handle, or `None` when the node is stopping.
+    pub fn upgrade(&self) -> Option<UpstreamsHandle> {
+        OpaqueArc::upgrade(&self.connection_pool).map(|connection_pool| UpstreamsHandle {
+            connection_pool,
+            source: CallSource::default(),
+        })
+    }
+}
+
+impl std::fmt::Debug for UpstreamsHandle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(
+            f,
+            "UpstreamsHandle({} servers)",
+            self.connection_pool.shared.load().len()
+        )
+    }
+}
+
+impl UpstreamsHandle {
+    /// The endpoint that calls come from.
+    pub fn source(&self) -> CallSource {
+        self.source.clone()
+    }
+
+    /// Builds the supervisor of all upstream actors at `path`, and the handle to them.
+    pub fn build(
+        system: &System,
+        path: ActorPath,
+        settings: UpstreamSettings,
+        servers: Arc<dyn ServerSource>,
+        secrets: Arc<dyn SecretSource>,
+        cluster: ClusterHandle,
+    ) -> (Self, ChildSpec) {
+        let starter = Mailbox::new(system, path.child(STARTER), STARTER_MESSAGES_MAX);
+        let supervisor = SupervisorSpec::new(system, path).stops_together();
+        let connection_pool = OpaqueArc::new(UpstreamConnectionPool {
+            system: system.clone(),
+            gate: Arc::default(),
+            settings: Arc::new(settings),
+            servers,
+            logins: Logins::new(Arc::clone(&secrets)),
+            bearers: Arc::new(Bearers::new(
+                Arc::clone(&secrets),
+                cluster.clone(),
+                Identity::Everybody,
+            )),
+            secrets,
+            supervisor: supervisor.handle(),
+            events: broadcast::Sender::new(EVENTS_MAX),
+            shared: ArcSwap::default(),
+            dedicated: ArcSwap::default(),
+            remotes: ArcSwap::default(),
+            remote_statuses: RemoteStatuses::default(),
+            news: Arc::default(),
+            cluster,
+            leaving: Arc::default(),
+            finishing: FinishingServers::default(),
+            watches: Arc::default(),
+            announced_list_changes: Arc::default(),
+            logs: ServerLogs::default(),
+            builtins: ArcSwap::default(),
+            account_bearers: AccountBearers::default(),
+            rejected_accounts: RejectedAccounts::default(),
+            exchanges: Exchanges::default(),
+            account_secrets: Default::default(),
+            ui_url: OnceLock::new(),
+            starter: starter.clone(),
+            open_sessions: OnceLock::new(),
+        });
+        UpstreamsHost::register(&connection_pool);
+        let of_starter = connection_pool.clone();
+        let child = ChildSpec::actor(starter, move || Starter::new(of_starter.clone()));
+        (
+            Self {
+                connection_pool,
+                source: CallSource::default(),
+            },
+            ChildSpec::supervisor(supervisor.child(child)),
+        )
+    }
+
+    /// This node's connections for single principals or sessions, and their limit, at the server that is closest to it.
+    pub fn connection_usage(&self) -> Option<(ServerName, usize, usize)> {
+        let pool = &self.connection_pool;
+        let dedicated = pool.dedicated.load();
+        let mut counts: HashMap<&ServerName, usize> = HashMap::new();
+        for (name, _) in dedicated.keys().filter(|(_, key)| !key.identity.is_shared()) {
+            *counts.entry(name).or_default() += 1;
+        }
+        let usages = counts.into_iter().filter_map(|(name, used)| {
+            let transport = pool.servers.find(name)?.transport?;
+            Some((name.clone(), used, pool.settings.connections_max(&transport)))
+        });
+        usages.max_by_key(|(_, used, limit)| ((used * 100).checked_div(*limit), *used))
+    }
+
+    /// This node's shared connection to a server.
+    #[cfg(test)]
+    pub(in crate::upstream) fn pooled_server(
+        &self,
+        name: &ServerName,
+    ) -> Option<Arc<super::pooled_server::PooledServer>> {
+        self.connection_pool.pooled_server(name)
+    }
+
+    /// A weak handle.
+    pub fn downgrade(&self) -> WeakUpstreams {
+        WeakUpstreams {
+            connection_pool: self.connection_pool.downgrade(),
+        }
+    }
+
+    /// The same handle for calls from this endpoint.
+    #[must_use]
+    pub fn through(&self, source: CallSource) -> Self {
+        Self {
+            source,
+            ..self.clone()
+        }
+    }
+
+    /// The access rules, limits and recorders that apply to requests on behalf of callers.
+    pub fn gate(&self) -> &CallGate {
+        &self.connection_pool.gate
+    }
+
+    /// Registers a built-in server under this name.
+    pub fn register_builtin(&self, name: ServerName, server: Arc<dyn BuiltinServer>) {
+        let calls = Arc::new(CallTable::new(
+            name.clone(),
+            self.connection_pool.settings.calls_in_flight_max,
+        ));
+        let gate = Arc::clone(&self.connection_pool.gate);
+        let builtin = Arc::new(Builtin { server, calls, gate });
+        self.connection_pool.builtins.rcu(|builtins| {
+            let mut builtins = HashMap::clone(builtins);
+            builtins.insert(name.clone(), Arc::clone(&builtin));
+            builtins
+        });
+    }
+
+    /// Returns the handle of a server. Connects first if necessary.
+    ///
+    /// [`UpstreamError`] when the server is unknown or disabled, or cannot be started or reached in time.
+    pub async fn get(&self, name: &ServerName, deadline: Deadline) -> Result<UpstreamHandle, UpstreamError> {
+        if let Some(builtin) = self.connection_pool.builtins.load().get(name) {
+            return Ok(UpstreamHandle {
+                target: Target::Builtin(Arc::clone(builtin)),
+            });
+        }
+        if self.connection_pool.is_placed(name) {
+            let placed = Box::pin(PlacedServer::open(&self.connection_pool, name, deadline)).await?;
+            return Ok(UpstreamHandle {
+                target: Target::Placed(placed),
+            });
+        }
+        let pooled_server = match self.connection_pool.pooled_server(name) {
+            Some(pooled_server) => pooled_server,
+            None => Box::pin(self.connection_pool.ensure(name, deadline)).await?,
+        };
+        let connection = pooled_server.ready(deadline).await?;
+        let info = Arc::clone(&connection.info);
+        Ok(UpstreamHandle {
+            target: Target::Live {
+                connection_pool: self.connection_pool.clone(),
+                pooled_server,
+                info,
+            },
+        })
+    }
+
+    /// As [`Self::get`], on behalf of a caller.
+    ///
+    /// # Errors
+    /// As [`Self::get`] and [`Self::for_clients`].
+    pub async fn get_for(
+        &self,
+        name: &ServerName,
+        on_behalf_of: &OnBehalfOf<'_>,
+        deadline: Deadline,
+    ) -> Result<UpstreamHandle, UpstreamError> {
+        let upstream = self.get_as(name, on_behalf_of, deadline).await?;
+        self.for_clients(upstream, on_behalf_of, deadline).await
+    }
+
+    /// Returns the handle for this caller. A legacy server learns the capabilities of its clients from the handshake,
+    /// so it has one connection per set of capabilities, unless it is one process for all. A server whose callers do not
+    /// share a connection has one per principal or session.
+    ///
+    /// # Errors
+    /// As [`Self::get`]; [`UpstreamError::ConnectionsFull`].
+    pub async fn for_clients(
+        &self,
+        mut upstream: UpstreamHandle,
+        on_behalf_of: &OnBehalfOf<'_>,
+        deadline: Deadline,
+    ) -> Result<UpstreamHandle, UpstreamError> {
+        let mut connection_key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
+        if connection_key.is_shared() {
+            return Ok(upstream);
+        }
+        if upstream.is_shared() && self.connection_pool.is_personal(upstream.name()) {
+            let server = upstream.name().clone();
+            upstream = Box::pin(self.get_as(&server, on_behalf_of, deadline)).await?;
+            connection_key = self.key_for(&server, on_behalf_of, upstream.era());
+        }
+        let pooled_server = match &upstream.target {
+            Target::Live { pooled_server, .. } if pooled_server.connection_key == connection_key => {
+                return Ok(upstream);
+            }
+            Target::Live { pooled_server, .. } => pooled_server,
+            Target::Placed(placed) => {
+                let target = Target::Placed(placed.for_clients(connection_key));
+                return Ok(UpstreamHandle { target });
+            }
+            Target::Builtin(_) => return Ok(upstream),
+        };
+        let pooled_server = self
+            .connection_pool
+            .server_for(&pooled_server.name, &connection_key, deadline);
+        let pooled_server = Box::pin(pooled_server).await?;
+        let info = Arc::clone(&pooled_server.ready(deadline).await?.info);
+        Ok(UpstreamHandle {
+            target: Target::Live {
+                connection_pool: self.connection_pool.clone(),
+                pooled_server,
+                info,
+            },
+        })
+    }
+
+    /// Whether these clients have a connection of their own on this node.
+    pub fn has_dedicated(&self, upstream: &UpstreamHandle, on_behalf_of: &OnBehalfOf<'_>) -> bool {
+        let key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
+        !key.is_shared() && self.connection_pool.find(upstream.name(), &key).is_some()
+    }
+
+    /// The connection key of these clients at a server of this era.
+    pub(in crate::upstream) fn key_for(
+        &self,
+        name: &ServerName,
+        on_behalf_of: &OnBehalfOf<'_>,
+        era: Era,
+    ) -> ConnectionKey {
+        let identity = Identity::of(self.connection_pool.servers.sharing(name), on_behalf_of);
+        let profile = match era {
+            Era::Legacy if identity.is_one_client() => on_behalf_of.profile.of_one_client(),
+            Era::Legacy
+                if !on_behalf_of.profile.is_none() && self.connection_pool.servers.has_one_process(name) =>
+            {
+                Profile::NONE
+            }
+            Era::Legacy => on_behalf_of.profile,
+            // Servers of 2026-07-28 receive the client's capabilities with each request.
+            Era::Modern => Profile::NONE,
+        };
+        ConnectionKey { profile, identity }
+    }
+
+    /// Subscribes to a resource until the watch is dropped. Changes arrive as [`UpstreamEvent::ResourceUpdated`].
+    ///
+    /// # Errors
+    /// [`WatchError`].
+    pub async fn watch(
+        &self,
+        upstream: &UpstreamHandle,
+        uri: &str,
+        deadline: Deadline,
+    ) -> Result<Watch, WatchError> {
+        let connection_key = match &upstream.target {
+            Target::Live { pooled_server, .. } => &pooled_server.connection_key,
+            Target::Placed(placed) => placed.connection_key(),
+            Target::Builtin(_) => return Err(WatchError::NotOffered(upstream.name().clone())),
+        };
+        let name = upstream.name();
+        crate::upstream::to_client::watch::watch(&self.connection_pool, name, connection_key, uri, deadline)
+            .await
+    }
+
+    /// The node that runs a server; `None` for a server to which every node has its own connection.
+    pub(crate) fn locate(&self, name: &ServerName) -> Option<ActorLocation> {
+        let connection_pool = &self.connection_pool;
+        let is_placed = connection_pool.is_placed(name);
+        is_placed.then(|| {
+            connection_pool
+                .cluster
+                .locate(&placed::address_of(name, &Identity::Everybody))
+        })
+    }
+
+    /// Which of these members runs a server for all callers; `None` if several nodes connect to the server.
+    pub fn node_of(&self, name: &ServerName, membership: &Membership) -> Option<NodeId> {
+        let is_one = self.connection_pool.is_placed(name) && !self.connection_pool.is_personal(name);
+        is_one.then(|| placed::address_of(name, &Identity::Everybody).owner(membership))?
+    }
+
+    /// The state of the connection from a node to a server, if that node has reported one.
+    pub fn state_at(&self, name: &ServerName, node: NodeId) -> Option<UpstreamState> {
+        let pool = &self.connection_pool;
+        match node == pool.cluster.node_id() {
+            true => Some(pool.pooled_server(name)?.state_for(Audience::Others)),
+            false => pool.remote_statuses.state_at(name, node),
+        }
+    }
+
+    /// The calls in flight to all servers, oldest first.
+    pub fn calls(&self) -> Vec<CallInFlight> {
+        let mut calls: Vec<CallInFlight> = self.tables().iter().flat_map(|table| table.list()).collect();
+        calls.sort_by_key(|call| call.id);
+        calls
+    }
+
+    /// How many calls are in flight to all servers.
+    pub fn calls_in_flight(&self) -> usize {
+        self.tables().iter().map(|table| table.len()).sum()
+    }
+
+    /// Cancels a call. Its caller receives an error, and its server a notification.
+    ///
+    /// # Errors
+    /// [`UpstreamError::CallNotFound`] when no such call is running.
+    pub fn cancel(&self, id: CallId) -> Result<(), UpstreamError> {
+        let found = self.tables().iter().any(|table| table.cancel(id));
+        if found {
+            Ok(())
+        } else {
+            Err(UpstreamError::CallNotFound(id))
+        }
+    }
+
+    fn tables(&self) -> Vec<Arc<CallTable>> {
+        let (shared, dedicated) = (
+            self.connection_pool.shared.load(),
+            self.connection_pool.dedicated.load(),
+        );
+        let (builtins, remotes) = (
+            self.connection_pool.builtins.load(),
+            self.connection_pool.remotes.load(),
+        );
+        let live = shared.values().chain(dedicated.values());
+        let live = live.map(|pooled_server| Arc::clone(&pooled_server.calls));
+        let remote = remotes.values().map(|remote| Arc::clone(&remote.calls));
+        let finishing = self.connection_pool.finishing.all().into_iter();
+        live.chain(remote)
+            .chain(finishing.map(|pooled_server| Arc::clone(&pooled_server.calls)))
+            .chain(builtins.values().map(|builtin| Arc::clone(&builtin.calls)))
+            .collect()
+    }
+
+    /// The last lines of a server's shared log on this node, oldest first. Other nodes that run the server, ran it or are
+    /// connected to it may have more.
+    pub fn log(&self, name: &ServerName) -> Vec<LogLine> {
+        self.connection_pool.logs.lines(name)
+    }
+
+    /// Adds a line to a server's log on this node.
+    pub(crate) fn note(&self, name: &ServerName, text: &str) {
+        self.connection_pool.logs.of(name).note(text);
+    }
+
+    /// The server's last known information, without connecting to it.
+    pub fn info(&self, name: &ServerName) -> Option<Arc<UpstreamInfo>> {
+        if let Some(builtin) = self.connection_pool.builtins.load().get(name) {
+            return Some(builtin.server.info());
+        }
+        self.connection_pool.info_of(name)
+    }
+
+    /// Remaining lifetime of a cached list; `None` if the list is valid until the server announces a change.
+    pub fn list_ttl(&self, name: &ServerName, kind: ListKind) -> Option<Duration> {
+        let own = self
+            .connection_pool
+            .pooled_server(name)
+            .and_then(|pooled_server| pooled_server.lists.ttl(kind));
+        own.or_else(|| self.connection_pool.remotes.load().get(name)?.lists.ttl(kind))
+    }
+
+    /// Whether the server's last list was private to its recipient. Callers with a connection of their own then have
+    /// to read the list over that connection.
+    pub fn list_is_private(&self, name: &ServerName, kind: ListKind) -> bool {
+        if let Some(pooled_server) = self.connection_pool.pooled_server(name) {
+            return pooled_server.lists.is_private(kind);
+        }
+        let remotes = self.connection_pool.remotes.load();
+        remotes
+            .get(name)
+            .is_some_and(|remote| remote.lists.is_private(kind))
+    }
+
+    /// Announces that a server may offer other tools, though the server has not said so: a [guard](troupe_policy::guards) may
+    /// offer them again, or the server offers other tools to some clients.
+    pub fn tools_changed(&self, server: &ServerName) {
+        let event = UpstreamEvent::ListChanged {
+            server: server.clone(),
+            kind: ListKind::Tools,
+        };
+        // Sending fails only without a subscriber.
+        let _ = self.connection_pool.events.send(event);
+    }
+
+    /// Subscribes to connection events. A subscriber that reads too slowly misses events and has to read the current
+    /// state again.
+    pub fn subscribe(&self) -> broadcast::Receiver<UpstreamEvent> {
+        self.connection_pool.events.subscribe()
+    }
+}

@@ -1,0 +1,393 @@
+//! Requests on nodes with guards or with rules that require an approval.
+//!
+//! First, the [gate](troupe_policy) rejects requests that access rules or limits do not permit. Then guards change or
+//! reject the parameters. The gate decides on the parameters that the server will get, and a person approves exactly
+//! these. So no guard can bypass the access rules.
+
+use serde_json::value::{RawValue, to_raw_value};
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+use troupe_protocol::access::Principal;
+use troupe_protocol::call_approval::{ApprovalId, CallApproval};
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{Era, ListKind, Profile, method, wants_input};
+use troupe_policy::approvals::form::{self, FormAnswer};
+use troupe_policy::approvals::{ApprovalError, ApprovalsHandle, Grant, Question as Approval, wait_deadline};
+use troupe_policy::guards::{Checked, no_kept_result};
+use troupe_policy::{CallContext, CallPermit, CallRefused};
+use troupe_outbound::UpstreamError;
+use troupe_runtime::Deadline;
+
+use super::UpstreamsHandle;
+use super::server::UpstreamHandle;
+use crate::upstream::call::connection_key::OnBehalfOf;
+use crate::upstream::messages::CallOptions;
+use crate::upstream::to_client::questions::{Question, QuestionsTo};
+
+/// Why a request is not sent to its server.
+enum NotEntered {
+    Refused(UpstreamError),
+    /// Result for a client that has to ask its user and then repeat the call.
+    Answered(Box<RawValue>),
+}
+
+impl From<UpstreamError> for NotEntered {
+    fn from(error: UpstreamError) -> Self {
+        Self::Refused(error)
+    }
+}
+
+/// The client that may show the approval as a form.
+struct Client<'a> {
+    questions: Option<&'a QuestionsTo>,
+    /// Set for clients of 2026-07-28 at servers of 2026-07-28: they receive the form in the result.
+    profile: Option<Profile>,
+    /// The user's answer, and the approval that it is about.
+    answer: Option<(ApprovalId, FormAnswer)>,
+}
+
+impl Client<'_> {
+    /// The user's answer about this approval. An answer about other arguments does not count.
+    fn answer_about(&self, approval: &CallApproval) -> Option<FormAnswer> {
+        let (id, answer) = self.answer?;
+        (id == approval.id).then_some(answer)
+    }
+}
+
+impl UpstreamsHandle {
+    /// The result behind a link that a guard gave to this principal, as JSON. It is read as the link is, with the same checks.
+    pub async fn kept_result(&self, link: &str, principal: &Principal, deadline: Deadline) -> Option<String> {
+        let (server, uri) = self.gate().guards()?.origin_of_kept(link, principal)?;
+        let on_behalf_of = OnBehalfOf::principal(principal);
+        let upstream = self.get_for(&server, &on_behalf_of, deadline).await.ok()?;
+        let params = to_raw_value(&json!({ "uri": uri })).ok();
+        let mut options = CallOptions::on_behalf_of(principal.clone(), deadline);
+        options.source = self.source();
+        let reply = upstream.request(method::RESOURCES_READ, params, options).await;
+        let Ok(RawReply::Result(read)) = reply else {
+            return None;
+        };
+        let read: Value = serde_json::from_str(read.get()).ok()?;
+        read["contents"][0]["text"].as_str().map(str::to_owned)
+    }
+}
+
+impl UpstreamHandle {
+    /// As [`Self::request`], for nodes with guards or with rules that require an approval.
+    pub(super) async fn request_guarded(
+        &self,
+        method: &str,
+        mut params: Option<Box<RawValue>>,
+        mut options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        let Some(principal) = options.principal.clone() else {
+            return self.request_directly(method, params, options).await;
+        };
+        let (gate, deadline) = (self.gate(), options.deadline);
+        // Moved, not cloned: only the gate and the guards read them.
+        let (source, task_tool) = (std::mem::take(&mut options.source), options.task_tool.take());
+        let base = CallContext {
+            task_tool: task_tool.as_deref(),
+            began: options.began,
+            ..CallContext::new(&source, &principal, self.name(), method, None)
+        };
+        let answer = match base.is_tool_call() {
+            true => form::take_answer(&mut params),
+            false => None,
+        };
+        let (mut notes, mut notice) = (Vec::new(), None);
+        let request = CallContext {
+            params: params.as_deref(),
+            ..base
+        };
+        if let Some(reply) = self.read_kept(&request, deadline).await {
+            return Ok(reply);
+        }
+        // Guards check the call that `call_tool` makes, not `call_tool` itself.
+        let is_guarded = !request.is_forwarding();
+        if is_guarded && gate.guards().is_some() {
+            let permitted = self.check_before_guards(&request, deadline).await;
+            permitted.map_err(|refused| refused.into_error(request.server, request.subject()))?;
+            let checked = self.checked(&request, deadline).await?;
+            (notes, notice) = (checked.notes, checked.notice);
+            params = checked.changed.or(params);
+        }
+        let request = CallContext {
+            params: params.as_deref(),
+            ..base
+        };
+        let client = Client {
+            questions: options.questions.as_ref(),
+            // Clients of earlier revisions receive forms only on a stream.
+            profile: (self.era() == Era::Modern && options.progress.is_some())
+                .then(|| Profile::of(&options.client)),
+            answer,
+        };
+        let (mut permit, grant) = match self.enter_approved(&request, &client, deadline).await {
+            Ok(entered) => entered,
+            Err(NotEntered::Refused(error)) => return Err(error),
+            Err(NotEntered::Answered(result)) => return Ok(RawReply::Result(result)),
+        };
+        permit.note(notes);
+        let guards = gate.guards().filter(|_| is_guarded);
+        let screen = guards.and_then(|guards| guards.screen(&request));
+        let mut reply = tokio::select! {
+            biased;
+            reply = self.forward_screened(&request, options, screen) => reply,
+            withdrawn = self.withdrawn(&request, &mut permit, deadline) => Err(withdrawn),
+        };
+        if let Some(grant) = grant
+            && is_not_executed(&reply)
+            && let Some(approvals) = gate.asking()
+        {
+            approvals.give_back(grant).await;
+        }
+        if let Some(guards) = gate.guards().filter(|_| is_guarded) {
+            reply = match reply {
+                Ok(reply) => {
+                    let era = self.era();
+                    let (reply, notes) = guards.check_reply(&request, era, reply, deadline).await;
+                    permit.note(notes);
+                    reply
+                }
+                Err(error) => Err(error),
+            };
+        }
+        self.finish(permit, &reply, request.params).await;
+        match notice {
+            Some(notice) => reply.map(|reply| notice.add_to(reply)),
+            None => reply,
+        }
+    }
+
+    /// Rejects a request before the guards if access rules deny it or it exceeds a limit.
+    async fn check_before_guards(
+        &self,
+        request: &CallContext<'_>,
+        deadline: Deadline,
+    ) -> Result<(), CallRefused> {
+        let gate = self.gate();
+        match gate.needs_annotations(request) {
+            true => {
+                let request = self.with_annotations(request, deadline).await;
+                gate.check_before_guards(&request).await
+            }
+            false => gate.check_before_guards(request).await,
+        }
+    }
+
+    /// Makes guards check a request.
+    async fn checked(&self, request: &CallContext<'_>, deadline: Deadline) -> Result<Checked, UpstreamError> {
+        let Some(guards) = self.gate().guards() else {
+            return Ok(Checked::default());
+        };
+        let refused = |code, reason, notes| {
+            // The record has the address of a read, which a guard may have refused.
+            let params = request
+                .params
+                .filter(|_| request.method != method::RESOURCES_READ);
+            self.gate()
+                .record_refusal(&CallContext { params, ..*request }, None, code, notes);
+            held(request, code, reason)
+        };
+        // With repeated members, the server could read another name or other arguments than the guards.
+        if let Err(reason) = request.check_unambiguous() {
+            return Err(refused(Code::ArgumentsInvalid, reason, Vec::new()));
+        }
+        if request.is_tool_call() && guards.holds_tools_of(request.server) {
+            let tools = self.list_as_given(ListKind::Tools, deadline).await?;
+            let tool = request.name().unwrap_or_default();
+            if guards.is_held(request.server, &tools, &tool).await {
+                let reason = "the definition of the tool has changed; an administrator must accept the new definition (`troupe guard \
+                              changes`, `troupe guard accept`)";
+                return Err(refused(Code::ToolHeld, reason.to_owned(), Vec::new()));
+            }
+        }
+        let checked = guards.check_request(request, deadline).await;
+        checked.map_err(|refusal| refused(refusal.code, refusal.reason, refusal.notes))
+    }
+
+    /// The response to a request for a result that a guard has stored; `None` for all other requests. It requires the
+    /// right to call the tool, not the right to read the server's resources.
+    async fn read_kept(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<RawReply> {
+        let guards = self
+            .gate()
+            .guards()
+            .filter(|_| request.method == method::RESOURCES_READ)?;
+        let (uri, kept) = guards.kept_at(request)?;
+        let missing = || Some(RawReply::Error(no_kept_result(&uri)));
+        let Some(kept) = kept else {
+            return missing();
+        };
+        let of_tool = CallContext {
+            method: method::TASKS_RESULT,
+            task_tool: Some(&kept.tool),
+            params: None,
+            ..*request
+        };
+        if self.decide_again(&of_tool, deadline).await.is_err() {
+            return missing();
+        }
+        let era = self.era();
+        match guards.read_kept(&uri, &kept, era, deadline).await {
+            Some(contents) => Some(RawReply::Result(contents)),
+            None => missing(),
+        }
+    }
+
+    /// Checks rules and limits, and obtains the approvals that rules require.
+    async fn enter_approved(
+        &self,
+        request: &CallContext<'_>,
+        client: &Client<'_>,
+        deadline: Deadline,
+    ) -> Result<(CallPermit, Option<Grant>), NotEntered> {
+        // The end of the wait for approvers. A change of the access rules begins another round, but does not extend the wait.
+        let mut wait_until = None;
+        let (approvals, grant) = loop {
+            let needed = match self.try_enter(request, deadline).await {
+                Ok(permit) => return Ok((permit, None)),
+                Err(CallRefused::NeedsApproval(needed)) => needed,
+                Err(refused) => return Err(refused.into_error(request.server, request.subject()).into()),
+            };
+            let refused = |code, reason| {
+                let gate = self.gate();
+                gate.record_refusal(request, Some(needed.rule), code, Vec::new());
+                held(request, code, reason)
+            };
+            let failed = |error: ApprovalError| refused(error.code(), error.to_string());
+            let approvals = self.gate().asking();
+            let approvals = approvals
+                .ok_or_else(|| refused(Code::ApprovalNeeded, "the call requires approval".to_owned()))?;
+            // A chat has asked its user before the call, but not for rules that were added during the wait.
+            let has_asked = request.source.is_chat() && wait_until.is_none();
+            if has_asked && needed.lets_chat_approve {
+                break (approvals, Grant::of_caller(&needed, request));
+            }
+            let Some(mut approval) = approvals.ask(&needed, request).await.map_err(failed)? else {
+                continue;
+            };
+            let mut is_form_closed = false;
+            if has_asked {
+                let answered = approvals.answer_chat(&mut approval, request.principal);
+                answered.await.map_err(failed)?;
+            } else if approval.asks_caller() {
+                let shown = approval.approval();
+                match ask_client(client, &shown).await {
+                    Asked::Answer(answer) => {
+                        let answered = approvals.answer_form(&mut approval, answer, request.principal);
+                        answered.await.map_err(failed)?;
+                    }
+                    Asked::Later(result) => return Err(NotEntered::Answered(result)),
+                    Asked::Impossible => {}
+                }
+                is_form_closed = client.answer_about(&shown) == Some(FormAnswer::Nothing);
+            }
+            let until = *wait_until.get_or_insert_with(|| wait_deadline(request.source, deadline));
+            let decided = match is_form_closed {
+                true => Some(approval),
+                false => approvals
+                    .decided(approval, request, until)
+                    .await
+                    .map_err(failed)?,
+            };
+            if let Some(approval) = decided {
+                break (approvals, self.granted(approvals, &approval, &refused).await?);
+            }
+        };
+        let approved = CallContext {
+            approved: Some(&grant.approved),
+            ..*request
+        };
+        let entered = self.try_enter(&approved, deadline).await;
+        match entered {
+            Ok(permit) => Ok((permit, Some(grant))),
+            Err(refused) => {
+                // A limit is reached. The approval stays valid for a later call.
+                approvals.give_back(grant).await;
+                Err(refused.into_error(request.server, request.subject()).into())
+            }
+        }
+    }
+
+    /// Consumes the approval.
+    async fn granted(
+        &self,
+        approvals: &ApprovalsHandle,
+        approval: &Approval,
+        refused: &(dyn Fn(Code, String) -> UpstreamError + Send + Sync),
+    ) -> Result<Grant, UpstreamError> {
+        match approvals.use_up(approval).await {
+            Ok(Some(grant)) => Ok(grant),
+            Ok(None) => {
+                let (code, reason) = approval.refusal();
+                Err(refused(code, reason))
+            }
+            Err(error) => Err(refused(error.code(), error.to_string())),
+        }
+    }
+}
+
+/// Outcome of asking the client's user.
+enum Asked {
+    Answer(FormAnswer),
+    /// The client asks its user after it has received this result.
+    Later(Box<RawValue>),
+    /// The client does not support forms.
+    Impossible,
+}
+
+async fn ask_client(client: &Client<'_>, approval: &CallApproval) -> Asked {
+    if let Some(answer) = client.answer_about(approval) {
+        return Asked::Answer(answer);
+    }
+    let Some(params) = form::params(approval) else {
+        return Asked::Impossible;
+    };
+    let has_forms = |profile: Profile| profile.admits(method::ELICITATION_CREATE, Some(&params));
+    if client.profile.is_some_and(has_forms) {
+        return form::input_required(approval.id, &params).map_or(Asked::Impossible, Asked::Later);
+    }
+    let Some(questions) = client
+        .questions
+        .filter(|questions| has_forms(questions.profile()))
+    else {
+        return Asked::Impossible;
+    };
+    let (answered, answer) = oneshot::channel();
+    let answer_to = Box::new(move |line: String| {
+        // The call may have ended.
+        let _ = answered.send(line);
+    });
+    let Ok(id) = RawValue::from_string(format!("\"{}\"", approval.id)) else {
+        return Asked::Impossible;
+    };
+    let question = Question::from_afar(method::ELICITATION_CREATE.to_owned(), Some(params), id, answer_to);
+    match QuestionsTo::put_to_first(&[(0, questions.clone())], question) {
+        Ok(()) => match answer.await {
+            Ok(line) => Asked::Answer(FormAnswer::of_response(&line)),
+            Err(_) => Asked::Impossible,
+        },
+        Err(_) => Asked::Impossible,
+    }
+}
+
+fn held(request: &CallContext<'_>, code: Code, reason: String) -> UpstreamError {
+    UpstreamError::Held {
+        server: request.server.clone(),
+        what: request.subject(),
+        reason,
+        code,
+    }
+}
+
+/// Whether the call was certainly not executed: the server requests input first, or never received the call. The
+/// approval then stays valid.
+fn is_not_executed(reply: &Result<RawReply, UpstreamError>) -> bool {
+    match reply {
+        Ok(RawReply::Result(result)) => wants_input(result),
+        Ok(RawReply::Error(_)) => false,
+        Err(error) => error.is_certainly_not_executed(),
+    }
+}

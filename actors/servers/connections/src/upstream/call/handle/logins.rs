@@ -1,0 +1,168 @@
+//! OAuth logins at servers, and the replacement of connections after a login or for a restart.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use troupe_protocol::server::{ServerName, Transport};
+use troupe_protocol::time::Timestamp;
+use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
+use troupe_runtime::Deadline;
+use troupe_adapters::openapi;
+
+use super::UpstreamsHandle;
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::credentials::inline_secrets::TextResolver;
+use crate::upstream::credentials::oauth::{CompletedLogin, LoginError, LoginOwner};
+use crate::upstream::messages::UpstreamMessage;
+
+/// Timeout for closing the old connection after a login.
+const RECONNECT_WITHIN: Duration = Duration::from_secs(5);
+
+impl UpstreamsHandle {
+    /// Starts an OAuth login at a server. With client credentials, the login is complete when this returns.
+    /// `redirect_uri` is the address to which the authorization server redirects the browser.
+    ///
+    /// # Errors
+    /// [`LoginError`].
+    pub async fn start_login(
+        &self,
+        name: &ServerName,
+        request: ServerLogin,
+        redirect_uri: &str,
+    ) -> Result<ServerLoginStarted, LoginError> {
+        let pool = &self.connection_pool;
+        if let Some(Transport::OpenApi {
+            document, base_url, ..
+        }) = pool.servers.find(name).and_then(|server| server.transport)
+        {
+            let refused = |reason| LoginError::Refused {
+                server: name.clone(),
+                reason,
+            };
+            let text = pool
+                .secrets
+                .document(name, &document.digest)
+                .await
+                .map_err(|failure| refused(failure.reason))?;
+            let token_url = openapi::token_url(text, &base_url).await.map_err(refused)?;
+            pool.logins
+                .log_in_at(&token_url, name, &base_url, request)
+                .await?;
+            reconnect(self.connections_to(name)).await;
+            return Ok(ServerLoginStarted { url: None });
+        }
+        let url = self.url_of(name).await?;
+        let started = self
+            .connection_pool
+            .logins
+            .start(LoginOwner::Everyone, name, &url, request, redirect_uri)
+            .await?;
+        if started.url.is_none() {
+            reconnect(self.connections_to(name)).await;
+        }
+        Ok(started)
+    }
+
+    /// The URL of a server, for a login.
+    pub(in crate::upstream) async fn url_of(&self, name: &ServerName) -> Result<String, LoginError> {
+        let registered = self
+            .connection_pool
+            .servers
+            .find(name)
+            .and_then(|server| server.transport);
+        let Some(Transport::StreamableHttp { url, .. } | Transport::Sse { url, .. }) = registered else {
+            return Err(LoginError::NotHttp(name.clone()));
+        };
+        let secrets = &*self.connection_pool.secrets;
+        let mut texts = TextResolver::new(secrets, Deadline::within(RECONNECT_WITHIN));
+        texts.url(url).await.map_err(|failure| LoginError::Refused {
+            server: name.clone(),
+            reason: failure.reason,
+        })
+    }
+
+    /// Completes a login with the parameters of the authorization server's redirect. Returns the server.
+    ///
+    /// # Errors
+    /// [`LoginError`].
+    pub async fn complete_login(
+        &self,
+        state: &str,
+        code: &str,
+        issuer: Option<&str>,
+    ) -> Result<ServerName, LoginError> {
+        let completed = self.complete_login_in(None, state, code, issuer).await?;
+        Ok(completed.server)
+    }
+
+    /// As [`Self::complete_login`], for the browser with this secret, which may have started a login with a personal
+    /// account.
+    ///
+    /// # Errors
+    /// [`LoginError`].
+    pub async fn complete_login_in(
+        &self,
+        browser: Option<&str>,
+        state: &str,
+        code: &str,
+        issuer: Option<&str>,
+    ) -> Result<CompletedLogin, LoginError> {
+        let logins = &self.connection_pool.logins;
+        let completed = logins.complete(browser, state, code, issuer).await?;
+        // Connections with personal accounts reconnect when their secrets change, on every node.
+        if completed.owner.is_none() {
+            reconnect(self.connections_to(&completed.server)).await;
+        }
+        Ok(completed)
+    }
+
+    /// The state of the login at a server.
+    ///
+    /// # Errors
+    /// [`LoginError`] when the vault cannot be read.
+    pub async fn login_state(&self, name: &ServerName) -> Result<ServerLoginState, LoginError> {
+        self.connection_pool.logins.state(name).await
+    }
+
+    /// Restarts the server's connections on this node now. Other nodes restart theirs when they read the server's
+    /// entry.
+    pub async fn restart(&self, name: &ServerName, requested_at: Option<Timestamp>) {
+        let is_due = |pooled_server: &Arc<PooledServer>| pooled_server.is_restart_due(requested_at);
+        let (due, followed) = self
+            .connections_to(name)
+            .into_iter()
+            .partition::<Vec<_>, _>(is_due);
+        reconnect(due).await;
+        // The registry's change event may have restarted these connections already.
+        for pooled_server in followed {
+            settled(&pooled_server).await;
+        }
+    }
+
+    /// This node's connections to a server.
+    fn connections_to(&self, name: &ServerName) -> Vec<Arc<PooledServer>> {
+        let mut connections = self.connection_pool.all();
+        connections.retain(|pooled_server| pooled_server.name == *name);
+        connections
+    }
+}
+
+/// Replaces connections, for example to use a new login.
+async fn reconnect(connections: Vec<Arc<PooledServer>>) {
+    for pooled_server in connections {
+        let transport = pooled_server.transport.lock().clone();
+        // A rejected message is recorded as a dead letter; the next attempt to connect uses the login anyway.
+        let _ = pooled_server
+            .mailbox
+            .tell(UpstreamMessage::Reconfigured(transport));
+        settled(&pooled_server).await;
+    }
+}
+
+/// Waits until the server's actor has closed its old connection, so that later calls use neither that connection nor
+/// its last error.
+async fn settled(pooled_server: &PooledServer) {
+    let within = Deadline::within(RECONNECT_WITHIN);
+    // After the timeout, calls wait for the new connection.
+    let _ = pooled_server.mailbox.ask(UpstreamMessage::Settled, within).await;
+}

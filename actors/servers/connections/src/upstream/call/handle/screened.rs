@@ -1,0 +1,78 @@
+//! Requests whose notifications, questions and errors [guards](troupe_policy::guards) mask.
+
+use std::pin::pin;
+
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{ListKind, method};
+use troupe_policy::guards::{GuardsHandle, Screen};
+use troupe_policy::CallContext;
+use troupe_outbound::UpstreamError;
+use troupe_runtime::Deadline;
+
+use super::server::UpstreamHandle;
+use crate::upstream::messages::CallOptions;
+
+impl UpstreamHandle {
+    /// As [`Self::forward`]; the caller receives everything but the reply through the screen.
+    pub(super) async fn forward_screened(
+        &self,
+        request: &CallContext<'_>,
+        mut options: CallOptions,
+        screen: Option<Screen>,
+    ) -> Result<RawReply, UpstreamError> {
+        let listed = match screen {
+            Some(_) => self.with_listed_uri(request, options.deadline).await,
+            None => None,
+        };
+        let (mut to_caller, mut notifications) = (None, None);
+        if let Some(screen) = &screen {
+            options.questions = options.questions.map(|to| to.through(screen.clone()));
+            if let Some(progress) = options.progress.take() {
+                let (sender, receiver) = mpsc::channel(progress.max_capacity());
+                (options.progress, to_caller, notifications) = (Some(sender), Some(progress), Some(receiver));
+            }
+        }
+        let mut forwarding =
+            pin!(self.forward(request.method, listed.as_deref().or(request.params), options));
+        let Some(screen) = screen else {
+            return forwarding.await;
+        };
+        let reply = match to_caller.zip(notifications) {
+            None => forwarding.await,
+            Some((to_caller, mut notifications)) => {
+                let pass = |notification| {
+                    if let Some(masked) = screen.notification(notification) {
+                        // As without guards, a slow caller misses notifications.
+                        let _ = to_caller.try_send(masked);
+                    }
+                };
+                let reply = loop {
+                    tokio::select! {
+                        biased;
+                        reply = &mut forwarding => break reply,
+                        Some(notification) = notifications.recv() => pass(notification),
+                    }
+                };
+                notifications.close();
+                std::iter::from_fn(|| notifications.try_recv().ok()).for_each(pass);
+                reply
+            }
+        };
+        reply.map_err(|error| error.with_text(|text| screen.text(text)))
+    }
+
+    /// The parameters with the server's own address, if the request reads a resource that is listed with a masked one.
+    async fn with_listed_uri(&self, request: &CallContext<'_>, deadline: Deadline) -> Option<Box<RawValue>> {
+        let uri = request
+            .name()
+            .filter(|_| request.method == method::RESOURCES_READ)?;
+        let guards = self
+            .gate()
+            .guards()
+            .filter(|_| GuardsHandle::is_masked_uri(&uri))?;
+        let listed = Box::pin(self.list_as_given(ListKind::Resources, deadline)).await;
+        guards.with_listed_uri(request, &listed.ok()?)
+    }
+}

@@ -1,0 +1,431 @@
+//! The handle of one server.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use serde_json::value::RawValue;
+use troupe_protocol::access::ToolAnnotations;
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::jsonrpc::{ErrorObject, RawReply, edit};
+use troupe_protocol::mcp::{
+    Descriptor, Era, ListKind, PromptDescriptor, ResourceDescriptor, ResourceTemplateDescriptor,
+    ToolDescriptor,
+};
+use troupe_protocol::server::{ServerName, Transport};
+use troupe_protocol::upstream::UpstreamInfo;
+use troupe_policy::{CallContext, CallGate, CallPermit, CallRefused, Denial, is_server_error};
+use troupe_outbound::UpstreamError;
+use troupe_runtime::{Deadline, OpaqueArc};
+
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::messages::CallOptions;
+use crate::upstream::placed::PlacedServer;
+use crate::upstream::transport::builtin::Builtin;
+use crate::upstream::transport::http::{self, ParamHeaders};
+
+/// Handle of one server, valid across restarts of the server. Cheap to clone.
+#[derive(Clone)]
+pub struct UpstreamHandle {
+    pub(in crate::upstream) target: Target,
+}
+
+#[derive(Clone)]
+pub(in crate::upstream) enum Target {
+    Live {
+        connection_pool: OpaqueArc<UpstreamConnectionPool>,
+        pooled_server: Arc<PooledServer>,
+        /// The server's information when the handle was created.
+        info: Arc<UpstreamInfo>,
+    },
+    /// A server that runs on one node of the cluster: this one or another.
+    Placed(PlacedServer),
+    Builtin(Arc<Builtin>),
+}
+
+/// Error of a server that Troupe itself implements.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{detail}")]
+pub struct OwnProblem {
+    pub code: Code,
+    /// What is wrong with the request and what is expected.
+    pub detail: String,
+}
+
+impl Coded for OwnProblem {
+    fn code(&self) -> Code {
+        self.code
+    }
+}
+
+impl std::fmt::Debug for UpstreamHandle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "UpstreamHandle({})", self.name())
+    }
+}
+
+impl UpstreamHandle {
+    pub fn name(&self) -> &ServerName {
+        match &self.target {
+            Target::Live { pooled_server, .. } => &pooled_server.name,
+            Target::Placed(placed) => placed.name(),
+            Target::Builtin(builtin) => builtin.calls.server(),
+        }
+    }
+
+    /// The server's information from its last start.
+    pub fn info(&self) -> Arc<UpstreamInfo> {
+        match &self.target {
+            Target::Live {
+                pooled_server, info, ..
+            } => pooled_server.info.load_full().unwrap_or_else(|| Arc::clone(info)),
+            Target::Placed(placed) => placed.info(),
+            Target::Builtin(builtin) => builtin.server.info(),
+        }
+    }
+
+    /// The protocol generation in [`Self::info`], without changing the reference count that all callers share.
+    pub fn era(&self) -> Era {
+        match &self.target {
+            Target::Live {
+                pooled_server, info, ..
+            } => {
+                let known = pooled_server.info.load();
+                known.as_ref().map_or(info.era, |known| known.era)
+            }
+            Target::Placed(_) | Target::Builtin(_) => self.info().era,
+        }
+    }
+
+    /// The transport detected at the server's address, if it differs from the registered one.
+    pub fn other_transport(&self) -> Option<&'static str> {
+        let Target::Live { pooled_server, .. } = &self.target else {
+            return None;
+        };
+        let is_registered = matches!(*pooled_server.transport.lock(), Transport::Sse { .. });
+        let connection = pooled_server.connection();
+        let is_sse = connection.is_some_and(|connection| connection.is_sse());
+        (is_sse && !is_registered).then_some("sse")
+    }
+
+    /// Makes a request. Parameters and reply pass byte for byte, except for the members of `_meta` that belong to one
+    /// hop. Requests on behalf of a caller pass the [gate](troupe_policy) and are cancelled when a changed access
+    /// rule denies them.
+    ///
+    /// # Errors
+    /// [`UpstreamError`]. A JSON-RPC error of the server is a reply.
+    pub async fn request(
+        &self,
+        method: &str,
+        params: Option<Box<RawValue>>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        if self.gate().is_guarded() {
+            // Boxed, so that requests on nodes without guards do not reserve memory for this future.
+            return Box::pin(self.request_guarded(method, params, options)).await;
+        }
+        self.request_directly(method, params, options).await
+    }
+
+    pub(super) async fn request_directly(
+        &self,
+        method: &str,
+        params: Option<Box<RawValue>>,
+        mut options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        let principal = match self.gate().is_open() {
+            true => None,
+            false => options.principal.clone(),
+        };
+        let Some(principal) = principal else {
+            return self.forward(method, params.as_deref(), options).await;
+        };
+        // Moved, not cloned: only the gate reads them.
+        let (source, task_tool) = (std::mem::take(&mut options.source), options.task_tool.take());
+        let deadline = options.deadline;
+        let request = CallContext {
+            task_tool: task_tool.as_deref(),
+            began: options.began,
+            ..CallContext::new(&source, &principal, self.name(), method, params.as_deref())
+        };
+        let entered = self.try_enter(&request, deadline).await;
+        let refused = |refused: CallRefused| refused.into_error(request.server, request.subject());
+        let mut permit = entered.map_err(refused)?;
+        let reply = tokio::select! {
+            biased;
+            reply = self.forward(method, params.as_deref(), options) => reply,
+            withdrawn = self.withdrawn(&request, &mut permit, deadline) => Err(withdrawn),
+        };
+        self.finish(permit, &reply, request.params).await;
+        reply
+    }
+
+    /// Records the end of a request.
+    pub(super) async fn finish(
+        &self,
+        mut permit: CallPermit,
+        reply: &Result<RawReply, UpstreamError>,
+        params: Option<&RawValue>,
+    ) {
+        if let Some(error) = reply.as_ref().ok().filter(|reply| is_server_error(reply)) {
+            permit.note_error(Box::pin(self.error_message(error, params)).await);
+        }
+        permit.finish(reply);
+    }
+
+    pub(super) async fn forward(
+        &self,
+        method: &str,
+        params: Option<&RawValue>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        match &self.target {
+            Target::Live { pooled_server, .. } if pooled_server.connection_key.is_shared() => {
+                pooled_server.request_filtered(method, params, options).await
+            }
+            Target::Live {
+                connection_pool,
+                pooled_server,
+                ..
+            } => {
+                let request = request_dedicated(connection_pool, pooled_server, method, params, options);
+                Box::pin(request).await
+            }
+            Target::Placed(placed) => {
+                placed.for_account_owner(Box::pin(placed.request(method, params, options)).await)
+            }
+            Target::Builtin(builtin) => Box::pin(builtin.request(method, params, &options)).await,
+        }
+    }
+
+    /// Checks rules and limits; returns the permit for the request.
+    pub(super) async fn try_enter(
+        &self,
+        request: &CallContext<'_>,
+        deadline: Deadline,
+    ) -> Result<CallPermit, CallRefused> {
+        let gate = self.gate();
+        let mut permit = match gate.needs_annotations(request) {
+            true => gate.enter(&Box::pin(self.with_annotations(request, deadline)).await),
+            false => gate.enter(request),
+        }?;
+        if permit.is_pending() {
+            Box::pin(permit.admitted()).await?;
+        }
+        Ok(permit)
+    }
+
+    /// Resolves when the caller has lost the right to a running request, with the error for the caller.
+    pub(super) async fn withdrawn(
+        &self,
+        request: &CallContext<'_>,
+        permit: &mut CallPermit,
+        deadline: Deadline,
+    ) -> UpstreamError {
+        loop {
+            permit.may_be_withdrawn().await;
+            // Boxed, so that requests do not reserve memory for a rare case.
+            let decided = Box::pin(self.decide_again(request, deadline)).await;
+            if let Err(Denial { rule, reason }) = decided {
+                permit.withdraw(rule);
+                return UpstreamError::Withdrawn {
+                    server: request.server.clone(),
+                    what: request.subject(),
+                    reason,
+                };
+            }
+        }
+    }
+
+    pub(super) async fn decide_again(
+        &self,
+        request: &CallContext<'_>,
+        deadline: Deadline,
+    ) -> Result<(), Denial> {
+        match self.gate().needs_annotations(request) {
+            true => {
+                let request = self.with_annotations(request, deadline).await;
+                self.gate().check_again(&request)
+            }
+            false => self.gate().check_again(request),
+        }
+    }
+
+    /// The access rules and limits that apply to requests on behalf of callers.
+    pub(super) fn gate(&self) -> &CallGate {
+        match &self.target {
+            Target::Live { connection_pool, .. } => &connection_pool.gate,
+            Target::Placed(placed) => placed.gate(),
+            Target::Builtin(builtin) => &builtin.gate,
+        }
+    }
+
+    /// The request with the annotations of its tool. A tool that the server does not list has none.
+    pub(super) async fn with_annotations<'a>(
+        &self,
+        request: &CallContext<'a>,
+        deadline: Deadline,
+    ) -> CallContext<'a> {
+        let name = request.task_tool.map(Cow::Borrowed).or_else(|| request.name());
+        let tools = self.tools(deadline).await.unwrap_or_default();
+        let tool = tools
+            .iter()
+            .find(|tool| name.as_deref() == Some(tool.name.as_str()));
+        let annotations = tool.map(|tool| ToolAnnotations::of_tool(&tool.raw));
+        CallContext {
+            annotations: annotations.unwrap_or_default(),
+            ..*request
+        }
+    }
+
+    /// Reads an error as a problem with a stable code. Only servers that Troupe itself implements have such errors:
+    /// built-in servers, and services described by OpenAPI or gRPC.
+    pub fn own_problem(&self, error: &RawValue) -> Option<OwnProblem> {
+        let is_own = match &self.target {
+            Target::Builtin(_) => true,
+            Target::Live { pooled_server, .. } => pooled_server.is_described(),
+            Target::Placed(placed) => placed.is_described(),
+        };
+        let error = ErrorObject::read(error).filter(|_| is_own)?;
+        let code = edit::string_member(error.data.as_deref()?, "code")?;
+        Some(OwnProblem {
+            code: code.parse().ok()?,
+            detail: error.message,
+        })
+    }
+
+    /// Checks that the headers of a modern client's tool call match the arguments.
+    ///
+    /// Which header does not match. Calls of unknown tools are not checked.
+    pub async fn check_params(
+        &self,
+        params: Option<&RawValue>,
+        given: &ParamHeaders,
+        deadline: Deadline,
+    ) -> Result<(), String> {
+        match &self.target {
+            Target::Live { pooled_server, .. } => pooled_server.check_params(params, given, deadline).await,
+            Target::Placed(placed) => {
+                let tools = Box::pin(placed.list(ListKind::Tools, deadline)).await;
+                // If the list cannot be read, the server itself reports the error.
+                tools.map_or(Ok(()), |tools| http::check_call(&tools, params, given))
+            }
+            Target::Builtin(_) => Ok(()),
+        }
+    }
+
+    /// Sends a notification.
+    ///
+    /// # Errors
+    /// [`UpstreamError`] if the notification could not be sent.
+    pub async fn notify(
+        &self,
+        method: &str,
+        params: Option<Box<RawValue>>,
+        deadline: Deadline,
+    ) -> Result<(), UpstreamError> {
+        match &self.target {
+            Target::Live { pooled_server, .. } => {
+                pooled_server.notify(method, params.as_deref(), deadline).await
+            }
+            Target::Placed(placed) => placed.notify(method, params.as_deref(), deadline).await,
+            Target::Builtin(_) => Ok(()),
+        }
+    }
+
+    /// The server's list of this kind, as [guards](troupe_policy::guards) show it. Cached until the server announces a change.
+    ///
+    /// # Errors
+    /// [`UpstreamError`].
+    pub async fn list(
+        &self,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+        let things = self.list_as_given(kind, deadline).await?;
+        match self.gate().guards() {
+            Some(guards) => Ok(guards.shown_list(self.name(), kind, things)),
+            None => Ok(things),
+        }
+    }
+
+    /// The list with unchanged entries.
+    ///
+    /// # Errors
+    /// [`UpstreamError`].
+    pub async fn list_as_given(
+        &self,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+        match &self.target {
+            Target::Live { pooled_server, .. } => pooled_server.list(kind, deadline).await,
+            Target::Placed(placed) => placed.list(kind, deadline).await,
+            Target::Builtin(builtin) if kind == ListKind::Tools => Ok(builtin.server.tools()),
+            Target::Builtin(_) => Ok(Arc::default()),
+        }
+    }
+
+    /// The server's tools.
+    ///
+    /// # Errors
+    /// [`UpstreamError`].
+    pub async fn tools(&self, deadline: Deadline) -> Result<Arc<Vec<ToolDescriptor>>, UpstreamError> {
+        self.list(ListKind::Tools, deadline).await
+    }
+
+    /// The server's resources.
+    ///
+    /// # Errors
+    /// [`UpstreamError`].
+    pub async fn resources(&self, deadline: Deadline) -> Result<Arc<Vec<ResourceDescriptor>>, UpstreamError> {
+        self.list(ListKind::Resources, deadline).await
+    }
+
+    /// The server's resource templates.
+    ///
+    /// # Errors
+    /// [`UpstreamError`].
+    pub async fn resource_templates(
+        &self,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<ResourceTemplateDescriptor>>, UpstreamError> {
+        self.list(ListKind::ResourceTemplates, deadline).await
+    }
+
+    /// The server's prompts.
+    ///
+    /// # Errors
+    /// [`UpstreamError`].
+    pub async fn prompts(&self, deadline: Deadline) -> Result<Arc<Vec<PromptDescriptor>>, UpstreamError> {
+        self.list(ListKind::Prompts, deadline).await
+    }
+}
+
+/// Makes a request over a dedicated connection. If that connection was closed as idle a moment ago, the request uses
+/// a new one.
+async fn request_dedicated(
+    connection_pool: &UpstreamConnectionPool,
+    pooled_server: &Arc<PooledServer>,
+    method: &str,
+    params: Option<&RawValue>,
+    options: CallOptions,
+) -> Result<RawReply, UpstreamError> {
+    match pooled_server
+        .request_filtered(method, params, options.clone())
+        .await
+    {
+        // A connection that is about to close rejects new requests.
+        Err(UpstreamError::Stopped(_)) if pooled_server.is_moving() => {
+            let pooled_server = connection_pool
+                .server_for(
+                    &pooled_server.name,
+                    &pooled_server.connection_key,
+                    options.connect_deadline(),
+                )
+                .await?;
+            pooled_server.request_filtered(method, params, options).await
+        }
+        reply => reply,
+    }
+}

@@ -1,0 +1,181 @@
+//! Tests of servers that are not registered yet.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use secrecy::{ExposeSecret, SecretString};
+use tokio::time::Instant;
+use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
+use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
+use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
+use troupe_protocol::upstream::{LogLine, UpstreamInfo};
+use troupe_runtime::Deadline;
+use troupe_outbound::{UpstreamError, ConnectOptions};
+
+use super::UpstreamsHandle;
+use crate::upstream::call::calls::CallTable;
+use crate::upstream::call::connection_key::Identity;
+use crate::upstream::credentials::oauth::Bearers;
+use crate::upstream::failure::Failure;
+use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies, connect};
+use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
+use crate::upstream::lifecycle::trial;
+use crate::upstream::log::LogRing;
+use crate::upstream::messages::connect_error;
+use crate::upstream::sources::{self, SecretFailure, SecretSource};
+
+/// Result of a connection test.
+#[derive(Debug)]
+pub struct Trial {
+    /// The server's information and tools, or why the connection failed.
+    pub outcome: Result<(UpstreamInfo, Arc<Vec<ToolDescriptor>>), UpstreamError>,
+    /// Whether the server rejected the credentials.
+    pub is_unauthorized: bool,
+    /// Time until the handshake was complete.
+    pub connected_within: Duration,
+    /// The server's log during the test.
+    pub log: Vec<LogLine>,
+}
+
+impl UpstreamsHandle {
+    /// Tests the connection to a server that is about to be registered: connects, lists the tools and disconnects.
+    /// Without a start timeout, the node's default applies.
+    pub async fn try_out(
+        &self,
+        name: &ServerName,
+        transport: &Transport,
+        options: ConnectOptions,
+        start_timeout: Option<Duration>,
+    ) -> Trial {
+        let (secrets, bearers) = (&*self.connection_pool.secrets, &*self.connection_pool.bearers);
+        self.try_out_with((secrets, bearers), name, transport, options, start_timeout)
+            .await
+    }
+
+    /// As [`Self::try_out`], with these secrets and tokens.
+    pub(in crate::upstream) async fn try_out_with(
+        &self,
+        (secrets, bearers): (&dyn SecretSource, &Bearers),
+        name: &ServerName,
+        transport: &Transport,
+        options: ConnectOptions,
+        start_timeout: Option<Duration>,
+    ) -> Trial {
+        let default = Duration::from_millis(self.connection_pool.settings.start_timeout_ms);
+        let start_timeout = start_timeout.map_or(StartTimeout::Default(default), StartTimeout::Own);
+        let began = Instant::now();
+        let log = Arc::new(LogRing::default());
+        let mut connected_within = Duration::ZERO;
+        let mut is_unauthorized = false;
+        let trying = async {
+            let deadline = Deadline::within(start_timeout.duration());
+            let resolved = sources::resolve(name, transport, secrets, bearers, deadline).await;
+            let endpoint = resolved.map_err(|failure| UpstreamError::Secret {
+                server: name.clone(),
+                reason: failure.reason,
+                code: failure.code,
+            })?;
+            let dependencies = ConnectionDependencies {
+                calls: Arc::new(CallTable::new(
+                    name.clone(),
+                    self.connection_pool.settings.calls_in_flight_max,
+                )),
+                log: Arc::clone(&log),
+                on_notice: Arc::new(|_| {}),
+                settings: Arc::clone(&self.connection_pool.settings),
+                profile: Profile::NONE,
+                identity: Identity::Everybody,
+                options,
+                startup: Arc::new(Startup::new(
+                    transport,
+                    start_timeout,
+                    Arc::default(),
+                    Arc::new(|_| {}),
+                )),
+            };
+            let connected = connect(&endpoint, &dependencies, None).await;
+            connected_within = began.elapsed();
+            is_unauthorized = connected.as_ref().is_err_and(ConnectFailure::is_unauthorized);
+            let connection = Arc::new(connected.map_err(|failure| connect_error(name, failure))?);
+            let deadline = Deadline::within(start_timeout.duration());
+            let tools = trial::tools(&connection, &dependencies, deadline).await;
+            connection.close().await;
+            // Some servers require credentials only after the handshake.
+            is_unauthorized = tools.as_ref().is_err_and(Failure::is_unauthorized);
+            let tools = tools.map_err(|failure| failure.into_error(name, ListKind::Tools.method()))?;
+            Ok((UpstreamInfo::clone(&connection.info), Arc::new(tools)))
+        };
+        let outcome = trying.await;
+        let connected_within = if connected_within.is_zero() {
+            began.elapsed()
+        } else {
+            connected_within
+        };
+        Trial {
+            outcome,
+            is_unauthorized,
+            connected_within,
+            log: log.lines(),
+        }
+    }
+
+    /// As [`Self::try_out`], for a transport that refers to secrets which are not stored yet.
+    pub async fn try_out_unsaved(
+        &self,
+        unsaved: &[(SecretName, ClearText)],
+        name: &ServerName,
+        transport: &Transport,
+        options: ConnectOptions,
+        start_timeout: Option<Duration>,
+    ) -> Trial {
+        let pool = &self.connection_pool;
+        let secrets = WithUnsaved(unsaved.to_vec(), Arc::clone(&pool.secrets));
+        self.try_out_with((&secrets, &pool.bearers), name, transport, options, start_timeout)
+            .await
+    }
+
+    /// Removes the files that a test has kept, unless the server is registered.
+    pub fn remove_unregistered_files(&self, name: &ServerName) {
+        self.connection_pool.remove_unregistered_files(name);
+    }
+
+    /// The means of isolation on this node, or why it has no sandbox.
+    pub async fn sandbox_support(&self) -> Result<SandboxSupport, String> {
+        let files = self.connection_pool.settings.server_files.as_ref();
+        files
+            .ok_or("this node has no folder for sandboxes")?
+            .launcher
+            .support()
+            .await
+    }
+}
+
+struct WithUnsaved(Vec<(SecretName, ClearText)>, Arc<dyn SecretSource>);
+
+impl SecretSource for WithUnsaved {
+    fn resolve<'a>(
+        &'a self,
+        template: &'a SecretTemplate,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<SecretString, SecretFailure>> {
+        Box::pin(async move {
+            let mut text = String::new();
+            for part in template.parts() {
+                match part {
+                    TemplatePart::Literal(literal) => text.push_str(&literal),
+                    TemplatePart::Secret(name) => match self.0.iter().find(|(unsaved, _)| *unsaved == name) {
+                        Some((_, value)) => text.push_str(value.expose()),
+                        None => text.push_str(
+                            self.1
+                                .resolve(&SecretTemplate::of_secret(&name), deadline)
+                                .await?
+                                .expose_secret(),
+                        ),
+                    },
+                }
+            }
+            Ok(text.into())
+        })
+    }
+}

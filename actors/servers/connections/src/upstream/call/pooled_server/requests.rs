@@ -1,0 +1,473 @@
+//! A request to a server, from the caller to the connection and back.
+//!
+//! Each layer is named after what it adds:
+//! - `request_filtered`: removes invalid tools from lists, and merges the log levels of all clients
+//! - `request_traced`: records the request as a step of the caller's trace
+//! - `call_with_retries`: repeats a lost call, if that is harmless
+//! - `call_with_circuit_breaker`: rejects the call while the circuit is open, and ends it when it is cancelled or
+//!   times out
+//! - `send_on_live_connection`: waits for a connection
+
+use std::collections::HashMap;
+use std::fmt;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use serde_json::value::RawValue;
+use troupe_protocol::id::ActorPath;
+use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
+use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
+use troupe_protocol::trace::{Outcome, SERVER_ERROR, TOOL_ERROR, has_public_name};
+use troupe_policy::{CALLS, is_server_error, is_tool_error};
+use troupe_outbound::UpstreamError;
+use troupe_runtime::trace::export::AttributeValue;
+use troupe_runtime::{Deadline, System, trace};
+
+use super::{PooledServer, millis};
+use crate::upstream::call::calls::{CallerId, NewCall, ProgressTo};
+use crate::upstream::call::circuit::{CallOutcome, CircuitTransition};
+use crate::upstream::call::lists;
+use crate::upstream::call::retry::{self, RETRIES_MAX};
+use crate::upstream::failure::Failure;
+use crate::upstream::messages::{CallOptions, UpstreamMessage};
+use crate::upstream::transport::connection::{Call, Connection};
+use crate::upstream::transport::dormant::is_recorded;
+use crate::upstream::transport::frame;
+use crate::upstream::transport::http::{self, Mirror, ParamHeaders};
+
+impl PooledServer {
+    /// Makes a request for a client. Removes invalid tools from lists. The server logs at the lowest level that any
+    /// of its clients has set.
+    pub async fn request_filtered(
+        self: &Arc<Self>,
+        method: &str,
+        params: Option<&RawValue>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        if method == method::LOGGING_SET_LEVEL {
+            return Box::pin(self.set_log_level(params, options)).await;
+        }
+        let reply = self.request_traced(method, params, options).await?;
+        match &reply {
+            RawReply::Result(page) if method == method::TOOLS_LIST && lists::has_annotations(page) => {
+                let is_strict = self
+                    .connection()
+                    .is_some_and(|connection| connection.mirrors_arguments());
+                let right = is_strict.then(|| lists::without_wrong_tools(page)).flatten();
+                Ok(right.map_or(reply, RawReply::Result))
+            }
+            _ => Ok(reply),
+        }
+    }
+
+    /// Makes a request as a step of the caller's trace. Returns the reply as the server wrote it.
+    pub(in crate::upstream) async fn request_traced(
+        self: &Arc<Self>,
+        method: &str,
+        params: Option<&RawValue>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        self.touch();
+        let name = frame::name_of(method, params);
+        let token = params.and_then(frame::progress_token);
+        let outgoing = Outgoing {
+            method,
+            name: name.as_deref(),
+            params,
+            client: &options.client,
+            wants_progress: token.is_some() || options.needs_progress(method),
+            caller: options.caller(),
+            timeout: options.timeout,
+            deadline: options.deadline,
+            precedes_move: options.precedes_move,
+        };
+        // The key of a session's connection does not name the principal.
+        if self.connection_key.identity.is_one_client()
+            && let Some(principal) = &options.principal
+        {
+            self.log.set_owner(|| principal.identity());
+        }
+        let call = NewCall {
+            method: method.into(),
+            name: name.clone(),
+            principal: options.principal,
+            correlation_id: trace::current().map(|context| context.correlation_id),
+            progress: options.progress.map(|sender| ProgressTo {
+                token,
+                sender,
+                log_level: self.log_level_for(options.log_level),
+            }),
+            questions: options.questions,
+        };
+        if let Some(caller) = outgoing
+            .caller
+            .filter(|_| !self.connection_key.is_shared() || self.is_process())
+        {
+            self.users.note(caller);
+        }
+        // Pinned and borrowed: a future passed by value is stored in both async frames.
+        let work = pin!(self.call_with_retries(call, &outgoing));
+        let reply = traced(
+            &self.system,
+            self.mailbox.path(),
+            "upstream",
+            method,
+            name.as_deref(),
+            work,
+        )
+        .await;
+        self.touch();
+        if !is_recorded(method) {
+            let now_ms = self.last_used_ms.load(Ordering::Relaxed);
+            self.last_called_ms.store(now_ms.max(1), Ordering::Relaxed);
+        }
+        if CALLS.contains(&method) {
+            self.mailbox
+                .count_call(reply.as_ref().map_or(true, is_server_error));
+        }
+        reply
+    }
+
+    /// Makes a call, and repeats it if it is lost and a second execution is harmless.
+    async fn call_with_retries(
+        self: &Arc<Self>,
+        mut call: NewCall,
+        outgoing: &Outgoing<'_>,
+    ) -> Result<RawReply, UpstreamError> {
+        self.retries.earn();
+        // A health check must notice each loss.
+        let is_probe = matches!(outgoing.method, method::PING | method::DISCOVER);
+        let again = (!is_probe && self.is_repeatable(outgoing)).then(|| call.clone());
+        let mut retries = 0;
+        loop {
+            let (outcome, reply) = self.call_with_circuit_breaker(call, outgoing).await;
+            let may_repeat = outcome == CallOutcome::Fails && retries < RETRIES_MAX;
+            let Some(again) = again.as_ref().filter(|_| may_repeat) else {
+                return reply;
+            };
+            let pause = retry::BACKOFF.pause(retries, fastrand::f64());
+            if outgoing.deadline.remaining() <= pause || !self.retries.take() {
+                return reply;
+            }
+            tokio::time::sleep(pause).await;
+            retries += 1;
+            call = again.clone();
+        }
+    }
+
+    /// Whether a second execution of the request is harmless.
+    fn is_repeatable(&self, outgoing: &Outgoing<'_>) -> bool {
+        match outgoing.name {
+            Some(tool) if outgoing.method == method::TOOLS_CALL => self.lists.is_repeatable(tool),
+            _ => retry::is_harmless(outgoing.method),
+        }
+    }
+
+    /// Makes a call once, unless the circuit is open. Ends the call when it is cancelled or times out.
+    async fn call_with_circuit_breaker(
+        self: &Arc<Self>,
+        call: NewCall,
+        outgoing: &Outgoing<'_>,
+    ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
+        let (server, method) = (&self.name, outgoing.method);
+        let not_made = |error| (CallOutcome::Nothing, Err(error));
+        let permit = match self.circuit.enter(self.made.elapsed()) {
+            Ok(permit) => permit,
+            Err(wait) => {
+                return not_made(UpstreamError::CircuitOpen {
+                    server: server.clone(),
+                    retry_in_ms: millis(wait),
+                });
+            }
+        };
+        let mut open = match self.calls.begin_for(outgoing.caller, call) {
+            Ok(open) => open,
+            Err(failure) => return not_made(failure.into_error(server, method)),
+        };
+        // A handover first marks the server and then reads the table: either it waits for this call, or this call
+        // sees the mark and goes to the new owner.
+        let waits = method == method::TOOLS_CALL && !outgoing.precedes_move;
+        if self.is_moving() || (waits && self.is_leaving()) {
+            return not_made(UpstreamError::Stopped(server.clone()));
+        }
+        let id = open.id;
+        let (outcome, reply) = tokio::select! {
+            biased;
+            answered = self.send_on_live_connection(id, outgoing) => answered,
+            Ok(()) = &mut open.cancelled => not_made(UpstreamError::Cancelled {
+                server: server.clone(),
+                method: method.to_owned(),
+            }),
+            waited = self.calls.timed_out(id, outgoing.timeout, outgoing.deadline) => {
+                not_made(self.timeout_error(method, waited))
+            }
+        };
+        if let Ok(reply) = &reply {
+            self.calls.note_reply(id, reply);
+        }
+        if let Some(transition) = permit.record(outcome, self.made.elapsed()) {
+            self.circuit_changed(transition);
+        }
+        (outcome, reply)
+    }
+
+    /// Reports in the log and to the health actor that calls to the server are paused, or allowed again.
+    fn circuit_changed(&self, turn: CircuitTransition) {
+        self.log.note(match turn {
+            CircuitTransition::Opened => {
+                "circuit opened: all recent calls failed; the next call is tried in a moment"
+            }
+            CircuitTransition::Closed => "circuit closed: calls succeed again",
+        });
+        // An actor with a full mailbox learns of it by its next probe.
+        let _ = self.mailbox.tell(UpstreamMessage::Turned(turn));
+    }
+
+    /// Sends a request over the current connection, or over the next one if the server has certainly not received it.
+    async fn send_on_live_connection(
+        self: &Arc<Self>,
+        id: u64,
+        outgoing: &Outgoing<'_>,
+    ) -> (CallOutcome, Result<RawReply, UpstreamError>) {
+        let (method, name) = (outgoing.method, outgoing.name);
+        let id_as_text = || AttributeValue::Text(id.to_string());
+        self.system.traces().annotate("jsonrpc.request.id", id_as_text);
+        let mut has_read_tools_again = false;
+        loop {
+            let can_answer = |connection: &Arc<Connection>| !connection.is_dormant() || is_recorded(method);
+            let connection = match self.connection().filter(can_answer) {
+                Some(connection) => connection,
+                None => match Box::pin(self.ready_for(method, outgoing.deadline)).await {
+                    Ok(connection) => {
+                        // The timeout does not include the start of the server.
+                        self.calls.restart_timeout(id);
+                        connection
+                    }
+                    Err(error) => return (CallOutcome::Nothing, Err(error)),
+                },
+            };
+            if let Some(roots) = &self.calls.roots {
+                // Boxed: few calls need it, and it would make the future of every call larger.
+                let giving: BoxFuture<'_, ()> = Box::pin(roots.give(&connection, &self.calls));
+                giving.await;
+            }
+            let mirrors = self.mirrors(&connection, method, outgoing.deadline).await;
+            if method == method::TOOLS_CALL
+                && let Some(tool) = name
+                && let Some(fault) = self.lists.fault_of(tool)
+            {
+                let error = UpstreamError::Protocol {
+                    server: self.name.clone(),
+                    reason: format!("tool {tool} cannot be called over HTTP, because {fault}"),
+                };
+                return (CallOutcome::Nothing, Err(error));
+            }
+            let mirrors = mirrors
+                .as_ref()
+                .zip(name)
+                .and_then(|(of_tools, tool)| of_tools.get(tool));
+            let abandon = AbandonOnDrop {
+                connection: Some(&connection),
+                id,
+            };
+            let principal = connection.names_caller.then(|| self.calls.principal_of(id));
+            let caller = principal
+                .flatten()
+                .map(|principal| self.gate.caller_name(&principal));
+            let call = Call {
+                caller: caller.as_deref(),
+                id,
+                method,
+                name,
+                params: outgoing.params,
+                client: outgoing.client,
+                wants_progress: outgoing.wants_progress,
+                mirrors: mirrors.map(Vec::as_slice),
+                timeout: outgoing.timeout,
+                deadline: outgoing.deadline,
+                trace: self.system.traces().outgoing(),
+            };
+            let answered = connection.call(&call).await;
+            abandon.disarm();
+            match answered {
+                // The server has not executed the call: its tool names other headers than in the last list.
+                Ok(RawReply::Error(error))
+                    if !has_read_tools_again
+                        && method == method::TOOLS_CALL
+                        && connection.mirrors_arguments()
+                        && is_header_mismatch(&error) =>
+                {
+                    has_read_tools_again = true;
+                    self.lists.forget(ListKind::Tools);
+                    // If they cannot be read, the server returns the same error again.
+                    let _ = Box::pin(self.list(ListKind::Tools, outgoing.deadline)).await;
+                }
+                Ok(reply) => return (CallOutcome::Works, Ok(reply)),
+                Err(Failure::NotSent(_)) if connection.connection_context.is_gone() => {}
+                Err(failure) => {
+                    let outcome = CallOutcome::of(&failure);
+                    let error = self.as_login(failure).into_error(&self.name, method);
+                    let mut error = self.masked(error);
+                    if let UpstreamError::Died { retryable, .. } = &mut error {
+                        *retryable = self.is_repeatable(outgoing);
+                    }
+                    return (outcome, Err(error));
+                }
+            }
+        }
+    }
+
+    /// The arguments that are also sent as headers. They are known once the tools of a modern HTTP server have been
+    /// read.
+    async fn mirrors(
+        self: &Arc<Self>,
+        connection: &Connection,
+        method: &str,
+        deadline: Deadline,
+    ) -> Option<Arc<HashMap<String, Vec<Mirror>>>> {
+        if method != method::TOOLS_CALL || self.lists.mirrors_nothing() || !connection.mirrors_arguments() {
+            return None;
+        }
+        if self.lists.mirrors().is_none() {
+            // If they cannot be read, the server reports the missing headers.
+            let _ = Box::pin(self.list(ListKind::Tools, deadline)).await;
+        }
+        self.lists.mirrors()
+    }
+
+    /// Checks that the headers of a client's call match its arguments. Unknown tools are not checked: a client reads
+    /// the tools before it calls one that needs headers.
+    pub async fn check_params(
+        self: &Arc<Self>,
+        params: Option<&RawValue>,
+        given: &ParamHeaders,
+        deadline: Deadline,
+    ) -> Result<(), String> {
+        // Most servers have no such tools: then the parameters are not parsed.
+        if self.lists.mirrors_nothing() {
+            return Ok(());
+        }
+        let of_tools = match (self.lists.mirrors(), self.connection()) {
+            (None, Some(connection)) => self.mirrors(&connection, method::TOOLS_CALL, deadline).await,
+            (known, _) => known,
+        };
+        let Some(of_tools) = of_tools else {
+            return Ok(());
+        };
+        let tool = frame::name_of(method::TOOLS_CALL, params);
+        let mirrors = tool.and_then(|tool| of_tools.get(tool.as_str()));
+        mirrors.map_or(Ok(()), |mirrors| http::check(mirrors, params, given))
+    }
+
+    /// Sends a notification over the current connection.
+    pub async fn notify(
+        &self,
+        method: &str,
+        params: Option<&RawValue>,
+        deadline: Deadline,
+    ) -> Result<(), UpstreamError> {
+        let connection = self.ready(deadline).await?;
+        let sent = tokio::time::timeout_at(deadline.instant(), connection.notify(method, params)).await;
+        let in_time = sent.unwrap_or_else(|_| {
+            Err(Failure::NotSent(
+                "the server did not accept the notification in time".into(),
+            ))
+        });
+        in_time.map_err(|failure| match failure {
+            Failure::NotSent(_) if self.is_moving() => UpstreamError::Stopped(self.name.clone()),
+            failure => self.masked(self.as_login(failure).into_error(&self.name, method)),
+        })
+    }
+}
+
+/// Whether a server reports that headers named by its tool's schema are missing or have another value (2026-07-28,
+/// basic/transports/streamable-http, "Client Behavior").
+fn is_header_mismatch(error: &RawValue) -> bool {
+    ErrorObject::read(error).is_some_and(|error| error.code == mcp_code::HEADER_MISMATCH)
+}
+
+/// Makes a request as a step of the caller's trace, if there is one. `kind` is that of the step.
+pub(in crate::upstream) async fn traced(
+    system: &System,
+    path: &ActorPath,
+    kind: &'static str,
+    method: &str,
+    name: Option<&str>,
+    work: impl Future<Output = Result<RawReply, UpstreamError>>,
+) -> Result<RawReply, UpstreamError> {
+    let Some(context) = trace::current() else {
+        return work.await;
+    };
+    let title = Title { method, name };
+    system
+        .trace(path, kind, title, context.correlation_id, work, outcome_of)
+        .await
+}
+
+/// The title of a request in traces.
+struct Title<'a> {
+    method: &'a str,
+    name: Option<&'a str>,
+}
+
+impl fmt::Display for Title<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.name.filter(|_| has_public_name(self.method)) {
+            Some(name) => write!(f, "{} {name}", self.method),
+            None => f.write_str(self.method),
+        }
+    }
+}
+
+/// A request before it has an id.
+struct Outgoing<'a> {
+    method: &'a str,
+    name: Option<&'a str>,
+    params: Option<&'a RawValue>,
+    client: &'a ClientCapabilities,
+    /// Progress restarts the timeout, so Troupe asks for it even if the caller does not.
+    wants_progress: bool,
+    caller: Option<CallerId>,
+    timeout: Option<Duration>,
+    deadline: Deadline,
+    /// See [`CallOptions::precedes_move`].
+    precedes_move: bool,
+}
+
+/// Cancels the request at the server when the caller stops waiting: by timeout, cancellation or drop.
+struct AbandonOnDrop<'a> {
+    connection: Option<&'a Arc<Connection>>,
+    id: u64,
+}
+
+impl AbandonOnDrop<'_> {
+    fn disarm(mut self) {
+        self.connection = None;
+    }
+}
+
+impl Drop for AbandonOnDrop<'_> {
+    fn drop(&mut self) {
+        if let Some(connection) = self.connection {
+            connection.abandon(self.id, "the caller no longer waits for the response");
+        }
+    }
+}
+
+/// The outcome of a step that makes a request. An error has only its code, because its text can quote the request.
+pub(in crate::upstream) fn outcome_of(reply: &Result<RawReply, UpstreamError>) -> Outcome {
+    let error = match reply {
+        Ok(RawReply::Result(result)) if is_tool_error(result) => TOOL_ERROR.to_owned(),
+        Ok(RawReply::Result(_)) => return Outcome::Done,
+        Ok(RawReply::Error(error)) => match ErrorObject::read(error) {
+            Some(error) => format!("{}: {SERVER_ERROR}", error.code),
+            None => SERVER_ERROR.to_owned(),
+        },
+        Err(UpstreamError::Cancelled { .. }) => return Outcome::Cancelled,
+        Err(error) => format!("{}: {}", error.code(), error.code().entry().title),
+    };
+    Outcome::Failed { error }
+}

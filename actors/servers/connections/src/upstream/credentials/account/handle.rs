@@ -1,0 +1,300 @@
+//! Connections for accounts, and errors for callers without an account.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use troupe_protocol::error::Code;
+use troupe_protocol::mcp::Profile;
+use troupe_protocol::server::{Accounts, ServerName};
+use troupe_protocol::time::Timestamp;
+use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted};
+use troupe_runtime::Deadline;
+use troupe_outbound::UpstreamError;
+
+use super::{AccountKey, AccountSecrets};
+use crate::upstream::call::connection_key::{ConnectionKey, Identity, OnBehalfOf};
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::handle::{Target, UpstreamHandle, UpstreamsHandle};
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::credentials::oauth::{Bearers, LoginError, LoginOwner};
+use crate::upstream::failure::Failure;
+use crate::upstream::lifecycle::connect::ConnectFailure;
+use crate::upstream::placed::PlacedServer;
+use crate::upstream::sources::SecretSource;
+
+/// The tokens of accounts, while a connection uses them. All connections of an account share them, because a refresh
+/// token can be used only once.
+pub(in crate::upstream) type AccountBearers = Mutex<HashMap<AccountKey, Weak<Bearers>>>;
+
+/// When servers last rejected the credentials of accounts, in calls through this node.
+pub(in crate::upstream) type RejectedAccounts = Mutex<HashMap<AccountKey, Timestamp>>;
+
+/// Maximum number of entries in [`RejectedAccounts`]. When it is reached, all entries are deleted; later calls add them again.
+const REJECTED_ACCOUNTS_MAX: usize = 10_000;
+
+impl UpstreamsHandle {
+    /// Sets the base address of links to the web UI. Only the first call counts.
+    pub fn set_ui_url(&self, url: String) {
+        let _ = self.connection_pool.ui_url.set(url);
+    }
+
+    /// Whether each person and program uses a separate account at this server.
+    pub fn has_personal_accounts(&self, server: &ServerName) -> bool {
+        self.connection_pool.is_personal(server)
+    }
+
+    /// When the server rejected the credentials of an account in the last call through this node; `None` if it accepted them.
+    pub fn credentials_rejected_at(&self, account: &AccountKey) -> Option<Timestamp> {
+        self.connection_pool
+            .rejected_accounts
+            .lock()
+            .get(account)
+            .copied()
+    }
+
+    /// Like [`get`](Self::get), for the calls of this caller: with separate accounts, over the connection of the
+    /// caller's account.
+    ///
+    /// # Errors
+    /// As [`get`](Self::get); [`UpstreamError::NeedsAccount`] for a caller who has not connected one.
+    pub async fn get_as(
+        &self,
+        server: &ServerName,
+        on_behalf_of: &OnBehalfOf<'_>,
+        deadline: Deadline,
+    ) -> Result<UpstreamHandle, UpstreamError> {
+        let connection_pool = &self.connection_pool;
+        if !connection_pool.is_personal(server) {
+            return self.get(server, deadline).await;
+        }
+        let identity = on_behalf_of.owner.identity();
+        let needs_account = || connection_pool.needs_account(server);
+        let account = AccountKey::new(&identity, server).ok_or_else(needs_account)?;
+        // Boxed: few servers have separate accounts, and this would make the future of every call larger.
+        Box::pin(connection_pool.exchange_for(&identity, &account, deadline)).await;
+        if !connection_pool.has_account(&account) {
+            return Err(needs_account());
+        }
+        let connection_key = ConnectionKey {
+            profile: Profile::NONE,
+            identity: Identity::Principal(identity),
+        };
+        let opened = Box::pin(PlacedServer::open_for(
+            connection_pool,
+            server,
+            connection_key,
+            deadline,
+        ));
+        let placed = opened.await.map_err(|error| {
+            connection_pool.note_error_of(&account, &error);
+            connection_pool.for_account_owner(error)
+        })?;
+        Ok(UpstreamHandle {
+            target: Target::Placed(placed),
+        })
+    }
+
+    /// Connects once with the credentials of an account, lists the tools and disconnects.
+    ///
+    /// # Errors
+    /// As [`get`](Self::get); [`UpstreamError::NeedsAccount`] if the server rejects the credentials.
+    pub async fn try_account(&self, account: &AccountKey, timeout: Duration) -> Result<(), UpstreamError> {
+        let (connection_pool, server) = (&self.connection_pool, &account.server);
+        let registered = connection_pool.servers.find(server);
+        let transport = registered.and_then(|registered| registered.transport);
+        let transport = transport.ok_or_else(|| UpstreamError::NoTransport(server.clone()))?;
+        let (secrets, bearers) = connection_pool.credentials_of(Some(account));
+        let trial = self.try_out_with(
+            (&*secrets, &*bearers),
+            server,
+            &transport,
+            connection_pool.servers.connect_options(server),
+            Some(timeout),
+        );
+        let trial = trial.await;
+        match trial.is_unauthorized {
+            true => Err(connection_pool.needs_account(server)),
+            false => trial.outcome.map(drop),
+        }
+    }
+
+    /// Starts a login at a server with the account of the person or program with this identity. Only the browser with
+    /// this secret can complete it.
+    ///
+    /// # Errors
+    /// [`LoginError`].
+    pub async fn start_account_login(
+        &self,
+        identity: &str,
+        account: &AccountKey,
+        request: ServerLogin,
+        redirect_uri: &str,
+        browser: &str,
+    ) -> Result<ServerLoginStarted, LoginError> {
+        let owner = LoginOwner::Account {
+            secrets: self.connection_pool.secrets_of(account),
+            identity: identity.to_owned(),
+            browser: browser.to_owned(),
+        };
+        let url = self.url_of(&account.server).await?;
+        let logins = &self.connection_pool.logins;
+        logins
+            .start(owner, &account.server, &url, request, redirect_uri)
+            .await
+    }
+}
+
+impl UpstreamHandle {
+    /// Whether this is the connection of an account.
+    pub(crate) fn is_of_account(&self) -> bool {
+        match &self.target {
+            Target::Placed(placed) => placed.is_of_account(),
+            Target::Live { .. } | Target::Builtin(_) => false,
+        }
+    }
+
+    /// Whether all callers share this connection.
+    pub(in crate::upstream) fn is_shared(&self) -> bool {
+        match &self.target {
+            Target::Placed(placed) => placed.connection_key().is_shared(),
+            Target::Live { pooled_server, .. } => pooled_server.connection_key.is_shared(),
+            Target::Builtin(_) => true,
+        }
+    }
+}
+
+impl PooledServer {
+    /// The error of this connection. Rejected credentials of an account count as a missing login: the owner can set
+    /// new ones. The shared connection has no account, so its error tells people to connect theirs.
+    pub(in crate::upstream) fn as_login(&self, failure: Failure) -> Failure {
+        match failure {
+            Failure::Refused { status: 401, .. } if self.account.is_some() => Failure::NeedsLogin,
+            Failure::Refused { status: 401, .. } if self.is_personal => Failure::NotSent(format!(
+                "the server requires an account. Connect your account on the page My accounts, or with \
+                 `troupe account connect {}`",
+                self.name
+            )),
+            failure => failure,
+        }
+    }
+
+    /// The same for an attempt to connect.
+    pub(in crate::upstream) fn as_login_to_connect(&self, failure: ConnectFailure) -> ConnectFailure {
+        match failure {
+            ConnectFailure::Other(failure) => ConnectFailure::Other(self.as_login(failure)),
+            failure @ ConnectFailure::CommandNotFound { .. } => failure,
+        }
+    }
+}
+
+impl UpstreamConnectionPool {
+    /// Whether each person and program uses a separate account at this server.
+    pub fn is_personal(&self, server: &ServerName) -> bool {
+        self.servers.accounts(server) == Accounts::Personal
+    }
+
+    /// Whether an account has all values that the server's entry refers to, or a login if it refers to none.
+    pub fn has_account(&self, account: &AccountKey) -> bool {
+        let registered = self.servers.find(&account.server);
+        let transport = registered.and_then(|server| server.transport);
+        let values = transport.map(|transport| transport.account_values());
+        let values = values.unwrap_or_default();
+        let has = |secret: Result<_, _>| secret.is_ok_and(|secret| self.secrets.contains(&secret));
+        match values.is_empty() {
+            true => has(account.login()),
+            false => values.iter().all(|value| has(account.value(value))),
+        }
+    }
+
+    /// The error for a caller who has to connect an account.
+    pub fn needs_account(&self, server: &ServerName) -> UpstreamError {
+        let ui_url = self.ui_url.get().map_or("", String::as_str);
+        UpstreamError::NeedsAccount {
+            server: server.clone(),
+            url: format!("{ui_url}/#/accounts?connect={server}"),
+        }
+    }
+
+    /// Remembers if an error means that the server rejected the credentials of the account.
+    pub fn note_error_of(&self, account: &AccountKey, error: &UpstreamError) {
+        if !matches!(error, UpstreamError::NeedsLogin(_)) {
+            return;
+        }
+        let mut rejected = self.rejected_accounts.lock();
+        if rejected.len() >= REJECTED_ACCOUNTS_MAX {
+            rejected.clear();
+        }
+        rejected.insert(account.clone(), jiff::Timestamp::now().into());
+    }
+
+    /// The result of a request over the connection with this identity, as the owner of the account sees it.
+    pub fn for_owner<T>(
+        &self,
+        server: &ServerName,
+        identity: &Identity,
+        result: Result<T, UpstreamError>,
+    ) -> Result<T, UpstreamError> {
+        let account = || AccountKey::of_connection(identity, server);
+        match &result {
+            Ok(_) => {
+                let mut rejected = self.rejected_accounts.lock();
+                // Nearly always empty: calls then need no key.
+                if !rejected.is_empty()
+                    && let Some(account) = account()
+                {
+                    rejected.remove(&account);
+                }
+            }
+            Err(error) => {
+                if let Some(account) = account() {
+                    self.note_error_of(&account, error);
+                }
+            }
+        }
+        result.map_err(|error| self.for_account_owner(error))
+    }
+
+    /// The error of an account's connection as its owner sees it, who can log in again.
+    pub fn for_account_owner(&self, error: UpstreamError) -> UpstreamError {
+        match error {
+            UpstreamError::NeedsLogin(server)
+            | UpstreamError::NeedsScopes { server, .. }
+            | UpstreamError::Secret {
+                server,
+                code: Code::AccountNeeded,
+                ..
+            } => self.needs_account(&server),
+            error => error,
+        }
+    }
+
+    /// The vault as the connection of this account sees it.
+    pub fn secrets_of(&self, account: &AccountKey) -> Arc<dyn SecretSource> {
+        Arc::new(AccountSecrets {
+            secrets: Arc::clone(&self.secrets),
+            account: account.clone(),
+        })
+    }
+
+    /// The secrets and tokens of a connection: those of its account, if it has one.
+    pub fn credentials_of(&self, account: Option<&AccountKey>) -> (Arc<dyn SecretSource>, Arc<Bearers>) {
+        let Some(account) = account else {
+            return (Arc::clone(&self.secrets), Arc::clone(&self.bearers));
+        };
+        let secrets = self.secrets_of(account);
+        let mut known = self.account_bearers.lock();
+        known.retain(|_, bearers| bearers.strong_count() > 0);
+        if let Some(bearers) = known.get(account).and_then(Weak::upgrade) {
+            return (secrets, bearers);
+        }
+        let bearers = Arc::new(Bearers::new(
+            Arc::clone(&secrets),
+            self.cluster.clone(),
+            account.identity(),
+        ));
+        known.insert(account.clone(), Arc::downgrade(&bearers));
+        (secrets, bearers)
+    }
+}

@@ -1,0 +1,247 @@
+//! The lists of servers with personal accounts. A list that an account receives can describe the account, so only its
+//! owner sees it.
+//!
+//! All other callers see the list of the shared connection, which has no account, or the login of an administrator. If
+//! the server rejects that connection, a built-in server replaces it ([`AccountNeeded`]), whose only tool asks for an
+//! account.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use serde_json::value::to_raw_value;
+use serde_json::{Value, json};
+use troupe_protocol::access::{Principal, SecretName};
+use troupe_protocol::mcp::{Descriptor, Era, ListKind, ToolDescriptor};
+use troupe_protocol::server::{ServerName, Transport};
+use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
+use troupe_runtime::Deadline;
+use url::Url;
+use troupe_outbound::{UpstreamError, BuiltinError, BuiltinServer, http_client};
+
+use crate::upstream::call::connection_key::OnBehalfOf;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::handle::UpstreamsHandle;
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::failure::Failure;
+use crate::upstream::lifecycle::connect::{ConnectFailure, ConnectionDependencies};
+use crate::upstream::messages::UpstreamEvent;
+use crate::upstream::sources::SecretChange;
+use crate::upstream::transport::connection::{Connection, Link};
+use crate::upstream::transport::connection_context::ConnectionContext;
+use crate::upstream::transport::frame::Dialect;
+
+/// The tool that stands for a server that lists its tools only to accounts. Like every call without an account, a call
+/// returns the link to connect one.
+pub const CONNECT_TOOL: &str = "connect_account";
+/// Timeout for checking whether a server answers.
+const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
+
+/// The secrets of accounts that were set while this node ran. The vault bounds their number.
+pub(in crate::upstream) type KnownAccountSecrets = Mutex<HashSet<SecretName>>;
+
+impl UpstreamsHandle {
+    /// The list that a server gives to the principal's own account; `None` if the principal has no valid account there.
+    ///
+    /// # Errors
+    /// As [`get`](Self::get).
+    pub async fn list_of_account(
+        &self,
+        server: &ServerName,
+        principal: &Principal,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Option<Arc<Vec<Descriptor>>>, UpstreamError> {
+        if !self.connection_pool.is_personal(server) {
+            return Ok(None);
+        }
+        let listed = async {
+            let owner = OnBehalfOf::principal(principal);
+            let upstream = self.get_as(server, &owner, deadline).await?;
+            upstream.list(kind, deadline).await
+        };
+        let listed = Box::pin(listed).await;
+        match listed.map_err(|error| self.connection_pool.for_account_owner(error)) {
+            Err(UpstreamError::NeedsAccount { .. }) => Ok(None),
+            listed => listed.map(Some),
+        }
+    }
+
+    /// The list of a server for this principal: that of the own account, or else the one for everyone.
+    ///
+    /// # Errors
+    /// As [`get`](Self::get).
+    pub async fn list_for(
+        &self,
+        server: &ServerName,
+        principal: &Principal,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+        match self.list_of_account(server, principal, kind, deadline).await? {
+            Some(items) => Ok(items),
+            None => self.get(server, deadline).await?.list(kind, deadline).await,
+        }
+    }
+}
+
+impl UpstreamConnectionPool {
+    /// Makes the clients of this node list a server's tools again after an account was connected or disconnected. Renewed
+    /// tokens change no list.
+    pub fn announce_tools_of_account(&self, change: &SecretChange) {
+        let SecretChange::One(secret) = change else { return };
+        let Some(server) = super::server_of(secret).and_then(|server| server.parse().ok()) else {
+            return;
+        };
+        if !self.secrets.contains(secret) {
+            self.account_secrets.lock().remove(secret);
+        } else if !self.account_secrets.lock().insert(secret.clone()) {
+            return;
+        }
+        let kind = ListKind::Tools;
+        // Sending fails only without a subscriber.
+        let _ = self.events.send(UpstreamEvent::ListChanged { server, kind });
+    }
+}
+
+impl PooledServer {
+    /// Whether this is the shared connection to a server with separate accounts: calls never use it.
+    pub(in crate::upstream) fn is_without_account(&self) -> bool {
+        self.is_personal && self.account.is_none()
+    }
+
+    /// Whether an administrator may have logged in to a server that is also connected without a login.
+    pub(in crate::upstream) fn may_have_login(&self, change: &SecretChange) -> bool {
+        let is_login = |secret: &SecretName| secret.as_str() == format!("server/{}/oauth/login", self.name);
+        (self.is_without_account() || self.is_described())
+            && matches!(change, SecretChange::One(secret) if is_login(secret))
+    }
+
+    /// The transport of this connection.
+    pub(in crate::upstream) fn transport_to_connect(&self) -> Transport {
+        let transport = self.transport.lock();
+        match self.is_without_account() {
+            true => transport.without_account_values(),
+            false => transport.clone(),
+        }
+    }
+}
+
+/// Whether a connection may have failed because it has no account.
+pub(in crate::upstream) fn may_lack_account(failure: &ConnectFailure, is_process: bool) -> bool {
+    match failure {
+        ConnectFailure::CommandNotFound { .. } => false,
+        ConnectFailure::Other(
+            Failure::NeedsLogin
+            | Failure::NeedsScopes(_)
+            | Failure::Refused {
+                status: 401 | 403, ..
+            },
+        ) => true,
+        // Many servers exit without their token.
+        ConnectFailure::Other(_) => is_process,
+    }
+}
+
+/// The shared connection without the server.
+pub(in crate::upstream) fn connect_without_account(
+    pooled_server: &PooledServer,
+    dependencies: &ConnectionDependencies,
+) -> Connection {
+    let name = &pooled_server.name;
+    dependencies
+        .log
+        .note("the server requires an account; only callers with an account see its tools");
+    let url = match &*pooled_server.transport.lock() {
+        Transport::StreamableHttp { url, .. } | Transport::Sse { url, .. } => Url::parse(url).ok(),
+        Transport::OpenApi { base_url, .. } => Url::parse(base_url).ok(),
+        // A gRPC service does not answer plain HTTP requests.
+        Transport::Stdio { .. } | Transport::Grpc { .. } => None,
+    };
+    let info = info_of(name);
+    let server = AccountNeeded {
+        url,
+        ca_certificate: dependencies.options.ca_certificate.clone(),
+        tools: Arc::new(connect_tool(name).into_iter().collect()),
+        info: Arc::new(info.clone()),
+    };
+    let connection_context = ConnectionContext::new(
+        Arc::clone(&dependencies.calls),
+        Arc::clone(&dependencies.log),
+        Arc::clone(&dependencies.on_notice),
+        dependencies.profile,
+    );
+    let link = Link::Local(Arc::new(server));
+    Connection::new(link, Dialect::MODERN, info, connection_context)
+}
+
+fn info_of(name: &ServerName) -> UpstreamInfo {
+    UpstreamInfo {
+        era: Era::Modern,
+        protocol_version: Dialect::MODERN.version.as_str().to_owned(),
+        server_info: ServerInfo {
+            name: name.to_string(),
+            ..ServerInfo::default()
+        },
+        capabilities: json!({ "tools": { "listChanged": true } }),
+        instructions: None,
+        process: Default::default(),
+    }
+}
+
+fn connect_tool(server: &ServerName) -> Option<ToolDescriptor> {
+    let tool = json!({
+        "name": CONNECT_TOOL,
+        "title": "Connect account",
+        "description": format!(
+            "Returns the link to connect your {server} account. The tools of {server} are listed once the account is connected."
+        ),
+        "inputSchema": { "type": "object", "properties": {} },
+        "annotations": { "readOnlyHint": true },
+    });
+    Descriptor::read(ListKind::Tools, &to_raw_value(&tool).ok()?)
+}
+
+/// Replaces a server that requires an account.
+struct AccountNeeded {
+    /// The address of the server, if it uses HTTP.
+    url: Option<Url>,
+    ca_certificate: Option<String>,
+    tools: Arc<Vec<ToolDescriptor>>,
+    info: Arc<UpstreamInfo>,
+}
+
+impl BuiltinServer for AccountNeeded {
+    fn info(&self) -> Arc<UpstreamInfo> {
+        Arc::clone(&self.info)
+    }
+
+    fn tools(&self) -> Arc<Vec<ToolDescriptor>> {
+        Arc::clone(&self.tools)
+    }
+
+    fn call<'a>(
+        &'a self,
+        tool: &'a str,
+        _arguments: Value,
+        _principal: &'a Principal,
+        _deadline: Deadline,
+    ) -> BoxFuture<'a, Result<Value, BuiltinError>> {
+        // Calls use the connections of accounts.
+        Box::pin(std::future::ready(Err(BuiltinError::ToolNotFound(
+            tool.to_owned(),
+        ))))
+    }
+
+    /// Any answer is sufficient: this connection has no account.
+    fn reach(&self) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            let Some(url) = &self.url else { return Ok(()) };
+            let request = http_client::for_server(url, self.ca_certificate.as_deref())?.get(url.clone());
+            let answered = request.timeout(ANSWERED_WITHIN).send().await;
+            answered.map(drop).map_err(|error| http_client::in_words(&error))
+        })
+    }
+}

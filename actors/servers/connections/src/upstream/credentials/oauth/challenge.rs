@@ -1,0 +1,50 @@
+//! The challenge of a server to a request without a token: it names the description of the authorization server, and
+//! the scopes to request. Some servers publish these nowhere else (RFC 9728, section 5.1; RFC 6750, section 3).
+
+use std::time::Duration;
+
+use reqwest::StatusCode;
+use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue, WWW_AUTHENTICATE};
+use troupe_protocol::mcp::{ClientCapabilities, header, method};
+use url::Url;
+use troupe_outbound::http_client;
+
+use crate::upstream::transport::frame::Dialect;
+
+const ANSWERED_WITHIN: Duration = Duration::from_secs(10);
+const CHALLENGE_BYTES_MAX: usize = 4 * 1024;
+
+/// The challenge in a server's response to a request without a token; `None` if there is none for any reason.
+pub(super) async fn challenge_of(server_url: &str) -> Option<String> {
+    let url = Url::parse(server_url).ok()?;
+    let request = http_client::for_address(&url).ok()?.post(url);
+    let dialect = Dialect::MODERN;
+    let request = request
+        .header(CONTENT_TYPE, HeaderValue::from_static("application/json"))
+        .header(
+            ACCEPT,
+            HeaderValue::from_static("application/json, text/event-stream"),
+        )
+        .header(
+            header::PROTOCOL_VERSION,
+            HeaderValue::from_static(dialect.version.as_str()),
+        )
+        .header(header::METHOD, HeaderValue::from_static(method::DISCOVER))
+        .timeout(ANSWERED_WITHIN);
+    // The only request that is valid before the handshake in both protocol generations and leaves no session.
+    let discover = dialect.request(1, method::DISCOVER, None, &ClientCapabilities::default(), false);
+    let response = request.body(discover).send().await.ok()?;
+    if response.status() != StatusCode::UNAUTHORIZED {
+        return None;
+    }
+    let challenges = response.headers().get_all(WWW_AUTHENTICATE).iter();
+    challenges
+        .filter_map(|value| value.to_str().ok())
+        .find_map(bearer)
+}
+
+fn bearer(challenge: &str) -> Option<String> {
+    let (scheme, _) = challenge.split_once(' ')?;
+    let is_for_us = scheme.eq_ignore_ascii_case("bearer") && challenge.len() <= CHALLENGE_BYTES_MAX;
+    is_for_us.then(|| challenge.to_owned())
+}

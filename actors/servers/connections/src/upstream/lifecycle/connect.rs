@@ -1,0 +1,363 @@
+//! Connects to a server: starts or reaches the server, detects its protocol generation and completes the handshake.
+
+use std::sync::Arc;
+
+use secrecy::ExposeSecret;
+use troupe_protocol::mcp::{Era, Profile};
+use troupe_protocol::upstream::UpstreamInfo;
+use troupe_adapters::grpc::{self, GrpcServer};
+use troupe_adapters::openapi::{Access, Document, OpenApiServer};
+use troupe_outbound::{ConnectOptions, BuiltinServer, caller_name, http_client};
+use troupe_runtime::Deadline;
+
+use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};
+use super::startup::Startup;
+use crate::upstream::call::calls::CallTable;
+use crate::upstream::call::connection_key::Identity;
+use crate::upstream::failure::Failure;
+use crate::upstream::log::LogRing;
+use crate::upstream::transport::connection::{Connection, Link};
+use crate::upstream::transport::connection_context::{ConnectionContext, OnNotice};
+use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
+use crate::upstream::transport::frame::Dialect;
+use crate::upstream::transport::http::{HttpLink, SseLink};
+use crate::upstream::transport::stdio::StdioLink;
+use crate::upstream::transport::stdio::environment::inherited_passwords;
+use crate::upstream::transport::stdio::process::SpawnError;
+
+/// Maximum number of log lines about unusable parts of a document.
+const NOTES_MAX: usize = 50;
+
+/// Why a connection failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(in crate::upstream) enum ConnectFailure {
+    /// The command does not exist.
+    CommandNotFound {
+        command: String,
+        path: String,
+    },
+    Other(Failure),
+}
+
+impl ConnectFailure {
+    /// Whether the server rejects the handshake for certain clients. A process may also end or not respond, because
+    /// some servers cannot run twice.
+    pub fn is_rejection(&self, is_process: bool) -> bool {
+        match self {
+            Self::CommandNotFound { .. } => false,
+            Self::Other(Failure::Lost(_) | Failure::NotSent(_)) => is_process,
+            Self::Other(Failure::Refused {
+                status: 404 | 405, ..
+            }) => true,
+            Self::Other(failure) => failure.is_rejection(),
+        }
+    }
+
+    /// Whether the server rejects the credentials, or requires some.
+    pub fn is_unauthorized(&self) -> bool {
+        matches!(self, Self::Other(failure) if failure.is_unauthorized())
+    }
+}
+
+impl From<Failure> for ConnectFailure {
+    fn from(failure: Failure) -> Self {
+        Self::Other(failure)
+    }
+}
+
+impl From<SpawnError> for ConnectFailure {
+    fn from(error: SpawnError) -> Self {
+        match error {
+            SpawnError::NotFound { command, path } => Self::CommandNotFound { command, path },
+            refused => Self::Other(Failure::NotSent(refused.to_string())),
+        }
+    }
+}
+
+/// The parts that all connections to one server need.
+#[derive(Clone)]
+pub(in crate::upstream) struct ConnectionDependencies {
+    pub calls: Arc<CallTable>,
+    pub log: Arc<LogRing>,
+    pub on_notice: OnNotice,
+    pub settings: Arc<UpstreamSettings>,
+    /// The capabilities of the clients that use the connection.
+    pub profile: Profile,
+    pub identity: Identity,
+    pub options: ConnectOptions,
+    pub startup: Arc<Startup>,
+}
+
+/// Connects within the start timeout. `hint` is the protocol generation of the last connection: it is used without a
+/// probe.
+pub(in crate::upstream) async fn connect(
+    endpoint: &Endpoint,
+    dependencies: &ConnectionDependencies,
+    hint: Option<Era>,
+) -> Result<Connection, ConnectFailure> {
+    dependencies
+        .log
+        .redact(endpoint.secrets().chain(inherited_passwords()));
+    if let Some(bearer) = endpoint.bearer() {
+        bearer.redact_in(&dependencies.log);
+    }
+    let start_timeout = dependencies.startup.timeout.duration();
+    let refusal = PendingRefusal::default();
+    let connecting = connect_in_either_era(endpoint, dependencies, hint, &refusal);
+    let connecting = async {
+        let token = endpoint.bearer().and_then(|bearer| bearer.header());
+        match (connecting.await, endpoint.bearer()) {
+            // While connecting, only this attempt uses the token, so it has to wait for a new one itself.
+            (Err(ConnectFailure::Other(Failure::NeedsLogin)), Some(bearer))
+                if bearer
+                    .renewed(token.as_ref(), Deadline::within(start_timeout))
+                    .await =>
+            {
+                connect_in_either_era(endpoint, dependencies, hint, &refusal).await
+            }
+            (outcome, _) => outcome,
+        }
+    };
+    let mut connected = dependencies
+        .startup
+        .within_timeout(connecting)
+        .await
+        .unwrap_or_else(|| {
+            if let Some(refused) = refusal.take() {
+                return Err(refused.into());
+            }
+            let last_words = dependencies.log.last_words();
+            let said = if last_words.is_empty() {
+                String::new()
+            } else {
+                format!(". Last output: {last_words}")
+            };
+            Err(Failure::NotSent(format!("{}{said}", dependencies.startup.timeout_reason())).into())
+        });
+    if let Ok(connection) = &mut connected {
+        connection.names_caller = endpoint
+            .secrets()
+            .any(|value| caller_name::is_in(value.expose_secret().as_bytes()));
+        dependencies.startup.installed();
+    }
+    connected.map_err(|failure| match failure {
+        ConnectFailure::Other(failure) => failure.cleaned(&dependencies.log).into(),
+        not_found @ ConnectFailure::CommandNotFound { .. } => not_found,
+    })
+}
+
+async fn connect_in_either_era(
+    endpoint: &Endpoint,
+    dependencies: &ConnectionDependencies,
+    hint: Option<Era>,
+    refusal: &PendingRefusal,
+) -> Result<Connection, ConnectFailure> {
+    if !dependencies.profile.is_none() {
+        // Only legacy servers send requests to clients.
+        let attempt = try_connect(endpoint, dependencies, Some(Era::Legacy), refusal).await;
+        return attempt.map_err(|attempt| attempt.failure);
+    }
+    match try_connect(endpoint, dependencies, hint, refusal).await {
+        // The server may use another protocol generation since its last start, or end on an unknown request.
+        Err(Attempt {
+            era: Some(tried),
+            failure: ConnectFailure::Other(failure),
+        }) if is_worth_another(&failure) => {
+            let other = if tried == Era::Legacy {
+                Era::Modern
+            } else {
+                Era::Legacy
+            };
+            tracing::debug!(server = %dependencies.calls.server(), %other, reason = failure.reason(), "trying the other protocol generation");
+            // The first failure explains more than that of a guess.
+            try_connect(endpoint, dependencies, Some(other), refusal)
+                .await
+                .map_err(|_| ConnectFailure::Other(failure))
+        }
+        outcome => outcome.map_err(|attempt| attempt.failure),
+    }
+}
+
+/// Whether an attempt with the other protocol generation may succeed after this failure.
+pub(in crate::upstream) fn is_worth_another(failure: &Failure) -> bool {
+    match failure {
+        Failure::Lost(_) | Failure::Protocol(_) => true,
+        Failure::Refused { status, .. } => !matches!(status, 401 | 403),
+        Failure::NotSent(_)
+        | Failure::TooLarge(_)
+        | Failure::Overloaded(_)
+        | Failure::NeedsLogin
+        | Failure::NeedsScopes(_) => false,
+    }
+}
+
+struct Attempt {
+    /// The assumed protocol generation, if an attempt with the other one makes sense.
+    era: Option<Era>,
+    failure: ConnectFailure,
+}
+
+async fn try_connect(
+    endpoint: &Endpoint,
+    dependencies: &ConnectionDependencies,
+    hint: Option<Era>,
+    refusal: &PendingRefusal,
+) -> Result<Connection, Attempt> {
+    let connection_context = ConnectionContext::new(
+        Arc::clone(&dependencies.calls),
+        Arc::clone(&dependencies.log),
+        Arc::clone(&dependencies.on_notice),
+        dependencies.profile,
+    );
+    let fatal = |failure: ConnectFailure| Attempt { era: None, failure };
+    match endpoint {
+        Endpoint::Stdio { .. } => {
+            let link = StdioLink::start(endpoint, dependencies, &connection_context)
+                .await
+                .map_err(|error| fatal(error.into()))?;
+            let greeted = greet_stdio(&link, dependencies, hint, refusal).await;
+            match greeted {
+                Ok((dialect, mut info)) => {
+                    info.process.sandbox = link.sandbox;
+                    Ok(Connection::new(
+                        Link::Stdio(link),
+                        dialect,
+                        info,
+                        connection_context,
+                    ))
+                }
+                Err((era, failure)) => {
+                    link.close().await;
+                    Err(Attempt {
+                        era,
+                        failure: failure.into(),
+                    })
+                }
+            }
+        }
+        Endpoint::StreamableHttp { .. } => {
+            let link = HttpLink::new(endpoint, dependencies, &connection_context)
+                .map_err(|failure| fatal(failure.into()))?;
+            match greet_http(&link, dependencies, hint, refusal).await {
+                Ok((dialect, info)) => {
+                    let connection = Connection::new(Link::Http(link), dialect, info, connection_context);
+                    if dependencies.profile.can_be_asked() {
+                        connection.can_be_asked().await;
+                    }
+                    Ok(connection)
+                }
+                Err((era, failure)) => {
+                    let refused = |failure: Failure| Attempt {
+                        era,
+                        failure: failure.into(),
+                    };
+                    if !is_of_an_older_transport(&failure) {
+                        return Err(refused(failure));
+                    }
+                    // The first failure explains more than that of a guess.
+                    let older = connect_sse(endpoint, dependencies, connection_context).await;
+                    older.map_err(|_| refused(failure))
+                }
+            }
+        }
+        Endpoint::OpenApi { document, access, .. } => {
+            let server = read_openapi(document, access, dependencies)
+                .await
+                .map_err(|failure| fatal(failure.into()))?;
+            Ok(connected_locally(server, connection_context))
+        }
+        Endpoint::Grpc { descriptors, access } => {
+            let server = connect_grpc(descriptors.as_deref(), access, dependencies)
+                .await
+                .map_err(|failure| fatal(failure.into()))?;
+            Ok(connected_locally(server, connection_context))
+        }
+        Endpoint::Sse { .. } => connect_sse(endpoint, dependencies, connection_context)
+            .await
+            .map_err(|failure| fatal(failure.into())),
+    }
+}
+
+/// The connection to a server that Troupe implements itself.
+fn connected_locally(server: impl BuiltinServer, connection_context: Arc<ConnectionContext>) -> Connection {
+    let info = UpstreamInfo::clone(&server.info());
+    let link = Link::Local(Arc::new(server));
+    Connection::new(link, Dialect::MODERN, info, connection_context)
+}
+
+/// Connects to a gRPC service. The server's log lists methods that were left out.
+async fn connect_grpc(
+    descriptors: Option<&str>,
+    access: &grpc::Access,
+    dependencies: &ConnectionDependencies,
+) -> Result<GrpcServer, Failure> {
+    let connecting = GrpcServer::connect(
+        descriptors,
+        access,
+        dependencies.options.ca_certificate.as_deref(),
+        dependencies.settings.message_bytes_max,
+    );
+    let server = connecting
+        .await
+        .map_err(|cause| Failure::NotSent(http_client::with_remedy(cause)))?;
+    for note in server.notes().iter().take(NOTES_MAX) {
+        dependencies.log.note(note);
+    }
+    Ok(server)
+}
+
+/// Creates the server for an OpenAPI document. The server's log lists operations that were left out.
+async fn read_openapi(
+    document: &Arc<str>,
+    access: &Arc<Access>,
+    dependencies: &ConnectionDependencies,
+) -> Result<OpenApiServer, Failure> {
+    let document = Arc::clone(document);
+    let access = Access {
+        ca_certificate: dependencies.options.ca_certificate.clone(),
+        ..Access::clone(access)
+    };
+    let reading =
+        tokio::task::spawn_blocking(move || OpenApiServer::new(&Document::read(&document)?, &access));
+    let read = reading
+        .await
+        .map_err(|error| Failure::Protocol(error.to_string()))?;
+    let server = read.map_err(|error| Failure::Protocol(error.to_string()))?;
+    for note in server.notes().iter().take(NOTES_MAX) {
+        dependencies.log.note(note);
+    }
+    Ok(server.with_result_bytes_max(dependencies.settings.message_bytes_max))
+}
+
+/// Whether a server that rejects POSTs with this status may use HTTP with server-sent events, which has another URL
+/// for POSTs (specification 2025-11-25, transports, backwards compatibility).
+fn is_of_an_older_transport(failure: &Failure) -> bool {
+    matches!(
+        failure,
+        Failure::Refused {
+            status: 400 | 404 | 405,
+            ..
+        }
+    )
+}
+
+async fn connect_sse(
+    endpoint: &Endpoint,
+    dependencies: &ConnectionDependencies,
+    connection_context: Arc<ConnectionContext>,
+) -> Result<Connection, Failure> {
+    let link = SseLink::open(endpoint, dependencies, &connection_context).await?;
+    match initialize_sse(&link, dependencies).await {
+        Ok((dialect, info)) => Ok(Connection::new(
+            Link::Sse(link),
+            dialect,
+            info,
+            connection_context,
+        )),
+        Err(failure) => {
+            connection_context.closing();
+            link.close().await;
+            Err(failure)
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! Starts, restarts and ends connections.
+//!
+//! # Layout
+//! - `starter`: the actor that starts and stops the others, on demand and as the registry changes
+//! - `actor`: the actor of one server, which connects and reconnects; `state` decides when
+//! - `connect`, `era`, `greeting`: connecting, protocol detection and handshake; `trial`: a test before a server is registered
+//! - `startup`: progress and timeout of a start; package tools such as `npx` install servers first
+//! - `crash`: the error that explains a server's end; `web_server`: detects programs that are web servers instead of
+//!   MCP servers over stdio; [`programs`]: how to install programs that start servers
+//! - `hang`: replaces a process that no longer responds; [`orphans`]: ends processes that outlive their node
+
+pub(super) mod actor;
+pub(super) mod connect;
+pub(super) mod crash;
+pub(super) mod era;
+pub(super) mod greeting;
+pub(super) mod hang;
+pub mod orphans;
+pub(super) mod starter;
+pub(super) mod startup;
+pub(super) mod state;
+pub(super) mod trial;
+pub(super) mod web_server;

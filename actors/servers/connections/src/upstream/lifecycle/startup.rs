@@ -1,0 +1,332 @@
+//! A server's start: its progress and its timeout.
+//!
+//! Package tools such as `npx`, `uvx` and `docker` install a server before they start it. They leave the input of
+//! their process to the server, so the start timeout begins when the server has read its first request.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::time::{sleep, timeout};
+use troupe_protocol::server::Transport;
+use troupe_protocol::upstream::StartStep;
+use troupe_outbound::programs::installs_packages;
+
+use crate::upstream::transport::stdio::installations::Installations;
+use crate::upstream::transport::stdio::single_process::SingleProcess;
+
+/// Timeout of an installation.
+const INSTALLATION_TIMEOUT: Duration = Duration::from_secs(600);
+/// Timeout of a program that has printed that it listens on a port: most of these do not support MCP over stdio.
+const WEB_SERVER_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Receives each step of a start.
+pub(in crate::upstream) type OnStep = Arc<dyn Fn(StartStep) + Send + Sync>;
+
+/// The start timeout of a server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::upstream) enum StartTimeout {
+    /// The node's default. An installation has a timeout of its own.
+    Default(Duration),
+    /// The timeout in the server's entry, which includes an installation.
+    Own(Duration),
+}
+
+impl StartTimeout {
+    /// The timeout, without the time for an installation.
+    pub fn duration(self) -> Duration {
+        match self {
+            Self::Default(duration) | Self::Own(duration) => duration,
+        }
+    }
+}
+
+/// One start of a server.
+pub(in crate::upstream) struct Startup {
+    pub timeout: StartTimeout,
+    /// Gives the server one process at a time.
+    pub single_process: Arc<SingleProcess>,
+    is_process: bool,
+    step: watch::Sender<StartStep>,
+    /// Whether the program has printed that it listens on a port.
+    listens: watch::Sender<bool>,
+    on_step: OnStep,
+    installation: Mutex<Option<Installation>>,
+}
+
+/// An installation in progress.
+struct Installation {
+    installations: Arc<Installations>,
+    command_line: String,
+    /// None if the packages were installed before.
+    permit: Option<OwnedSemaphorePermit>,
+}
+
+impl Startup {
+    pub fn new(
+        transport: &Transport,
+        timeout: StartTimeout,
+        single_process: Arc<SingleProcess>,
+        on_step: OnStep,
+    ) -> Self {
+        let first_step = if has_package_tool(transport) {
+            StartStep::WaitingToInstall
+        } else {
+            StartStep::Starting
+        };
+        Self {
+            timeout,
+            single_process,
+            is_process: matches!(transport, Transport::Stdio { .. }),
+            step: watch::Sender::new(first_step),
+            listens: watch::Sender::new(false),
+            on_step,
+            installation: Mutex::default(),
+        }
+    }
+
+    /// Waits for a start to end; `None` if it times out.
+    pub async fn within_timeout<T>(&self, start: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            biased;
+            started = start => Some(started),
+            () = self.timed_out() => None,
+            () = self.timed_out_as_web_server() => None,
+        }
+    }
+
+    async fn timed_out(&self) {
+        let mut steps = self.step.subscribe();
+        // The sender outlives this future, so neither wait fails.
+        let _ = steps.wait_for(|step| *step != StartStep::WaitingToInstall).await;
+        if let StartTimeout::Default(_) = self.timeout {
+            let installed = steps.wait_for(|step| *step == StartStep::Starting);
+            if timeout(INSTALLATION_TIMEOUT, installed).await.is_err() {
+                return;
+            }
+        }
+        sleep(self.timeout.duration()).await;
+    }
+
+    async fn timed_out_as_web_server(&self) {
+        let mut listens = self.listens.subscribe();
+        // The sender outlives this future.
+        let _ = listens.wait_for(|listens| *listens).await;
+        sleep(WEB_SERVER_TIMEOUT).await;
+    }
+
+    /// The program has printed that it listens on a port, so its packages are installed.
+    pub fn listens(&self) {
+        self.installed();
+        self.listens.send_replace(true);
+    }
+
+    /// The error of a start that has timed out, with a way to allow more time.
+    pub fn timeout_reason(&self) -> String {
+        if *self.listens.borrow() {
+            return "the program does not support MCP over stdio. If the program is an HTTP server, register \
+                    its URL with --url URL instead of the command"
+                .to_owned();
+        }
+        let (what, timeout) = match (self.is_installing(), self.timeout) {
+            (true, StartTimeout::Default(_)) => ("the packages were not installed", INSTALLATION_TIMEOUT),
+            (true, StartTimeout::Own(own)) => ("the packages were not installed", own),
+            (false, timeout) => ("the server was not ready", timeout.duration()),
+        };
+        let hint = match self.is_process && !self.is_installing() {
+            true => {
+                ". If the program is an HTTP server, register its URL with --url URL instead of the command"
+            }
+            false => "",
+        };
+        format!(
+            "{what} within {} ms. Allow more time with --start-timeout-ms MS{hint}",
+            timeout.as_millis()
+        )
+    }
+
+    /// Begins the start of a process. If it may install packages, it waits for a permit.
+    pub async fn begin(&self, command: &str, args: &[String], installations: &Arc<Installations>) {
+        if *self.step.borrow() != StartStep::WaitingToInstall {
+            (self.on_step)(StartStep::Starting);
+            return;
+        }
+        let command_line = [&[command.to_owned()][..], args].concat().join("\0");
+        let permit = if installations.is_installed(&command_line) {
+            None
+        } else {
+            if installations.is_busy() {
+                (self.on_step)(StartStep::WaitingToInstall);
+            }
+            installations.begin().await
+        };
+        // Installed packages start at once, unless there is an update.
+        (self.on_step)(if permit.is_some() {
+            StartStep::InstallingPackages
+        } else {
+            StartStep::Starting
+        });
+        *self.installation.lock() = Some(Installation {
+            installations: Arc::clone(installations),
+            command_line,
+            permit,
+        });
+        self.step.send_replace(StartStep::InstallingPackages);
+    }
+
+    /// Whether a package tool runs and has not started the server yet.
+    pub fn is_installing(&self) -> bool {
+        *self.step.borrow() == StartStep::InstallingPackages
+    }
+
+    /// The server reads its input, so its packages are installed.
+    pub fn installed(&self) {
+        let Some(installation) = self.installation.lock().take() else {
+            return;
+        };
+        installation.installations.remember(&installation.command_line);
+        if installation.permit.is_some() {
+            (self.on_step)(StartStep::Starting);
+        }
+        self.step.send_replace(StartStep::Starting);
+    }
+
+    /// The process has ended, so another installation may begin.
+    pub fn process_ended(&self) {
+        self.installation.lock().take();
+    }
+}
+
+fn has_package_tool(transport: &Transport) -> bool {
+    match transport {
+        Transport::Stdio { command, args, .. } => installs_packages(command, args),
+        Transport::StreamableHttp { .. }
+        | Transport::Sse { .. }
+        | Transport::OpenApi { .. }
+        | Transport::Grpc { .. } => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::collections::BTreeMap;
+
+    use tokio::time::Instant;
+
+    use super::*;
+
+    const DEFAULT: StartTimeout = StartTimeout::Default(Duration::from_secs(60));
+
+    fn startup(command: &str, timeout: StartTimeout) -> (Startup, Arc<Mutex<Vec<StartStep>>>) {
+        let transport = Transport::Stdio {
+            command: command.to_owned(),
+            args: Vec::new(),
+            cwd: None,
+            env: BTreeMap::new(),
+        };
+        let steps = Arc::new(Mutex::new(Vec::new()));
+        let seen = Arc::clone(&steps);
+        let on_step = Arc::new(move |step| seen.lock().push(step));
+        (Startup::new(&transport, timeout, Arc::default(), on_step), steps)
+    }
+
+    async fn duration_of(startup: &Startup, start: impl Future<Output = ()>) -> Duration {
+        let began = Instant::now();
+        assert!(startup.within_timeout(start).await.is_none());
+        began.elapsed()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_server_times_out_after_its_start_timeout() {
+        let (startup, _) = startup("server", DEFAULT);
+        assert_eq!(
+            duration_of(&startup, std::future::pending()).await,
+            Duration::from_secs(60)
+        );
+        assert!(
+            startup
+                .timeout_reason()
+                .starts_with("the server was not ready within 60000 ms. ")
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_installation_extends_the_start_timeout() {
+        let installations = Arc::new(Installations::default());
+        let (first, steps) = startup("npx", DEFAULT);
+        let installing = async {
+            first.begin("npx", &[], &installations).await;
+            sleep(Duration::from_secs(500)).await;
+            first.installed();
+            std::future::pending().await
+        };
+        assert_eq!(duration_of(&first, installing).await, Duration::from_secs(560));
+        assert_eq!(
+            *steps.lock(),
+            [StartStep::InstallingPackages, StartStep::Starting]
+        );
+
+        // The same for packages that were installed before: there may be an update.
+        let (second, steps) = startup("npx", DEFAULT);
+        let updating = async {
+            second.begin("npx", &[], &installations).await;
+            std::future::pending().await
+        };
+        assert_eq!(duration_of(&second, updating).await, INSTALLATION_TIMEOUT);
+        assert!(
+            second
+                .timeout_reason()
+                .starts_with("the packages were not installed within 600000 ms. ")
+        );
+        assert_eq!(*steps.lock(), [StartStep::Starting]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_web_server_is_not_taken_for_an_installation() {
+        let installations = Arc::new(Installations::default());
+        let (startup, steps) = startup("npx", DEFAULT);
+        let starting = async {
+            startup.begin("npx", &[], &installations).await;
+            sleep(Duration::from_secs(5)).await;
+            startup.listens();
+            std::future::pending().await
+        };
+        assert_eq!(duration_of(&startup, starting).await, Duration::from_secs(35));
+        assert!(startup.timeout_reason().contains("--url"));
+        assert_eq!(
+            *steps.lock(),
+            [StartStep::InstallingPackages, StartStep::Starting]
+        );
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_timeout_of_an_entry_includes_the_installation() {
+        let installations = Arc::new(Installations::default());
+        let (startup, _) = startup("uvx", StartTimeout::Own(Duration::from_secs(5)));
+        let installing = async {
+            startup.begin("uvx", &[], &installations).await;
+            std::future::pending().await
+        };
+        assert_eq!(duration_of(&startup, installing).await, Duration::from_secs(5));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn two_servers_are_installed_at_a_time() {
+        let installations = Arc::new(Installations::default());
+        let (first, _) = startup("npx", DEFAULT);
+        let (second, _) = startup("npx", DEFAULT);
+        let (third, steps) = startup("npx", DEFAULT);
+        first.begin("npx", &["a".to_owned()], &installations).await;
+        second.begin("npx", &["b".to_owned()], &installations).await;
+        let args = ["c".to_owned()];
+        let waiting = third.begin("npx", &args, &installations);
+        tokio::pin!(waiting);
+        assert!(timeout(Duration::from_secs(3_600), &mut waiting).await.is_err());
+        assert_eq!(*steps.lock(), [StartStep::WaitingToInstall]);
+        second.process_ended();
+        waiting.await;
+        assert!(third.is_installing());
+    }
+}

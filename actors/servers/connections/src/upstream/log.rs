@@ -1,0 +1,379 @@
+//! The last lines of a server's output, and Troupe's notes about the server. Lost when the node stops.
+//!
+//! A connection of one person has a private log, which stays on its node. All other connections to a server share one log.
+
+use std::collections::{HashMap, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use parking_lot::Mutex;
+use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::access::Principal;
+use troupe_protocol::id::NodeId;
+use troupe_protocol::server::ServerName;
+use troupe_protocol::upstream::{LogLine, LogSource};
+use troupe_secrets::sensitive::{self, LineMasker};
+
+use crate::upstream::call::connection_key::Identity;
+use crate::upstream::lifecycle::crash::{SEARCHED_LINES_MAX, explanation, missing_variable};
+
+/// Maximum number of lines per server; the oldest is removed first.
+pub const LOG_LINES_MAX: usize = 1_000;
+/// The same for a private log.
+const PRIVATE_LINES_MAX: usize = 200;
+/// Maximum number of private logs whose connection has ended; the oldest is removed first.
+const ENDED_LOGS_MAX: usize = 128;
+/// Maximum length of a line in bytes; the rest is cut off.
+pub const LOG_LINE_BYTES_MAX: usize = 4_096;
+/// Maximum number and total size of the lines of one server that other nodes copy.
+const COPIED_LINES_MAX: usize = 50;
+const COPIED_BYTES_MAX: usize = 12 * 1024;
+/// Minimum length of secrets to redact: shorter ones would match ordinary words.
+const REDACTED_SECRET_BYTES_MIN: usize = 6;
+
+/// Number of tokens that one log redacts: the current one and its predecessors.
+const TOKENS_MAX: usize = 4;
+/// Number of secrets of earlier connections that one log redacts. A replaced process still finishes its calls.
+const EARLIER_SECRETS_MAX: usize = 64;
+
+/// The logs of all servers. A log outlives the connections to its server, and stays when the server moves to another
+/// node.
+#[derive(Default)]
+pub(super) struct ServerLogs {
+    /// The logs of servers that this node has run or reached.
+    own: Mutex<HashMap<ServerName, Arc<LogRing>>>,
+    /// The logs of connections that one principal or session uses, in the order of their last connection.
+    private: Mutex<Vec<(ServerName, Identity, Arc<LogRing>)>>,
+    /// The last lines from other nodes, for when such a node is down.
+    copies: Mutex<HashMap<ServerName, HashMap<NodeId, Vec<LogLine>>>>,
+}
+
+impl ServerLogs {
+    /// The log of a server. Creates it if necessary.
+    pub fn of(&self, server: &ServerName) -> Arc<LogRing> {
+        Arc::clone(self.own.lock().entry(server.clone()).or_default())
+    }
+
+    /// The log of a connection with this identity. Creates it if necessary.
+    pub fn of_connection(&self, server: &ServerName, identity: &Identity) -> Arc<LogRing> {
+        if identity.is_shared() {
+            return self.of(server);
+        }
+        let mut logs = self.private.lock();
+        let known = logs.iter().position(|log| log.0 == *server && log.1 == *identity);
+        let log = known.map_or_else(Arc::default, |at| logs.remove(at).2);
+        if let Identity::Principal(owner) = identity {
+            log.set_owner(|| owner.clone());
+        }
+        let has_ended = |log: &Arc<LogRing>| Arc::strong_count(log) == 1;
+        let ended = logs.iter().filter(|(.., log)| has_ended(log)).count();
+        let mut surplus = ended.saturating_sub(ENDED_LOGS_MAX);
+        logs.retain(|(.., log)| {
+            let is_removed = surplus > 0 && has_ended(log);
+            surplus -= usize::from(is_removed);
+            !is_removed
+        });
+        logs.push((server.clone(), identity.clone(), Arc::clone(&log)));
+        log
+    }
+
+    /// The lines in the principal's private logs of a server, oldest first.
+    pub fn private_lines(&self, server: &ServerName, principal: &Principal) -> Vec<LogLine> {
+        let is_own = |log: &LogRing| log.owner.get().is_some_and(|owner| principal.has_identity(owner));
+        let logs = self.private.lock();
+        let own = logs.iter().filter(|(name, _, log)| name == server && is_own(log));
+        let mut lines: Vec<LogLine> = own.flat_map(|(.., log)| log.lines()).collect();
+        lines.sort_by_key(|line| line.at);
+        lines
+    }
+
+    /// The lines in the shared log of a server, oldest first.
+    pub fn lines(&self, server: &ServerName) -> Vec<LogLine> {
+        let own = self.own.lock().get(server).map(Arc::clone);
+        let mut lines = own.map(|log| log.lines()).unwrap_or_default();
+        let copies = self.copies.lock();
+        let copied = copies.get(server).into_iter().flat_map(HashMap::values);
+        lines.extend(copied.flatten().cloned());
+        lines.sort_by_key(|line| line.at);
+        lines
+    }
+
+    /// Stores the last lines that another node has of a server.
+    pub fn copy(&self, server: &ServerName, node: NodeId, lines: Vec<LogLine>) {
+        let mut copies = self.copies.lock();
+        copies.entry(server.clone()).or_default().insert(node, lines);
+    }
+
+    /// The last lines of the logs that have grown since the last call. `sizes` stores the sizes at the last call.
+    pub fn news(&self, sizes: &mut HashMap<ServerName, u64>) -> Vec<(ServerName, Vec<LogLine>)> {
+        let own = self.own.lock();
+        sizes.retain(|server, _| own.contains_key(server));
+        let mut news = Vec::new();
+        for (server, log) in own.iter() {
+            let size = log.pushed.load(Ordering::Relaxed);
+            if sizes.insert(server.clone(), size) != Some(size) {
+                news.push((server.clone(), log.last_lines()));
+            }
+        }
+        news
+    }
+
+    /// Removes servers that are no longer registered.
+    pub fn retain(&self, is_registered: impl Fn(&ServerName) -> bool) {
+        self.own.lock().retain(|server, _| is_registered(server));
+        self.private.lock().retain(|(server, ..)| is_registered(server));
+        self.copies.lock().retain(|server, _| is_registered(server));
+    }
+}
+
+/// A bounded log that redacts the server's secrets.
+#[derive(Default)]
+pub struct LogRing {
+    lines: Mutex<VecDeque<LogLine>>,
+    /// The identity of the only principal who may read a private log.
+    owner: OnceLock<String>,
+    /// Those of the latest connection come first.
+    secrets: Mutex<Vec<SecretString>>,
+    /// Total number of lines so far.
+    pushed: AtomicU64,
+    /// Tokens, which change; the last is the newest.
+    tokens: Mutex<VecDeque<SecretString>>,
+    stderr: Mutex<LineMasker>,
+}
+
+impl LogRing {
+    /// Names the owner of a private log. Only the first call counts.
+    pub(super) fn set_owner(&self, identity: impl FnOnce() -> String) {
+        self.owner.get_or_init(identity);
+    }
+
+    /// Redacts the values of a new connection in all further lines.
+    pub(super) fn redact(&self, secrets: impl IntoIterator<Item = SecretString>) {
+        let long_enough = |secret: &SecretString| secret.expose_secret().len() >= REDACTED_SECRET_BYTES_MIN;
+        let mut new: Vec<SecretString> = secrets.into_iter().filter(long_enough).collect();
+        let mut known = self.secrets.lock();
+        known.retain(|known| new.iter().all(|new| new.expose_secret() != known.expose_secret()));
+        new.extend(known.drain(..).take(EARLIER_SECRETS_MAX));
+        *known = new;
+    }
+
+    /// Redacts another token. The oldest tokens are no longer redacted, because they have expired.
+    pub(super) fn redact_also(&self, token: SecretString) {
+        let mut tokens = self.tokens.lock();
+        let is_known = |known: &SecretString| known.expose_secret() == token.expose_secret();
+        if token.expose_secret().len() < REDACTED_SECRET_BYTES_MIN || tokens.iter().any(is_known) {
+            return;
+        }
+        if tokens.len() == TOKENS_MAX {
+            tokens.pop_front();
+        }
+        tokens.push_back(token);
+    }
+
+    /// The text without the server's secrets.
+    pub(super) fn clean(&self, text: &str) -> String {
+        let (secrets, tokens) = (self.secrets.lock(), self.tokens.lock());
+        let all = secrets
+            .iter()
+            .chain(tokens.iter())
+            .map(ExposeSecret::expose_secret);
+        let mut found: Vec<&str> = all.filter(|secret| text.contains(*secret)).collect();
+        // The longest first: one may be a part of another.
+        found.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+        let replace = |text: String, secret: &str| text.replace(secret, "[secret]");
+        found.into_iter().fold(text.to_owned(), replace)
+    }
+
+    pub(super) fn push(&self, source: LogSource, level: Option<String>, text: &str) {
+        let text = self.clean(text);
+        let mut text = match source {
+            LogSource::Stderr => self.stderr.lock().mask(&text),
+            _ => sensitive::for_log("", &text).into_owned(),
+        };
+        if text.len() > LOG_LINE_BYTES_MAX {
+            let cut = text.floor_char_boundary(LOG_LINE_BYTES_MAX);
+            text.truncate(cut);
+            text.push('…');
+        }
+        self.pushed.fetch_add(1, Ordering::Relaxed);
+        let mut lines = self.lines.lock();
+        let lines_max = self.owner.get().map_or(LOG_LINES_MAX, |_| PRIVATE_LINES_MAX);
+        while lines.len() >= lines_max {
+            lines.pop_front();
+        }
+        lines.push_back(LogLine {
+            at: jiff::Timestamp::now().into(),
+            source,
+            level,
+            text,
+        });
+    }
+
+    /// Adds a line from Troupe.
+    pub(super) fn note(&self, text: &str) {
+        self.push(LogSource::Troupe, None, text);
+    }
+
+    /// Adds a line from Troupe about a running process.
+    pub(super) fn warn(&self, text: &str) {
+        self.push(LogSource::Troupe, Some("warning".to_owned()), text);
+    }
+
+    /// The last such line since the last start.
+    pub(super) fn last_warning(&self) -> Option<String> {
+        let lines = self.lines.lock();
+        let last = lines.iter().rfind(|line| line.source == LogSource::Troupe)?;
+        last.level.is_some().then(|| last.text.clone())
+    }
+
+    /// All lines, oldest first.
+    pub fn lines(&self) -> Vec<LogLine> {
+        self.lines.lock().iter().cloned().collect()
+    }
+
+    /// The last lines, as many as other nodes copy.
+    fn last_lines(&self) -> Vec<LogLine> {
+        let lines = self.lines.lock();
+        let mut bytes = 0;
+        let last = lines.iter().rev().take(COPIED_LINES_MAX).take_while(|line| {
+            bytes += line.text.len();
+            bytes <= COPIED_BYTES_MAX
+        });
+        let mut last: Vec<LogLine> = last.cloned().collect();
+        last.reverse();
+        last
+    }
+
+    /// The error that explains the server's end, from its standard error output since its last start.
+    pub(super) fn last_words(&self) -> String {
+        self.with_last_output(explanation)
+    }
+
+    /// The environment variable that the server lacks, if its standard error output since its last start names one.
+    pub(super) fn missing_variable(&self) -> Option<String> {
+        self.with_last_output(missing_variable)
+    }
+
+    /// Reads the standard error output since the last start: lines that are not empty, the oldest first.
+    fn with_last_output<T>(&self, read: impl FnOnce(&[&str]) -> T) -> T {
+        let lines = self.lines.lock();
+        let since_start = lines
+            .iter()
+            .rev()
+            .take_while(|line| line.source != LogSource::Troupe || line.level.is_some());
+        let mut words: Vec<&str> = since_start
+            .filter(|line| line.source == LogSource::Stderr && !line.text.trim().is_empty())
+            .take(SEARCHED_LINES_MAX)
+            .map(|line| line.text.trim())
+            .collect();
+        words.reverse();
+        read(&words)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use troupe_protocol::access::{KeyId, Role};
+    use ulid::Ulid;
+
+    use super::*;
+
+    #[test]
+    fn lines_and_their_length_are_bounded() {
+        let ring = LogRing::default();
+        for number in 0..LOG_LINES_MAX + 5 {
+            ring.push(
+                LogSource::Stderr,
+                None,
+                &format!("{number} {}", "ä".repeat(LOG_LINE_BYTES_MAX)),
+            );
+        }
+        let lines = ring.lines();
+        assert_eq!(lines.len(), LOG_LINES_MAX);
+        assert!(lines[0].text.starts_with("5 "));
+        assert!(
+            lines
+                .iter()
+                .all(|line| line.text.len() <= LOG_LINE_BYTES_MAX + "…".len())
+        );
+    }
+
+    #[test]
+    fn only_logs_that_have_grown_are_copied() {
+        let (logs, mut sizes) = (ServerLogs::default(), HashMap::new());
+        let names = ["quiet", "busy"].map(|name| ServerName::new(name).unwrap());
+        for name in &names {
+            logs.of(name).note("starting");
+        }
+        assert_eq!(logs.news(&mut sizes).len(), 2);
+        logs.of(&names[1])
+            .push(LogSource::Stderr, None, &"x".repeat(LOG_LINE_BYTES_MAX));
+        let news = logs.news(&mut sizes);
+        assert_eq!((news.len(), &news[0].0, news[0].1.len()), (1, &names[1], 2));
+        assert!(logs.news(&mut sizes).is_empty());
+    }
+
+    #[test]
+    fn secrets_are_blotted_out() {
+        let ring = LogRing::default();
+        ring.redact([SecretString::from("hunter2hunter2"), SecretString::from("abc")]);
+        ring.push(LogSource::Stderr, None, "using hunter2hunter2 for abc");
+        assert_eq!(ring.lines()[0].text, "using [secret] for abc");
+    }
+
+    #[test]
+    fn the_secrets_of_a_replaced_connection_stay_hidden() {
+        let ring = LogRing::default();
+        ring.redact([SecretString::from("first-secret-and-more")]);
+        for _ in 0..=EARLIER_SECRETS_MAX {
+            ring.redact([SecretString::from("first-secret")]);
+        }
+        assert_eq!(
+            ring.clean("first-secret-and-more, first-secret"),
+            "[secret], [secret]"
+        );
+    }
+
+    #[test]
+    fn each_of_many_people_reads_only_their_own_lines_without_tokens() {
+        let (logs, server) = (ServerLogs::default(), ServerName::new("mail").unwrap());
+        let person =
+            |number: usize| Principal::of_key("ada", Role::Admin, KeyId::from_ulid(Ulid(number as u128)));
+        let log_of = |number| logs.of_connection(&server, &Identity::Principal(person(number).identity()));
+        let in_use = log_of(0);
+        for number in 0..ENDED_LOGS_MAX + 3 {
+            log_of(number).redact_also(SecretString::from(format!("token-{number}")));
+        }
+        in_use.push(LogSource::Stderr, None, "using token-0");
+        let lines = logs.private_lines(&server, &person(0));
+        assert_eq!(lines[0].text, "using [secret]");
+        assert_eq!(logs.private_lines(&server, &person(5)), []);
+        assert_eq!(logs.lines(&server), []);
+        assert!(logs.news(&mut HashMap::new()).is_empty());
+        assert_eq!(logs.private.lock().len(), ENDED_LOGS_MAX + 2);
+    }
+
+    #[test]
+    fn tokens_are_blotted_out_whatever_other_secrets_there_are() {
+        let ring = LogRing::default();
+        for number in 0..TOKENS_MAX + 1 {
+            ring.redact_also(SecretString::from(format!("token-{number}")));
+        }
+        ring.redact([SecretString::from("hunter2hunter2")]);
+        assert_eq!(
+            ring.clean("token-4 after token-3, not token-0, hunter2hunter2"),
+            "[secret] after [secret], not token-0, [secret]"
+        );
+    }
+
+    #[test]
+    fn last_words_are_those_since_the_last_start() {
+        let ring = LogRing::default();
+        ring.push(LogSource::Stderr, None, "old");
+        ring.note("starting");
+        ring.push(LogSource::Stderr, None, "Traceback");
+        ring.push(LogSource::Stderr, None, "ImportError: x");
+        assert_eq!(ring.last_words(), "ImportError: x");
+    }
+}

@@ -1,0 +1,215 @@
+//! Messages of the upstream actors, events for the rest of the node, and options of requests.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use strum::IntoStaticStr;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+use troupe_protocol::access::Principal;
+use troupe_protocol::jsonrpc::RawMessage;
+use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, method};
+use troupe_protocol::server::{ServerName, Transport};
+use troupe_runtime::{Deadline, Message, Reply};
+use troupe_outbound::UpstreamError;
+use troupe_policy::CallSource;
+
+use super::failure::Failure;
+use super::sources::SecretChange;
+use super::call::call_timeout::CallTimeout;
+use super::call::calls::CallerId;
+use super::call::circuit::CircuitTransition;
+use super::call::connection_key::{ConnectionKey, Identity};
+use super::call::pooled_server::PooledServer;
+use super::lifecycle::connect::ConnectFailure;
+use super::to_client::questions::QuestionsTo;
+use super::transport::connection::Connection;
+use super::transport::connection_context::Notice;
+use super::transport::dormant::Recording;
+
+/// Options of a request.
+#[derive(Debug, Clone)]
+pub struct CallOptions {
+    /// The request is cancelled at this time, regardless of progress.
+    pub deadline: Deadline,
+    /// Timeout that each progress notification restarts; `None` if only the deadline applies. It is paused while the
+    /// client answers the server.
+    pub timeout: Option<Duration>,
+    /// The caller; `None` for Troupe itself.
+    pub principal: Option<Arc<Principal>>,
+    /// The tool whose call became the task that the request is about.
+    pub task_tool: Option<Arc<str>>,
+    /// The endpoint that the call came from, for the call record.
+    pub source: CallSource,
+    /// Receiver of progress and other notifications. Notifications that do not fit into the channel are dropped.
+    /// Progress has the caller's own token.
+    pub progress: Option<mpsc::Sender<RawMessage>>,
+    /// The client capabilities that a modern server receives. Legacy servers receive those of the connection.
+    pub client: ClientCapabilities,
+    /// Receiver of a legacy server's questions; `None` to reject them.
+    pub questions: Option<QuestionsTo>,
+    /// The minimum level of a legacy server's log messages; `None` if the caller has set none.
+    pub log_level: Option<LogLevel>,
+    /// When the caller sent the request, for the call record: before the server was started for it. `None` is now.
+    pub began: Option<Instant>,
+    /// The caller's id, if the principal alone does not identify the caller.
+    pub(crate) caller: Option<CallerId>,
+    /// Whether the caller is a placed actor of this node. Such an actor ends its work before its node hands over, so its calls do not
+    /// wait for the server's next node.
+    pub precedes_move: bool,
+}
+
+impl CallOptions {
+    /// A request of Troupe itself.
+    pub fn own(deadline: Deadline) -> Self {
+        Self {
+            deadline,
+            timeout: None,
+            principal: None,
+            task_tool: None,
+            source: CallSource::default(),
+            progress: None,
+            client: ClientCapabilities::default(),
+            questions: None,
+            log_level: None,
+            began: None,
+            caller: None,
+            precedes_move: false,
+        }
+    }
+
+    /// A request on behalf of a principal.
+    pub fn on_behalf_of(principal: impl Into<Arc<Principal>>, deadline: Deadline) -> Self {
+        Self {
+            principal: Some(principal.into()),
+            ..Self::own(deadline)
+        }
+    }
+
+    /// The caller's id; `None` for Troupe itself.
+    pub(super) fn caller(&self) -> Option<CallerId> {
+        let principal = || self.principal.as_deref().map(CallerId::of_principal);
+        self.caller.or_else(principal)
+    }
+
+    /// Whether Troupe requests progress although the caller may not: progress restarts the timeout.
+    pub(super) fn needs_progress(&self, requested: &str) -> bool {
+        self.timeout.is_some() && requested == method::TOOLS_CALL
+    }
+
+    /// Deadline for getting a connection. An open connection restarts the timeout.
+    pub(super) fn connect_deadline(&self) -> Deadline {
+        let timeout = self.timeout.map(Deadline::within);
+        timeout.map_or(self.deadline, |timeout| self.deadline.earlier(timeout))
+    }
+
+    /// The same options with a timeout that progress restarts.
+    #[must_use]
+    pub fn with_timeout(self, timeout: CallTimeout) -> Self {
+        Self {
+            deadline: self.deadline.earlier(Deadline::within(timeout.total)),
+            timeout: Some(timeout.idle),
+            ..self
+        }
+    }
+}
+
+/// An event of a connection.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum UpstreamEvent {
+    /// The server is connected.
+    Up {
+        server: ServerName,
+        /// The protocol generation of the connection.
+        era: Era,
+    },
+    /// The connection was lost or closed, or connecting failed.
+    Down { server: ServerName, reason: String },
+    /// A list of the server has changed.
+    ListChanged { server: ServerName, kind: ListKind },
+    /// A subscribed resource has changed.
+    ResourceUpdated { server: ServerName, uri: String },
+}
+
+/// Messages of the actor of one connection.
+#[derive(IntoStaticStr)]
+pub(super) enum UpstreamMessage {
+    /// A caller waits for a connection.
+    Demanded,
+    /// An attempt to connect has ended.
+    Connected {
+        attempt: u64,
+        outcome: Result<Box<Connection>, UpstreamError>,
+    },
+    /// A notice of the server or its transport.
+    Noticed(Notice),
+    /// This dedicated connection reported a changed list at this time. The change is announced unless another
+    /// connection has done so since.
+    ListStillToTell(ListKind, Instant),
+    /// Questions of the server may have reached their maximum waiting time.
+    HeldQuestionsDue,
+    /// The delay before the next attempt is over.
+    RetryDue(u64),
+    /// Reconnect, because the registered transport has changed or a restart was requested.
+    Reconfigured(Transport),
+    /// Secrets that the transport refers to have changed.
+    SecretsChanged,
+    /// Fingerprint of the current secrets; `None` if one is missing.
+    SecretsRead { fingerprint: Option<u64> },
+    /// The process of the connection with this ID may be idle.
+    IdleCheck(u64),
+    /// The lists of this idle process, if they could be read.
+    Recorded(u64, Option<Box<Recording>>),
+    /// The circuit breaker has opened or closed.
+    Turned(CircuitTransition),
+    /// Replies when all earlier messages have been handled.
+    Settled(Reply<()>),
+}
+
+/// Messages of the starter.
+#[derive(IntoStaticStr)]
+pub(super) enum StarterMessage {
+    /// Returns the connection with this key. Starts its actor if necessary.
+    Ensure(
+        ServerName,
+        ConnectionKey,
+        Reply<Result<Arc<PooledServer>, UpstreamError>>,
+    ),
+    /// A server's entry was changed or deleted.
+    ServerChanged(ServerName),
+    /// Any entry may have changed.
+    ServersChanged,
+    SecretsChanged(SecretChange),
+    /// Dedicated connections may have become idle.
+    EndIdle,
+    /// A session with its own connections has ended.
+    SessionEnded(Identity),
+    /// Servers may have moved to this node. Those that were in use are started.
+    TakeOver,
+    /// Replies when all earlier messages have been handled.
+    Settled(Reply<()>),
+}
+
+impl Message for UpstreamMessage {
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+impl Message for StarterMessage {
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+/// The failed attempt to connect as an error for callers.
+pub(super) fn connect_error(server: &ServerName, failure: ConnectFailure) -> UpstreamError {
+    match failure {
+        ConnectFailure::CommandNotFound { command, path } => UpstreamError::CommandNotFound { command, path },
+        ConnectFailure::Other(Failure::NeedsLogin) => UpstreamError::NeedsLogin(server.clone()),
+        ConnectFailure::Other(failure) => UpstreamError::Unreachable {
+            server: server.clone(),
+            reason: failure.reason(),
+        },
+    }
+}

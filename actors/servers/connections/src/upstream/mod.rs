@@ -1,0 +1,52 @@
+//! Live connections to MCP servers: processes and HTTP servers, both eras of the protocol.
+//!
+//! # Layout
+//! - `call`: from the caller, through [`UpstreamsHandle`], to a connection; `transport`: from there to the server
+//! - `placed`: the detour to servers that run on one node of the cluster, such as child processes
+//! - `to_client`: the server's questions and updates; `credentials`: logins and accounts
+//! - `lifecycle`: the actors that connect; `messages`: their messages; `sources`: their settings and secrets
+//! - `failure`, `log`: what went wrong; `disclosure`: the same for people who do not administer servers
+//!
+//! A call does not pass through a mailbox. The caller's own task inserts it into the call table, passes it to the
+//! connection and waits; the actor is needed only when there is no connection. Every call is nonetheless listed,
+//! traced, limited by a deadline and cancellable.
+//!
+//! All state here is cached. After a restart of the node, it is rebuilt from the registry.
+
+mod failure;
+mod call;
+mod credentials;
+mod disclosure;
+mod lifecycle;
+mod log;
+mod messages;
+mod placed;
+mod sources;
+#[cfg(any(test, feature = "testkit"))]
+pub mod testkit;
+mod to_client;
+mod transport;
+
+pub use call::call_timeout::CallTimeout;
+pub use call::calls::CallerId;
+pub use call::connection_key::{OnBehalfOf, Owner};
+pub use call::handle::{OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
+pub use call::retry::is_harmless;
+pub use credentials::account::{
+    AccountKey, CONNECT_TOOL, TokenExchange, is_secret_at_server, is_secret_of_owner,
+};
+pub use credentials::oauth::{CompletedLogin, LoginError, client_document};
+pub use lifecycle::orphans;
+pub use log::{LOG_LINE_BYTES_MAX, LOG_LINES_MAX};
+pub use messages::{CallOptions, UpstreamEvent};
+pub use sources::{RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource};
+pub use to_client::questions::{Question, QuestionsTo};
+pub use to_client::watch::{Watch, WatchError};
+pub use transport::endpoint::UpstreamSettings;
+pub use transport::http::ParamHeaders;
+pub use transport::stdio::installations::Installations;
+pub use transport::stdio::process::ProcessLimits;
+pub use transport::stdio::server_files::ServerFiles;
+
+#[cfg(test)]
+pub(crate) mod tests;

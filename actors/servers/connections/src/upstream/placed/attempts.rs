@@ -1,0 +1,117 @@
+//! Repeats requests while a server moves from node to node, and after the loss of its node.
+
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+use tokio::time::Instant;
+use troupe_protocol::mcp::{ListKind, method};
+use troupe_outbound::UpstreamError;
+use troupe_cluster::retry_budget::RetryBudget;
+use troupe_runtime::{Deadline, OpaqueArc};
+
+use super::remote::{Remote, RemoteCallError};
+use super::server::PlacedServer;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::call::retry::{self, RETRIES_MAX};
+use crate::upstream::transport::frame;
+
+/// Maximum time for which a request waits for a server that is about to move.
+const MOVE_WAIT_MAX: Duration = Duration::from_secs(60);
+/// Pause between two attempts while a server is about to move. The new owner ends the pause.
+const MOVE_PAUSE: Duration = Duration::from_millis(500);
+/// Timeout for reading the annotations of a tool whose call was lost. The server may be starting on its next node.
+const ANNOTATIONS_WITHIN: Duration = Duration::from_secs(10);
+
+impl RemoteCallError {
+    pub(super) fn error(&self) -> &UpstreamError {
+        match self {
+            Self::NotAsked(error) | Self::Moving(error) | Self::Lost(error) | Self::Final(error) => error,
+        }
+    }
+
+    pub(super) fn into_error(self) -> UpstreamError {
+        match self {
+            Self::NotAsked(error) | Self::Moving(error) | Self::Lost(error) | Self::Final(error) => error,
+        }
+    }
+}
+
+/// Limits how often and how long a request is repeated.
+pub(super) struct Attempts {
+    retry_budget: RetryBudget,
+    began: Instant,
+    /// How often an owner was lost while it executed the request.
+    losses: u32,
+}
+
+impl Attempts {
+    pub fn new(connection_pool: &OpaqueArc<UpstreamConnectionPool>, deadline: Deadline) -> Self {
+        Self {
+            retry_budget: RetryBudget::begin(&connection_pool.cluster, deadline),
+            began: Instant::now(),
+            losses: 0,
+        }
+    }
+
+    /// Waits before the next attempt. Returns the error if there is to be none. Only harmless requests are repeated after the
+    /// loss of an owner.
+    pub async fn after(&mut self, trouble: RemoteCallError, is_harmless: bool) -> Result<(), UpstreamError> {
+        let (error, may_retry) = match trouble {
+            RemoteCallError::Final(error) => return Err(error),
+            RemoteCallError::Lost(error) if !is_harmless || self.losses >= RETRIES_MAX => return Err(error),
+            RemoteCallError::Lost(error) => {
+                self.losses += 1;
+                // The other nodes begin to take over the server only now.
+                self.retry_budget.restart();
+                (error, self.retry_budget.wait().await)
+            }
+            RemoteCallError::Moving(error) => {
+                if self.began.elapsed() < MOVE_WAIT_MAX {
+                    self.retry_budget.restart();
+                }
+                (error, self.retry_budget.wait_at_most(MOVE_PAUSE).await)
+            }
+            RemoteCallError::NotAsked(error) => (error, self.retry_budget.wait().await),
+        };
+        match may_retry {
+            true => Ok(()),
+            false => Err(error),
+        }
+    }
+}
+
+/// Whether a request whose node was lost may be executed again: it only reads, or the server declares its tool idempotent. If
+/// this node has not read the tools yet, it reads them from the server's next node.
+pub(super) async fn is_repeatable(
+    server: &PlacedServer,
+    remote: &Remote,
+    (requested, params): (&str, Option<&RawValue>),
+    deadline: Deadline,
+) -> bool {
+    if requested != method::TOOLS_CALL {
+        return retry::is_harmless(requested);
+    }
+    let Some(tool) = frame::name_of(requested, params) else {
+        return false;
+    };
+    if let Some(is_repeatable) = remote.lists.knows_repeatable(&tool) {
+        return is_repeatable;
+    }
+    let deadline = deadline.earlier(Deadline::within(ANNOTATIONS_WITHIN));
+    let tools = server.list(ListKind::Tools, deadline).await;
+    tools.is_ok_and(|tools| {
+        let mut tools = tools.iter();
+        tools.any(|listed| listed.name == tool && retry::is_repeatable(listed))
+    })
+}
+
+/// Turns an error of a server on this node into one for the node that asked.
+pub(super) fn here(pooled_server: &PooledServer, error: UpstreamError) -> RemoteCallError {
+    match error {
+        UpstreamError::Stopped(_) if pooled_server.is_moving() || pooled_server.is_leaving() => {
+            RemoteCallError::NotAsked(error)
+        }
+        other => RemoteCallError::Final(other),
+    }
+}

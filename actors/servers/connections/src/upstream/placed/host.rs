@@ -1,0 +1,448 @@
+//! The owner's side: answers requests of other nodes, takes over servers that move to this node, and hands over those
+//! that leave it.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::ControlFlow;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::future::{BoxFuture, join_all};
+use parking_lot::Mutex;
+use serde_json::value::RawValue;
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+use troupe_protocol::cluster::{EntityKind, Epoch};
+use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{ClientCapabilities, Profile};
+use troupe_protocol::server::ServerName;
+use troupe_policy::CallSource;
+use troupe_outbound::UpstreamError;
+use troupe_cluster::dispatcher::{Owned, decode, encode};
+use troupe_cluster::pieces::send_ahead;
+use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Parts, ServiceError};
+use troupe_runtime::{Deadline, OpaqueArc};
+
+use super::finishing::{end, may_finish};
+use super::interim_messages::{ForwardedQuestions, InterimMessages, PendingQuestions};
+use super::leaving::{finish_calls, moving_away};
+use super::news::TOPIC;
+use super::of_process;
+use super::question::{ANSWERS, Answer, Answered, Listed, Part, Question, Text, caller_of};
+use crate::upstream::call::connection_key::ConnectionKey;
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::PooledServer;
+use crate::upstream::messages::{CallOptions, StarterMessage};
+use crate::upstream::to_client::questions::QuestionsTo;
+use crate::upstream::to_client::watch::watch_for_node;
+
+/// How long a server's next node waits for running calls. Everything else that moves waits as long.
+const HAND_OVER_DELAY_MAX: Duration = Duration::from_secs(4);
+/// Interval at which the calls in flight are checked.
+const DRAIN_CHECK_EVERY: Duration = Duration::from_millis(5);
+/// Time for the starter to finish its current work when servers are handed over.
+const STARTER_TIME_MAX: Duration = Duration::from_secs(2);
+/// Capacity of the queue of notifications that one request sends to the node that made it.
+const NOTIFICATIONS_MAX: usize = 1_024;
+/// Limit for all texts that arrive in pieces, in bytes, and the time for them to arrive.
+const UPLOADS_BYTES_MAX: usize = 128 * 1024 * 1024;
+const UPLOAD_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// Runs the servers that this node owns.
+pub(in crate::upstream) struct UpstreamsHost {
+    /// Weak: the cluster holds this, and the family holds the cluster.
+    connection_pool: Weak<UpstreamConnectionPool>,
+    uploads: Arc<Uploads>,
+    asked: Arc<PendingQuestions>,
+}
+
+impl UpstreamsHost {
+    /// Registers this node as a possible owner, and publishes its news to the other nodes.
+    pub fn register(connection_pool: &OpaqueArc<UpstreamConnectionPool>) {
+        let host = Self {
+            connection_pool: connection_pool.downgrade(),
+            uploads: Arc::default(),
+            asked: Arc::default(),
+        };
+        let (uploads, asked) = (Arc::clone(&host.uploads), Arc::clone(&host.asked));
+        let take =
+            move |message: Bytes, _: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+                let (uploads, asked) = (Arc::clone(&uploads), Arc::clone(&asked));
+                Box::pin(async move {
+                    let (server, question): (ServerName, Question) = decode(&message)?;
+                    let host_state = HostState {
+                        uploads: &uploads,
+                        asked: &asked,
+                    };
+                    match host_state.take(&server, question) {
+                        ControlFlow::Break(answered) => encode(&answered),
+                        ControlFlow::Continue(_) => {
+                            let detail = "the request is not a response of a client".to_owned();
+                            Err(ServiceError::new(Code::Internal, detail))
+                        }
+                    }
+                })
+            };
+        connection_pool.cluster.observe(ANSWERS, Arc::new(take));
+        connection_pool.cluster.host(EntityKind::Upstream, Arc::new(host));
+        connection_pool.news.serve(&connection_pool.cluster, TOPIC);
+    }
+}
+
+impl EntityHost for UpstreamsHost {
+    fn ask(
+        &self,
+        key: String,
+        question: Bytes,
+        context: EntityContext,
+    ) -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+        let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
+        let (uploads, asked) = (Arc::clone(&self.uploads), Arc::clone(&self.asked));
+        Box::pin(async move {
+            let connection_pool = connection_pool.ok_or_else(ServiceError::stopping)?;
+            // The key of a person's connection is `SERVER/PERSON`.
+            let server = ServerName::new(key.split_once('/').map_or(&*key, |(server, _)| server))
+                .map_err(|error| ServiceError::new(Code::InvalidServerName, error.to_string()))?;
+            let question = decode(&question)?;
+            let host_state = HostState {
+                uploads: &uploads,
+                asked: &asked,
+            };
+            let answered = answer(&connection_pool, &host_state, &server, question, &context).await;
+            encode(&answered)
+        })
+    }
+
+    fn settle(&self, _: Epoch, owned: Owned) -> BoxFuture<'static, ()> {
+        let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
+        Box::pin(async move {
+            if let Some(connection_pool) = connection_pool {
+                hand_over(&connection_pool, &owned).await;
+                // A rejected message is recorded as a dead letter. The first call also starts the server.
+                let _ = connection_pool.starter.tell(StarterMessage::TakeOver);
+            }
+        })
+    }
+
+    fn finish_work(&self, deadline: Deadline) -> BoxFuture<'static, ()> {
+        let connection_pool = OpaqueArc::upgrade(&self.connection_pool);
+        Box::pin(async move {
+            if let Some(connection_pool) = connection_pool {
+                finish_calls(&connection_pool, deadline).await;
+            }
+        })
+    }
+
+    fn count(&self) -> usize {
+        let Some(connection_pool) = OpaqueArc::upgrade(&self.connection_pool) else {
+            return 0;
+        };
+        let all = connection_pool.all();
+        let placed = all.iter().filter(|pooled_server| pooled_server.is_placed());
+        let addresses: HashSet<_> = placed.map(|pooled_server| &pooled_server.address).collect();
+        addresses.len()
+    }
+}
+
+/// State that is kept between two questions of another node.
+struct HostState<'a> {
+    uploads: &'a Uploads,
+    asked: &'a Arc<PendingQuestions>,
+}
+
+impl HostState<'_> {
+    /// Takes a message for a request in progress, which needs no server. Any other question continues.
+    fn take(&self, server: &ServerName, question: Question) -> ControlFlow<Answered, Question> {
+        ControlFlow::Break(match question {
+            Question::Piece { upload, text } => {
+                self.uploads.add(server, upload, &text).map(|()| Answer::Done)
+            }
+            Question::Answered {
+                request,
+                number,
+                line,
+            } => self.uploads.raw(server, Some(line)).map(|line| {
+                if let (Some(line), Some(question)) = (line, self.asked.take(request, number)) {
+                    question.answer_with_line(text_of(line));
+                }
+                Answer::Done
+            }),
+            other => return ControlFlow::Continue(other),
+        })
+    }
+}
+
+async fn answer(
+    connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+    host_state: &HostState<'_>,
+    server: &ServerName,
+    question: Question,
+    context: &EntityContext,
+) -> Answered {
+    let deadline = context.deadline;
+    let raw = |text: Option<Text>| host_state.uploads.raw(server, text);
+    let question = match host_state.take(server, question) {
+        ControlFlow::Break(answered) => return answered,
+        ControlFlow::Continue(question) => question,
+    };
+    let question = match question {
+        Question::Session { identity, news } => {
+            connection_pool.session_changed(&identity, news);
+            return Ok(Answer::Done);
+        }
+        Question::Watch { uris, connection_key } => {
+            let uris = raw(Some(uris))?.map(text_of).unwrap_or_default();
+            let uris = serde_json::from_str(&uris).unwrap_or_default();
+            let watching = watch_for_node(
+                connection_pool,
+                server,
+                &connection_key,
+                context.from,
+                uris,
+                deadline,
+            );
+            let refused = serde_json::to_string(&watching.await?).unwrap_or_default();
+            return Ok(Answer::Text(pieces(refused, &context.parts).await));
+        }
+        other => other,
+    };
+    if let Question::Request { method, params, .. } = &question
+        && connection_pool.leaving.holds_back(method)
+    {
+        host_state.uploads.discard(params.as_ref());
+        return Err(moving_away(server));
+    }
+    let connection_key = match &question {
+        Question::Request {
+            connection_key,
+            client,
+            ..
+        }
+        | Question::ReadyFor {
+            connection_key,
+            client,
+        } => of_process(ConnectionKey {
+            profile: connection_key.profile.with_extensions_in(client),
+            ..connection_key.clone()
+        }),
+        Question::Notify { connection_key, .. } | Question::List { connection_key, .. } => {
+            of_process(connection_key.clone())
+        }
+        _ => ConnectionKey::SHARED,
+    };
+    let pooled_server = connection_pool
+        .server_for(server, &connection_key, deadline)
+        .await?;
+    match question {
+        Question::Ready | Question::ReadyFor { .. } => {
+            let connection = pooled_server.ready(deadline).await?;
+            let info = serde_json::to_string(&*connection.info).unwrap_or_default();
+            Ok(Answer::Text(pieces(info, &context.parts).await))
+        }
+        Question::Request {
+            method,
+            params,
+            principal,
+            client,
+            wants_notifications,
+            connection_key,
+            asked_in,
+            log_level,
+        } => {
+            let params = raw(params)?;
+            let client = RawValue::from_string(client)
+                .map(ClientCapabilities::new)
+                .unwrap_or_default();
+            let (sender, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
+            // The key of a process for all clients has no capabilities.
+            let profile = match connection_key.profile.is_none() {
+                true => Profile::of(&client),
+                false => connection_key.profile,
+            };
+            let (to, questions) = QuestionsTo::channel(profile);
+            let options = CallOptions {
+                deadline,
+                principal: principal.0.map(Arc::new),
+                task_tool: None,
+                source: CallSource::default(), // the caller's node has recorded it
+                progress: wants_notifications.then_some(sender),
+                client,
+                questions: asked_in.map(|_| to),
+                log_level,
+                began: None,
+                caller: asked_in.map(caller_of),
+                precedes_move: false,
+                timeout: None,
+            };
+            let request = pooled_server.request_filtered(&method, params.as_deref(), options);
+            let interim_messages = InterimMessages {
+                notifications,
+                questions,
+                asking: asked_in.map(|request| ForwardedQuestions::new(host_state.asked, request)),
+            };
+            match interim_messages.until(request, &context.parts).await? {
+                RawReply::Result(result) => Ok(Answer::Result(pieces(text_of(result), &context.parts).await)),
+                RawReply::Error(error) => Ok(Answer::Error(pieces(text_of(error), &context.parts).await)),
+            }
+        }
+        Question::Notify { method, params, .. } => {
+            let params = raw(params)?;
+            pooled_server.notify(&method, params.as_deref(), deadline).await?;
+            Ok(Answer::Done)
+        }
+        Question::List { kind, .. } => {
+            let items = pooled_server.list(kind, deadline).await?;
+            let listed = Listed {
+                items: items.iter().map(|item| &*item.raw).collect(),
+                is_private: pooled_server.lists.is_private(kind),
+            };
+            let listed = serde_json::to_string(&listed).unwrap_or_default();
+            Ok(Answer::Text(pieces(listed, &context.parts).await))
+        }
+        Question::Logs => {
+            let lines = serde_json::to_string(&pooled_server.log.lines()).unwrap_or_default();
+            Ok(Answer::Text(pieces(lines, &context.parts).await))
+        }
+        Question::Piece { .. }
+        | Question::Answered { .. }
+        | Question::Watch { .. }
+        | Question::Session { .. } => Ok(Answer::Done),
+    }
+}
+
+/// Sends the beginning of a long text in pieces; returns the rest, which fits into the answer.
+async fn pieces(text: String, parts: &Parts) -> String {
+    send_ahead(text, parts, Part::Piece).await
+}
+
+fn text_of(raw: Box<RawValue>) -> String {
+    Box::<str>::from(raw).into_string()
+}
+
+/// Stops the servers that this node no longer owns.
+///
+/// A node without a lease may soon get it back, with the same servers, or lose them to other nodes. So its servers
+/// are suspended, and continue or end when the result is known.
+async fn hand_over(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &Owned) {
+    if !connection_pool.cluster.holds_lease() {
+        // Other nodes start these servers shortly after the lease ends, so nothing may wait before this.
+        release_foreign(connection_pool, owned).await;
+    }
+    // The starter's current work began before the change. It rejects later work itself.
+    let fence = connection_pool
+        .starter
+        .ask(StarterMessage::Settled, Deadline::within(STARTER_TIME_MAX));
+    if let Err(error) = fence.await {
+        tracing::debug!(%error, "the starter did not respond while servers were moving");
+    }
+    let all = connection_pool.all();
+    let suspended = all.iter().filter(|pooled_server| pooled_server.is_suspended());
+    for pooled_server in
+        suspended.filter(|pooled_server| owned(&pooled_server.address.key) && pooled_server.may_run())
+    {
+        pooled_server.suspend(false);
+    }
+    release_foreign(connection_pool, owned).await;
+}
+
+/// Suspends servers while their owner is unknown, and ends those that other nodes own.
+async fn release_foreign(connection_pool: &OpaqueArc<UpstreamConnectionPool>, owned: &Owned) {
+    let is_foreign = |pooled_server: &PooledServer| {
+        if !pooled_server.is_placed() || owned(&pooled_server.address.key) {
+            return false;
+        }
+        match connection_pool.cluster.locate(&pooled_server.address) {
+            ActorLocation::Here(_) => false,
+            ActorLocation::At(..) => true,
+            ActorLocation::Nowhere(_) => !pooled_server.is_suspended() && !pooled_server.suspend(true),
+        }
+    };
+    let mut foreign = connection_pool.all();
+    foreign.retain(|pooled_server| is_foreign(pooled_server));
+    if foreign.is_empty() {
+        return;
+    }
+    connection_pool.remove(&foreign);
+    join_all(
+        foreign
+            .iter()
+            .map(|pooled_server| release(connection_pool, pooled_server)),
+    )
+    .await;
+}
+
+/// Hands a server over. Short calls finish before its next node starts it. Longer calls finish on this node while the next node
+/// executes new calls.
+async fn release(connection_pool: &UpstreamConnectionPool, pooled_server: &Arc<PooledServer>) {
+    pooled_server.move_away();
+    tracing::info!(server = %pooled_server.name, "this node no longer runs the server");
+    let cluster = &connection_pool.cluster;
+    let until = Instant::now() + HAND_OVER_DELAY_MAX;
+    // Calls that wait for a client's answer may take minutes.
+    while may_finish(cluster, pooled_server) && pooled_server.calls.at_work() > 0 && Instant::now() < until {
+        tokio::time::sleep(DRAIN_CHECK_EVERY).await;
+    }
+    let has_calls = pooled_server.connection().is_some() && pooled_server.calls.len() > 0;
+    if has_calls && may_finish(cluster, pooled_server) {
+        connection_pool.finishing.add(connection_pool, pooled_server);
+    } else {
+        end(cluster, &connection_pool.supervisor, pooled_server).await;
+    }
+}
+
+/// Texts that arrive in pieces.
+#[derive(Default)]
+struct Uploads(Mutex<HashMap<u128, Upload>>);
+
+struct Upload {
+    text: String,
+    began: Instant,
+}
+
+impl Uploads {
+    fn add(&self, server: &ServerName, upload: u128, piece: &str) -> Result<(), UpstreamError> {
+        let mut uploads = self.0.lock();
+        uploads.retain(|_, upload| upload.began.elapsed() < UPLOAD_TIME_MAX);
+        let bytes: usize = uploads.values().map(|upload| upload.text.len()).sum();
+        if bytes + piece.len() > UPLOADS_BYTES_MAX {
+            return Err(UpstreamError::Overloaded {
+                server: server.clone(),
+                reason: "too many large requests are waiting for the node that runs the server; retry later"
+                    .to_owned(),
+            });
+        }
+        let upload = uploads.entry(upload).or_insert_with(|| Upload {
+            text: String::new(),
+            began: Instant::now(),
+        });
+        upload.text.push_str(piece);
+        Ok(())
+    }
+
+    /// Removes the text of a question that is not answered here.
+    fn discard(&self, text: Option<&Text>) {
+        if let Some(Text::Uploaded(upload)) = text {
+            self.0.lock().remove(upload);
+        }
+    }
+
+    /// A text of a question as JSON.
+    fn raw(&self, server: &ServerName, text: Option<Text>) -> Result<Option<Box<RawValue>>, UpstreamError> {
+        let text = match text {
+            None => return Ok(None),
+            Some(Text::Whole(text)) => text,
+            Some(Text::Uploaded(upload)) => {
+                let upload = self.0.lock().remove(&upload);
+                // Its pieces went to the previous owner: they are sent again.
+                let upload = upload.ok_or_else(|| UpstreamError::Stopped(server.clone()))?;
+                upload.text
+            }
+        };
+        let raw = RawValue::from_string(text).map_err(|error| UpstreamError::InvalidNodeMessage {
+            server: server.clone(),
+            reason: error.to_string(),
+        });
+        raw.map(Some)
+    }
+}

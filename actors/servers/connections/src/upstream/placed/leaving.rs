@@ -1,0 +1,115 @@
+//! Before this node gives its servers away: running calls finish, and new calls wait for the server's next node.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use tokio::time::Instant;
+use troupe_protocol::error::Code;
+use troupe_protocol::mcp::method;
+use troupe_protocol::server::ServerName;
+use troupe_outbound::UpstreamError;
+use troupe_runtime::Deadline;
+
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::PooledServer;
+
+/// Interval at which the running calls are checked.
+const CHECK_EVERY: Duration = Duration::from_millis(5);
+/// Time for the hand-over to begin after the running calls have ended. After that, the node accepts calls again.
+const HAND_OVER_WITHIN: Duration = Duration::from_secs(5);
+
+/// Whether this node is about to give its servers away.
+#[derive(Debug)]
+pub(in crate::upstream) struct Leaving {
+    made: Instant,
+    /// Until when new tool calls wait, in milliseconds since `made`; 0 if they do not.
+    until_ms: AtomicU64,
+}
+
+impl Default for Leaving {
+    fn default() -> Self {
+        Self {
+            made: Instant::now(),
+            until_ms: AtomicU64::new(0),
+        }
+    }
+}
+
+impl Leaving {
+    fn hold_until(&self, until: Instant) {
+        let until_ms = until.saturating_duration_since(self.made).as_millis();
+        self.until_ms
+            .store(u64::try_from(until_ms).unwrap_or(u64::MAX), Ordering::Release);
+    }
+
+    /// Whether new tool calls wait for the next node.
+    pub fn is_begun(&self) -> bool {
+        match self.until_ms.load(Ordering::Acquire) {
+            0 => false,
+            until_ms => self.made.elapsed().as_millis() < u128::from(until_ms),
+        }
+    }
+
+    /// Whether a new request with this method waits. All but tool calls are short, or can be repeated.
+    pub fn holds_back(&self, requested: &str) -> bool {
+        requested == method::TOOLS_CALL && self.is_begun()
+    }
+}
+
+/// The error for a call that has to wait for the server's next node.
+pub(super) fn moving_away(server: &ServerName) -> UpstreamError {
+    UpstreamError::NoOwner {
+        server: server.clone(),
+        reason: "the server is moving between nodes; retry".to_owned(),
+        code: Code::PlacedElsewhere,
+    }
+}
+
+/// Holds new calls back, and returns when the calls have ended that the placed servers of this node are processing. Calls that
+/// wait for a client's answer may take minutes, so they do not count.
+pub(super) async fn finish_calls(connection_pool: &UpstreamConnectionPool, deadline: Deadline) {
+    let leaving = &connection_pool.leaving;
+    leaving.hold_until(deadline.instant() + HAND_OVER_WITHIN);
+    // From here on, a call is either in its table already, or notices that it has to wait.
+    let all = connection_pool
+        .all()
+        .into_iter()
+        .chain(connection_pool.finishing.all());
+    let placed = all.filter(|pooled_server| pooled_server.is_placed());
+    let with_calls = placed.map(|pooled_server| {
+        let calls = pooled_server.calls.ids_at_work();
+        (pooled_server, calls)
+    });
+    let running: Vec<(Arc<PooledServer>, BTreeSet<u64>)> =
+        with_calls.filter(|(_, calls)| !calls.is_empty()).collect();
+    let calls: usize = running.iter().map(|(_, calls)| calls.len()).sum();
+    if calls > 0 {
+        tracing::info!(calls, "running calls finish before their servers move");
+    }
+    let is_running = || {
+        let mut running = running.iter();
+        running.any(|(pooled_server, calls)| !pooled_server.calls.ids_at_work().is_disjoint(calls))
+    };
+    while is_running() && !deadline.is_over() && connection_pool.cluster.holds_lease() {
+        tokio::time::sleep(CHECK_EVERY).await;
+    }
+    leaving.hold_until(Instant::now() + HAND_OVER_WITHIN);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn calls_are_accepted_again_if_no_hand_over_follows() {
+        let leaving = Leaving::default();
+        assert!(!leaving.holds_back(method::TOOLS_CALL));
+        leaving.hold_until(Instant::now() + HAND_OVER_WITHIN);
+        assert!(leaving.holds_back(method::TOOLS_CALL));
+        assert!(!leaving.holds_back(method::TOOLS_LIST), "lists are still read");
+        tokio::time::advance(HAND_OVER_WITHIN).await;
+        assert!(!leaving.holds_back(method::TOOLS_CALL));
+    }
+}

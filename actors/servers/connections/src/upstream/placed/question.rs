@@ -1,0 +1,164 @@
+//! The messages with which nodes ask each other about servers that run on one of them.
+//!
+//! Parameters and results are texts, so that numbers and spellings stay as they are. Long texts are sent in pieces.
+
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use troupe_protocol::access::Principal;
+use troupe_protocol::mcp::{ListKind, LogLevel};
+use troupe_protocol::wire::AsJson;
+use troupe_outbound::UpstreamError;
+use troupe_cluster::ObserveTopic;
+
+use crate::upstream::call::calls::CallerId;
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::to_client::of_session::SessionNews;
+
+/// Takes answers of clients for requests that finish on a node after their server has moved: the server's name, and a
+/// [`Question::Piece`] or [`Question::Answered`].
+pub(super) const ANSWERS: ObserveTopic = ObserveTopic::new("upstream_answers");
+
+/// A question to the node that runs a server.
+#[derive(Debug, Serialize, Deserialize)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "most questions are requests, the largest variant"
+)]
+pub(super) enum Question {
+    /// Connects if necessary, and returns the server's information: [`Answer::Text`] with an `UpstreamInfo`.
+    Ready,
+    /// A request: [`Answer::Result`] or [`Answer::Error`].
+    Request {
+        method: String,
+        params: Option<Text>,
+        principal: AsJson<Option<Principal>>,
+        /// The capabilities of the client, an object.
+        client: String,
+        wants_notifications: bool,
+        /// The users of the process that gets the request.
+        connection_key: ConnectionKey,
+        /// The id that the asking node gave the request ([`request_id`]).
+        asked_in: Option<u128>,
+        /// The lowest level of log messages that the caller wants.
+        log_level: Option<LogLevel>,
+    },
+    /// The line with a client's answer to a question of the server ([`Part::Question`]): [`Answer::Done`].
+    Answered { request: u128, number: u32, line: Text },
+    /// A notification to the process of these users: [`Answer::Done`].
+    Notify {
+        method: String,
+        params: Option<Text>,
+        connection_key: ConnectionKey,
+    },
+    /// The server's lists for these users: [`Answer::Text`] with a [`Listed`].
+    List {
+        kind: ListKind,
+        connection_key: ConnectionKey,
+    },
+    /// The last lines of the server's log: [`Answer::Text`] with an array of `LogLine`.
+    Logs,
+    /// A piece of a text that is too long for one message: [`Answer::Done`].
+    Piece { upload: u128, text: String },
+    /// All resources that these clients on the asking node subscribe to, as an array: [`Answer::Text`] with an object
+    /// of those that are rejected.
+    /// [`Answer::Text`] with an object of those that are refused.
+    Watch {
+        uris: Text,
+        connection_key: ConnectionKey,
+    },
+    /// A change of a session that may have its own process: [`Answer::Done`].
+    Session { identity: Identity, news: SessionNews },
+    /// Connects for these clients if necessary, and returns the information that the server gave them:
+    /// [`Answer::Text`] with an `UpstreamInfo`.
+    ReadyFor {
+        connection_key: ConnectionKey,
+        /// The capabilities of the clients, an object.
+        client: String,
+    },
+}
+
+/// The id that a node gives a request: the first half identifies the caller, the rest is random.
+pub(super) fn request_id(caller: Option<CallerId>) -> u128 {
+    let caller = caller.map_or_else(|| fastrand::u64(..), |caller| caller.0);
+    u128::from(caller) << 64 | u128::from(fastrand::u64(..))
+}
+
+/// The caller of the request with this id.
+pub(super) fn caller_of(request: u128) -> CallerId {
+    CallerId((request >> 64) as u64)
+}
+
+/// A text in a question.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Text {
+    Whole(String),
+    /// Sent before the question, in pieces.
+    Uploaded(u128),
+}
+
+/// A message that precedes the end of an answer.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Part {
+    /// A message of the server that belongs to the request.
+    Notification(String),
+    /// A piece of the answer's text.
+    Piece(String),
+    /// A question of a legacy server, with its text and id unchanged.
+    Question {
+        number: u32,
+        method: String,
+        params: Option<String>,
+        id: String,
+    },
+}
+
+/// The end of an answer.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) enum Answer {
+    Result(String),
+    Error(String),
+    /// Any other text that was requested.
+    Text(String),
+    Done,
+}
+
+/// The answers of the node that runs a server.
+pub(super) type Answered = Result<Answer, UpstreamError>;
+
+/// A list, as JSON text.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Listed<'a> {
+    #[serde(borrow)]
+    pub items: Vec<&'a RawValue>,
+    pub is_private: bool,
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+    use troupe_cluster::pinned::Pinned;
+
+    #[test]
+    fn items_stay_as_they_are() {
+        let items =
+            [r#"{"n":1e400}"#, r#"{ "x" : 1 }"#].map(|text| RawValue::from_string(text.to_owned()).unwrap());
+        let listed = Listed {
+            items: items.iter().map(|item| &**item).collect(),
+            is_private: true,
+        };
+        let text = serde_json::to_string(&listed).unwrap();
+        assert_eq!(text, r#"{"items":[{"n":1e400},{ "x" : 1 }],"is_private":true}"#);
+        let read: Listed<'_> = serde_json::from_str(&text).unwrap();
+        assert_eq!(read.items[1].get(), r#"{ "x" : 1 }"#);
+    }
+
+    #[test]
+    fn messages_are_pinned() {
+        Pinned::new("upstream")
+            .with::<Question>("question")
+            .with::<Part>("part")
+            .with::<Answered>("answer")
+            .check();
+    }
+}

@@ -1,0 +1,486 @@
+//! Requests to a server that runs on another node.
+
+use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use parking_lot::Mutex;
+use serde_json::value::RawValue;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use troupe_protocol::cluster::Address;
+use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{Descriptor, ListKind, method};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::upstream::UpstreamInfo;
+use troupe_protocol::wire::AsJson;
+
+use super::address_of;
+use super::question::{self, Answer, Answered, Listed, Part, Question, Text};
+use crate::upstream::call::calls::{CallTable, NewCall};
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::lists::Lists;
+use crate::upstream::call::retry;
+use troupe_outbound::UpstreamError;
+use crate::upstream::messages::CallOptions;
+use crate::upstream::to_client::of_session::SessionNews;
+use crate::upstream::to_client::watch::Refused;
+use crate::upstream::transport::frame;
+use troupe_cluster::pieces::{self, cut};
+use troupe_cluster::{ActorLocation, ClusterError, ClusterHandle, Streamed};
+use troupe_runtime::Deadline;
+
+mod relay;
+
+use relay::CallRelay;
+
+/// How long a server's information for certain clients stays valid, and for how many sets of clients it is kept.
+const INFO_AGE_MAX: Duration = Duration::from_secs(60);
+const INFOS_MAX: usize = 1_024;
+
+/// A server that runs on another node, and what this node keeps of it.
+pub(in crate::upstream) struct Remote {
+    pub name: ServerName,
+    /// The calls in flight from this node.
+    pub calls: Arc<CallTable>,
+    /// The server's lists; removed when its owner reports a change.
+    pub lists: Lists,
+    pub cluster: ClusterHandle,
+    message_bytes_max: usize,
+    /// The server's information for certain clients, and when it was read.
+    infos: Mutex<HashMap<ConnectionKey, (Instant, Arc<UpstreamInfo>)>>,
+    /// Answers of clients that are being sent to the server's node.
+    answers: Mutex<JoinSet<()>>,
+}
+
+/// Why there is no answer, which decides whether the request can be repeated.
+#[derive(Debug)]
+pub(super) enum RemoteCallError {
+    /// The request reached no node that could have executed it: repeating it is harmless.
+    NotAsked(UpstreamError),
+    /// The owner is about to hand the server over, and accepts no new calls: the next owner will execute the request.
+    Moving(UpstreamError),
+    /// The owner was lost while it executed the request.
+    Lost(UpstreamError),
+    Final(UpstreamError),
+}
+
+impl Remote {
+    pub fn new(name: ServerName, cluster: ClusterHandle, calls_max: usize, message_bytes_max: usize) -> Self {
+        Self {
+            calls: Arc::new(CallTable::new(name.clone(), calls_max)),
+            lists: Lists::default(),
+            name,
+            cluster,
+            message_bytes_max,
+            infos: Mutex::default(),
+            answers: Mutex::default(),
+        }
+    }
+
+    /// Makes the owner connect if necessary; returns the server's information.
+    pub(super) async fn ready(&self, deadline: Deadline) -> Result<Arc<UpstreamInfo>, RemoteCallError> {
+        let address = self.address(&ConnectionKey::SHARED);
+        let text = self
+            .text(&address, method::INITIALIZE, Question::Ready, deadline)
+            .await;
+        let text = text.map_err(|error| match error {
+            // Only connecting takes this long.
+            RemoteCallError::Final(UpstreamError::DeadlineExceeded { server, .. }) => {
+                let output = String::new();
+                RemoteCallError::Final(UpstreamError::Starting { server, output })
+            }
+            other => other,
+        })?;
+        let info = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
+        Ok(Arc::new(info))
+    }
+
+    /// Makes the owner connect for these clients if necessary; returns the information that the server gave them.
+    pub(super) async fn ready_for(
+        &self,
+        connection_key: &ConnectionKey,
+        deadline: Deadline,
+    ) -> Result<Arc<UpstreamInfo>, RemoteCallError> {
+        let known = self.infos.lock().get(connection_key).cloned();
+        if let Some((since, info)) = known
+            && since.elapsed() < INFO_AGE_MAX
+        {
+            return Ok(info);
+        }
+        let question = Question::ReadyFor {
+            connection_key: connection_key.clone(),
+            client: connection_key.profile.to_capabilities(),
+        };
+        let address = self.address(connection_key);
+        let text = self
+            .text(&address, method::INITIALIZE, question, deadline)
+            .await?;
+        let info: Arc<UpstreamInfo> =
+            Arc::new(serde_json::from_str(&text).map_err(|error| self.garbled(&error))?);
+        let mut infos = self.infos.lock();
+        infos.retain(|_, (since, _)| since.elapsed() < INFO_AGE_MAX);
+        if infos.len() < INFOS_MAX {
+            infos.insert(connection_key.clone(), (Instant::now(), Arc::clone(&info)));
+        }
+        Ok(info)
+    }
+
+    /// The server has restarted or ended: its information may have changed.
+    pub fn forget_infos(&self) {
+        self.infos.lock().clear();
+    }
+
+    /// Makes a request. It is listed among the calls in flight and can be cancelled on this node. Dropping the future
+    /// cancels it at the server.
+    pub(super) async fn request(
+        self: &Arc<Self>,
+        method: &str,
+        params: Option<&RawValue>,
+        connection_key: &ConnectionKey,
+        options: &CallOptions,
+    ) -> Result<RawReply, RemoteCallError> {
+        let call = NewCall {
+            method: method.into(),
+            name: frame::name_of(method, params),
+            principal: options.principal.clone(),
+            correlation_id: troupe_runtime::trace::current().map(|context| context.correlation_id),
+            progress: None,
+            questions: options.questions.clone(),
+        };
+        let begun = self.calls.begin_for(options.caller(), call);
+        let mut open =
+            begun.map_err(|failure| RemoteCallError::Final(failure.into_error(&self.name, method)))?;
+        let id = open.id;
+        tokio::select! {
+            biased;
+            reply = self.exchange(id, method, params, connection_key, options) => reply,
+            Ok(()) = &mut open.cancelled => Err(RemoteCallError::Final(UpstreamError::Cancelled {
+                server: self.name.clone(),
+                method: method.to_owned(),
+            })),
+            waited = self.calls.timed_out(id, options.timeout, options.deadline) => {
+                Err(RemoteCallError::Final(self.too_late(method, waited)))
+            }
+        }
+    }
+
+    async fn exchange(
+        self: &Arc<Self>,
+        call: u64,
+        method: &str,
+        params: Option<&RawValue>,
+        connection_key: &ConnectionKey,
+        options: &CallOptions,
+    ) -> Result<RawReply, RemoteCallError> {
+        let needs_progress = options.needs_progress(method);
+        let needs_token = needs_progress && params.and_then(frame::progress_token).is_none();
+        let with_token = needs_token
+            .then(|| frame::with_progress_token(params, call))
+            .flatten();
+        let params = with_token.as_deref().or(params);
+        let request = question::request_id(options.caller());
+        let address = &self.address(connection_key);
+        let question = Question::Request {
+            method: method.to_owned(),
+            params: self.text_of(address, method, params, options.deadline).await?,
+            principal: AsJson(options.principal.as_deref().cloned()),
+            client: options.client.as_str().to_owned(),
+            wants_notifications: options.progress.is_some() || needs_progress,
+            connection_key: connection_key.clone(),
+            asked_in: Some(request),
+            log_level: options.log_level,
+        };
+        let relay = CallRelay {
+            remote: self,
+            address,
+            node: self.owner(address),
+            call,
+            request,
+            caller: options.caller(),
+            notifications: options.progress.as_ref(),
+            own_token: needs_token.then(|| call.to_string()),
+        };
+        let (answer, text) = self
+            .ask(address, method, question, Some(&relay), options.deadline)
+            .await?;
+        match answer {
+            Answer::Result(_) => Ok(RawReply::Result(self.raw(text)?)),
+            Answer::Error(_) => Ok(RawReply::Error(self.raw(text)?)),
+            Answer::Text(_) | Answer::Done => Err(self.unexpected(method)),
+        }
+    }
+
+    fn address(&self, connection_key: &ConnectionKey) -> Address {
+        address_of(&self.name, &connection_key.identity)
+    }
+
+    /// The node that runs the server now.
+    fn owner(&self, address: &Address) -> Option<NodeId> {
+        match self.cluster.locate(address) {
+            ActorLocation::At(node, _) => Some(node),
+            ActorLocation::Here(_) | ActorLocation::Nowhere(_) => None,
+        }
+    }
+
+    pub(super) async fn notify(
+        &self,
+        method: &str,
+        params: Option<&RawValue>,
+        connection_key: &ConnectionKey,
+        deadline: Deadline,
+    ) -> Result<(), RemoteCallError> {
+        let address = &self.address(connection_key);
+        let params = self.text_of(address, method, params, deadline).await?;
+        let question = Question::Notify {
+            method: method.to_owned(),
+            params,
+            connection_key: connection_key.clone(),
+        };
+        self.ask(address, method, question, None, deadline)
+            .await
+            .map(|_| ())
+    }
+
+    /// The server's list for these clients, and whether it is for them only.
+    pub(super) async fn list(
+        &self,
+        kind: ListKind,
+        connection_key: &ConnectionKey,
+        deadline: Deadline,
+    ) -> Result<(Arc<Vec<Descriptor>>, bool), RemoteCallError> {
+        let (address, connection_key) = (self.address(connection_key), connection_key.clone());
+        let text = self
+            .text(
+                &address,
+                kind.method(),
+                Question::List { kind, connection_key },
+                deadline,
+            )
+            .await?;
+        let listed: Listed<'_> = serde_json::from_str(&text).map_err(|error| self.garbled(&error))?;
+        let items = listed.items.into_iter();
+        let items = items.filter_map(|item| Descriptor::read(kind, item)).collect();
+        Ok((Arc::new(items), listed.is_private))
+    }
+
+    /// Informs the owner which resources these clients on this node subscribe to.
+    pub(super) async fn watch(
+        &self,
+        connection_key: &ConnectionKey,
+        uris: &BTreeSet<String>,
+        deadline: Deadline,
+    ) -> Result<Refused, RemoteCallError> {
+        const WHAT: &str = method::RESOURCES_SUBSCRIBE;
+        let uris = serde_json::value::to_raw_value(uris).map_err(|error| self.garbled(&error))?;
+        let address = &self.address(connection_key);
+        let Some(uris) = self.text_of(address, WHAT, Some(&uris), deadline).await? else {
+            return Ok(Refused::new());
+        };
+        let text = self
+            .text(
+                address,
+                WHAT,
+                Question::Watch {
+                    uris,
+                    connection_key: connection_key.clone(),
+                },
+                deadline,
+            )
+            .await?;
+        serde_json::from_str(&text).map_err(|error| self.garbled(&error))
+    }
+
+    /// Informs the owner of a change of a session that may have its own process.
+    pub async fn announce_session_change(&self, identity: Identity, news: SessionNews, deadline: Deadline) {
+        let address = address_of(&self.name, &identity);
+        let question = Question::Session { identity, news };
+        let sent = self.ask(&address, "a change of a session", question, None, deadline);
+        if let Err(trouble) = sent.await {
+            let error = trouble.into_error();
+            tracing::debug!(server = %self.name, %error, "cannot send session events to the node that runs the server");
+        }
+    }
+
+    async fn text(
+        &self,
+        address: &Address,
+        what: &str,
+        question: Question,
+        deadline: Deadline,
+    ) -> Result<String, RemoteCallError> {
+        match self.ask(address, what, question, None, deadline).await? {
+            (Answer::Text(_), text) => Ok(text),
+            _ => Err(self.unexpected(what)),
+        }
+    }
+
+    /// Asks the owner; returns the kind of the answer and its whole text.
+    async fn ask(
+        &self,
+        address: &Address,
+        what: &str,
+        question: Question,
+        relay: Option<&CallRelay<'_>>,
+        deadline: Deadline,
+    ) -> Result<(Answer, String), RemoteCallError> {
+        let began = Instant::now();
+        let trouble = |error| self.trouble(what, began, error);
+        let stream = self
+            .cluster
+            .stream::<_, Part, Answered>(address, &question, deadline);
+        let mut stream = stream.map_err(trouble)?;
+        let mut text = String::new();
+        loop {
+            match stream.next().await.map_err(trouble)? {
+                Streamed::Part(Part::Notification(message)) => {
+                    if let Some(relay) = relay {
+                        relay.notification(message);
+                    }
+                }
+                Streamed::Part(Part::Question {
+                    number,
+                    method,
+                    params,
+                    id,
+                }) => {
+                    let raw =
+                        |text: String| RawValue::from_string(text).map_err(|error| self.garbled(&error));
+                    let params = params.map(raw).transpose()?;
+                    let id = raw(id)?;
+                    if let Some(relay) = relay {
+                        relay.question(number, method, params, id);
+                    }
+                }
+                Streamed::Part(Part::Piece(piece)) => self.append(&mut text, &piece)?,
+                Streamed::End(Ok(mut answer)) => {
+                    if let Answer::Result(rest) | Answer::Error(rest) | Answer::Text(rest) = &mut answer {
+                        if text.is_empty() {
+                            text = std::mem::take(rest);
+                        } else {
+                            self.append(&mut text, rest)?;
+                        }
+                    }
+                    return Ok((answer, text));
+                }
+                Streamed::End(Err(error)) => {
+                    return Err(match error {
+                        UpstreamError::NoOwner {
+                            code: Code::PlacedElsewhere,
+                            ..
+                        } => RemoteCallError::Moving(error),
+                        // The node handed the server over in the meantime, or does not know of it yet.
+                        UpstreamError::Stopped(_)
+                        | UpstreamError::NoOwner { .. }
+                        | UpstreamError::NotFound(_) => RemoteCallError::NotAsked(error),
+                        _ => RemoteCallError::Final(error),
+                    });
+                }
+            }
+        }
+    }
+
+    fn append(&self, text: &mut String, piece: &str) -> Result<(), RemoteCallError> {
+        if pieces::append(text, piece, self.message_bytes_max).is_continue() {
+            return Ok(());
+        }
+        Err(RemoteCallError::Final(UpstreamError::TooLarge {
+            server: self.name.clone(),
+            bytes_max: self.message_bytes_max,
+        }))
+    }
+
+    /// The parameters for a question. Long ones are sent before it, in pieces.
+    async fn text_of(
+        &self,
+        address: &Address,
+        method: &str,
+        params: Option<&RawValue>,
+        deadline: Deadline,
+    ) -> Result<Option<Text>, RemoteCallError> {
+        let Some(params) = params else { return Ok(None) };
+        let mut rest = params.get();
+        if cut(rest) == rest.len() {
+            return Ok(Some(Text::Whole(rest.to_owned())));
+        }
+        let upload = fastrand::u128(..);
+        while !rest.is_empty() {
+            let (piece, behind) = rest.split_at(cut(rest));
+            let text = piece.to_owned();
+            // Boxed: `ask` and this function call each other.
+            let sending: BoxFuture<'_, _> =
+                Box::pin(self.ask(address, method, Question::Piece { upload, text }, None, deadline));
+            // Whatever the error, the request itself has not begun.
+            sending.await.map_err(|trouble| match trouble {
+                RemoteCallError::Lost(error) => RemoteCallError::NotAsked(error),
+                other => other,
+            })?;
+            rest = behind;
+        }
+        Ok(Some(Text::Uploaded(upload)))
+    }
+
+    fn trouble(&self, what: &str, began: Instant, error: ClusterError) -> RemoteCallError {
+        let (server, method) = (self.name.clone(), what.to_owned());
+        match &error {
+            ClusterError::DeadlineExceeded => RemoteCallError::Final(self.too_late(what, began.elapsed())),
+            ClusterError::Lost { node } => RemoteCallError::Lost(UpstreamError::Died {
+                server,
+                retryable: retry::is_harmless(what),
+                method,
+                reason: format!("node {} disconnected", self.cluster.name_of(*node)),
+            }),
+            ClusterError::Overloaded { .. } => RemoteCallError::Final(UpstreamError::Overloaded {
+                server,
+                reason: self.cluster.describe(&error),
+            }),
+            _ if error.is_harmless_to_repeat() => RemoteCallError::NotAsked(UpstreamError::NoOwner {
+                server,
+                reason: self.reason(&error),
+                code: error.code(),
+            }),
+            _ => RemoteCallError::Final(UpstreamError::NoOwner {
+                server,
+                reason: self.reason(&error),
+                code: error.code(),
+            }),
+        }
+    }
+
+    /// The reason without the address: the whole error names the server already.
+    fn reason(&self, error: &ClusterError) -> String {
+        match error {
+            ClusterError::Elsewhere { detail, .. } => format!("{detail}; retry"),
+            error => self.cluster.describe(error),
+        }
+    }
+
+    fn too_late(&self, method: &str, waited: Duration) -> UpstreamError {
+        UpstreamError::DeadlineExceeded {
+            server: self.name.clone(),
+            method: method.to_owned(),
+            waited_ms: u64::try_from(waited.as_millis()).unwrap_or(u64::MAX),
+        }
+    }
+
+    fn raw(&self, text: String) -> Result<Box<RawValue>, RemoteCallError> {
+        RawValue::from_string(text).map_err(|error| self.garbled(&error))
+    }
+
+    fn garbled(&self, error: &serde_json::Error) -> RemoteCallError {
+        RemoteCallError::Final(UpstreamError::InvalidNodeMessage {
+            server: self.name.clone(),
+            reason: error.to_string(),
+        })
+    }
+
+    fn unexpected(&self, what: &str) -> RemoteCallError {
+        RemoteCallError::Final(UpstreamError::InvalidNodeMessage {
+            server: self.name.clone(),
+            reason: format!("unexpected response to {what}"),
+        })
+    }
+}

@@ -1,0 +1,464 @@
+//! A server of which the cluster runs one process, on any node.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::value::RawValue;
+use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{Descriptor, Era, ListKind};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::trace::FORWARD_STEP;
+use troupe_protocol::upstream::{UpstreamInfo, UpstreamState};
+use troupe_policy::{CALLS, CallGate};
+use troupe_outbound::UpstreamError;
+use troupe_cluster::{ActorLocation, Nowhere};
+use troupe_runtime::{Deadline, OpaqueArc};
+
+use super::attempts::{Attempts, here, is_repeatable};
+use super::leaving::moving_away;
+use super::remote::RemoteCallError;
+use super::{address_of, of_process};
+use crate::upstream::call::connection_key::{ConnectionKey, Identity};
+use crate::upstream::call::connection_pool::UpstreamConnectionPool;
+use crate::upstream::call::pooled_server::{PooledServer, traced};
+use crate::upstream::messages::CallOptions;
+use crate::upstream::to_client::watch::Refused;
+
+/// A server on any node. Each use locates it again.
+#[derive(Clone)]
+pub(in crate::upstream) struct PlacedServer {
+    connection_pool: OpaqueArc<UpstreamConnectionPool>,
+    name: ServerName,
+    /// The users of the process.
+    connection_key: ConnectionKey,
+    /// The transport when this handle was created.
+    info: Arc<UpstreamInfo>,
+    /// The server's information for these clients, if they have a connection of another era or with a separate
+    /// account.
+    own_info: Option<Arc<UpstreamInfo>>,
+}
+
+/// The current location of the server.
+enum ServerLocation {
+    Here,
+    At(NodeId),
+    Nowhere(UpstreamError),
+}
+
+impl PlacedServer {
+    /// The server, after connecting if necessary.
+    pub async fn open(
+        connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+        name: &ServerName,
+        deadline: Deadline,
+    ) -> Result<Self, UpstreamError> {
+        let mut attempts = Attempts::new(connection_pool, deadline);
+        loop {
+            let outcome = match place_of(connection_pool, name, &Identity::Everybody) {
+                ServerLocation::Here => {
+                    match local_server(connection_pool, name, &ConnectionKey::SHARED, deadline).await {
+                        Ok(pooled_server) => {
+                            let connection = pooled_server.ready(deadline).await;
+                            connection
+                                .map(|connection| Arc::clone(&connection.info))
+                                .map_err(|error| here(&pooled_server, error))
+                        }
+                        Err(error) => Err(error),
+                    }
+                }
+                ServerLocation::At(node) => match connection_pool.remote_statuses.info_if_ready(name, node) {
+                    Some(info) => Ok(info),
+                    None => connection_pool.remote(name).ready(deadline).await,
+                },
+                ServerLocation::Nowhere(error) => Err(RemoteCallError::NotAsked(error)),
+            };
+            match outcome {
+                Ok(info) => {
+                    return Ok(Self {
+                        connection_pool: connection_pool.clone(),
+                        name: name.clone(),
+                        connection_key: ConnectionKey::SHARED,
+                        info,
+                        own_info: None,
+                    });
+                }
+                Err(trouble) => attempts.after(trouble, true).await?,
+            }
+        }
+    }
+
+    /// The server over the connection that only these clients use, created if necessary.
+    pub async fn open_for(
+        connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+        name: &ServerName,
+        connection_key: ConnectionKey,
+        deadline: Deadline,
+    ) -> Result<Self, UpstreamError> {
+        let info = info_for(connection_pool, name, &connection_key, deadline).await?;
+        Ok(Self {
+            connection_pool: connection_pool.clone(),
+            name: name.clone(),
+            connection_key,
+            info: Arc::clone(&info),
+            own_info: Some(info),
+        })
+    }
+
+    /// The same for these clients.
+    pub fn for_clients(&self, connection_key: ConnectionKey) -> Self {
+        Self {
+            connection_key: of_process(connection_key),
+            ..self.clone()
+        }
+    }
+
+    /// The same over a process of these clients that uses the older era.
+    ///
+    /// If there is none: the server does not support the older era, or a node of the cluster does not know it.
+    pub async fn in_older_era(
+        &self,
+        connection_key: ConnectionKey,
+        deadline: Deadline,
+    ) -> Result<Self, UpstreamError> {
+        let connection_key = of_process(connection_key);
+        let none = || UpstreamError::Unreachable {
+            server: self.name.clone(),
+            reason: "the server does not use protocol version 2025-11-25".to_owned(),
+        };
+        if !connection_key.profile.can_be_asked() {
+            return Err(none());
+        }
+        let info = info_for(&self.connection_pool, &self.name, &connection_key, deadline).await?;
+        if info.era == Era::Modern {
+            return Err(none());
+        }
+        Ok(Self {
+            connection_key,
+            own_info: Some(info),
+            ..self.clone()
+        })
+    }
+
+    pub fn name(&self) -> &ServerName {
+        &self.name
+    }
+
+    pub fn gate(&self) -> &CallGate {
+        &self.connection_pool.gate
+    }
+
+    pub fn connection_pool(&self) -> &OpaqueArc<UpstreamConnectionPool> {
+        &self.connection_pool
+    }
+
+    pub fn connection_key(&self) -> &ConnectionKey {
+        &self.connection_key
+    }
+
+    /// The information that the server gave at its last start.
+    pub fn info(&self) -> Arc<UpstreamInfo> {
+        if let Some(info) = &self.own_info {
+            return Arc::clone(info);
+        }
+        let known = self.connection_pool.info_of(&self.name);
+        known.unwrap_or_else(|| Arc::clone(&self.info))
+    }
+
+    /// Whether the connection uses the account of one person or program.
+    pub fn is_of_account(&self) -> bool {
+        !self.connection_key.identity.is_shared() && self.connection_pool.is_personal(&self.name)
+    }
+
+    /// Whether Troupe itself implements the server, from a description of its service.
+    pub fn is_described(&self) -> bool {
+        let registered = self.connection_pool.servers.find(&self.name);
+        let transport = registered.and_then(|server| server.transport);
+        transport.is_some_and(|transport| transport.is_described())
+    }
+
+    /// The result of a request as the caller sees it: the owner of an account can log in again.
+    pub fn for_account_owner<T>(&self, result: Result<T, UpstreamError>) -> Result<T, UpstreamError> {
+        let identity = &self.connection_key.identity;
+        match self.is_of_account() {
+            true => self.connection_pool.for_owner(&self.name, identity, result),
+            false => result,
+        }
+    }
+
+    /// Makes a request on the node that runs the server.
+    pub async fn request(
+        &self,
+        method: &str,
+        params: Option<&RawValue>,
+        options: CallOptions,
+    ) -> Result<RawReply, UpstreamError> {
+        let mut attempts = Attempts::new(&self.connection_pool, options.deadline);
+        let mut is_to_note = options.principal.is_some() && CALLS.contains(&method);
+        loop {
+            let outcome = match self.place() {
+                ServerLocation::Here
+                    if !options.precedes_move && self.connection_pool.leaving.holds_back(method) =>
+                {
+                    Err(RemoteCallError::Moving(moving_away(&self.name)))
+                }
+                ServerLocation::Here => match self.pooled_server(options.connect_deadline()).await {
+                    Ok(pooled_server) => pooled_server
+                        .request_filtered(method, params, options.clone())
+                        .await
+                        .map_err(|error| here(&pooled_server, error)),
+                    Err(trouble) => Err(trouble),
+                },
+                ServerLocation::At(node) => {
+                    let outcome = self.request_remotely(method, params, &options).await;
+                    if matches!(outcome, Err(RemoteCallError::Lost(_))) && std::mem::take(&mut is_to_note) {
+                        self.gate().meter().interruptions.note(node, Some(&self.name));
+                    }
+                    outcome
+                }
+                ServerLocation::Nowhere(error) => Err(RemoteCallError::NotAsked(error)),
+            };
+            let mut trouble = match outcome {
+                Ok(reply) => return Ok(reply),
+                Err(trouble) => trouble,
+            };
+            let mut may_repeat = false;
+            if let RemoteCallError::Lost(UpstreamError::Died { retryable, .. }) = &mut trouble {
+                let remote = self.connection_pool.remote(&self.name);
+                let request = (method, params);
+                // Boxed, so that requests do not reserve memory for a rare case.
+                may_repeat = Box::pin(is_repeatable(self, &remote, request, options.deadline)).await;
+                *retryable = may_repeat;
+            }
+            attempts.after(trouble, may_repeat).await?;
+        }
+    }
+
+    /// Makes the request on another node, as a step of the caller's trace. The owner's own steps are below it.
+    async fn request_remotely(
+        &self,
+        method: &str,
+        params: Option<&RawValue>,
+        options: &CallOptions,
+    ) -> Result<RawReply, RemoteCallError> {
+        let remote = self.connection_pool.remote(&self.name);
+        let mut trouble = None;
+        let work = async {
+            let reply = remote
+                .request(method, params, &self.connection_key, options)
+                .await;
+            reply.map_err(|met| {
+                let error = met.error().clone();
+                trouble = Some(met);
+                error
+            })
+        };
+        let path = self.connection_pool.supervisor.path().child(&self.name);
+        let name = crate::upstream::transport::frame::name_of(method, params);
+        let reply = traced(
+            &self.connection_pool.system,
+            &path,
+            FORWARD_STEP,
+            method,
+            name.as_deref(),
+            work,
+        )
+        .await;
+        reply.map_err(|error| trouble.unwrap_or(RemoteCallError::Final(error)))
+    }
+
+    pub async fn notify(
+        &self,
+        method: &str,
+        params: Option<&RawValue>,
+        deadline: Deadline,
+    ) -> Result<(), UpstreamError> {
+        let mut attempts = Attempts::new(&self.connection_pool, deadline);
+        loop {
+            let outcome = match self.place() {
+                ServerLocation::Here => match self.pooled_server(deadline).await {
+                    Ok(pooled_server) => pooled_server
+                        .notify(method, params, deadline)
+                        .await
+                        .map_err(|error| here(&pooled_server, error)),
+                    Err(trouble) => Err(trouble),
+                },
+                ServerLocation::At(_) => {
+                    self.connection_pool
+                        .remote(&self.name)
+                        .notify(method, params, &self.connection_key, deadline)
+                        .await
+                }
+                ServerLocation::Nowhere(error) => Err(RemoteCallError::NotAsked(error)),
+            };
+            match outcome {
+                Ok(()) => return Ok(()),
+                Err(trouble) => attempts.after(trouble, false).await?,
+            }
+        }
+    }
+
+    /// The server's list of this kind. This node also keeps it until the owner reports a change.
+    pub async fn list(
+        &self,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<Descriptor>>, UpstreamError> {
+        let mut attempts = Attempts::new(&self.connection_pool, deadline);
+        loop {
+            let outcome = match self.place() {
+                ServerLocation::Here => match self.pooled_server(deadline).await {
+                    Ok(pooled_server) => pooled_server
+                        .list(kind, deadline)
+                        .await
+                        .map_err(|error| here(&pooled_server, error)),
+                    Err(trouble) => Err(trouble),
+                },
+                ServerLocation::At(node) => self.list_remotely(node, kind, deadline).await,
+                ServerLocation::Nowhere(error) => Err(RemoteCallError::NotAsked(error)),
+            };
+            match outcome {
+                Ok(items) => return Ok(items),
+                Err(trouble) => attempts.after(trouble, true).await?,
+            }
+        }
+    }
+
+    async fn list_remotely(
+        &self,
+        node: NodeId,
+        kind: ListKind,
+        deadline: Deadline,
+    ) -> Result<Arc<Vec<Descriptor>>, RemoteCallError> {
+        let remote = self.connection_pool.remote(&self.name);
+        if !self.connection_key.is_shared() {
+            // The owner keeps it, with the process that listed it.
+            return Ok(remote.list(kind, &self.connection_key, deadline).await?.0);
+        }
+        let is_ready =
+            || self.connection_pool.remote_statuses.state_at(&self.name, node) == Some(UpstreamState::Ready);
+        if is_ready()
+            && let Some(items) = remote.lists.get(kind)
+        {
+            return Ok(items);
+        }
+        let epoch = remote.lists.epoch(kind);
+        let (items, is_private) = remote.list(kind, &self.connection_key, deadline).await?;
+        remote.lists.note_private(kind, is_private);
+        if kind == ListKind::Tools {
+            remote.lists.note_repeatable(&items);
+        }
+        if is_ready() {
+            let age_max = Duration::from_millis(self.connection_pool.settings.list_age_ms_max);
+            remote.lists.keep_for(kind, epoch, &items, age_max);
+        }
+        Ok(items)
+    }
+
+    async fn pooled_server(&self, deadline: Deadline) -> Result<Arc<PooledServer>, RemoteCallError> {
+        local_server(&self.connection_pool, &self.name, &self.connection_key, deadline).await
+    }
+
+    fn place(&self) -> ServerLocation {
+        place_of(&self.connection_pool, &self.name, &self.connection_key.identity)
+    }
+}
+
+/// Informs the node that runs a server which resources clients on this node subscribe to.
+pub(in crate::upstream) async fn watch_remotely(
+    connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+    name: &ServerName,
+    connection_key: &ConnectionKey,
+    uris: &BTreeSet<String>,
+    deadline: Deadline,
+) -> Result<Refused, UpstreamError> {
+    let mut attempts = Attempts::new(connection_pool, deadline);
+    loop {
+        match connection_pool
+            .remote(name)
+            .watch(connection_key, uris, deadline)
+            .await
+        {
+            Ok(refused) => return Ok(refused),
+            Err(trouble) => attempts.after(trouble, true).await?,
+        }
+    }
+}
+
+fn place_of(
+    connection_pool: &UpstreamConnectionPool,
+    name: &ServerName,
+    identity: &Identity,
+) -> ServerLocation {
+    let no_owner = |code: Code, reason: &str| {
+        ServerLocation::Nowhere(UpstreamError::NoOwner {
+            server: name.clone(),
+            reason: reason.to_owned(),
+            code,
+        })
+    };
+    match connection_pool.cluster.locate(&address_of(name, identity)) {
+        ActorLocation::Here(_) => ServerLocation::Here,
+        ActorLocation::At(node, _) => ServerLocation::At(node),
+        ActorLocation::Nowhere(Nowhere::NoLease) => no_owner(
+            Code::NoQuorum,
+            "this node cannot reach a majority of the cluster; retry later",
+        ),
+        ActorLocation::Nowhere(Nowhere::Moving) => {
+            no_owner(Code::PlacedElsewhere, "the server is moving between nodes; retry")
+        }
+        ActorLocation::Nowhere(Nowhere::NobodyUp) => no_owner(
+            Code::PlacedElsewhere,
+            "no node is available to run the server; retry when another node is online",
+        ),
+    }
+}
+
+/// The server's information for these clients, over their connection, which is created if necessary.
+async fn info_for(
+    connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+    name: &ServerName,
+    connection_key: &ConnectionKey,
+    deadline: Deadline,
+) -> Result<Arc<UpstreamInfo>, UpstreamError> {
+    let mut attempts = Attempts::new(connection_pool, deadline);
+    loop {
+        let outcome = match place_of(connection_pool, name, &connection_key.identity) {
+            ServerLocation::Here => {
+                match local_server(connection_pool, name, connection_key, deadline).await {
+                    Ok(pooled_server) => {
+                        let connection = pooled_server.ready(deadline).await;
+                        connection
+                            .map(|connection| Arc::clone(&connection.info))
+                            .map_err(|error| here(&pooled_server, error))
+                    }
+                    Err(error) => Err(error),
+                }
+            }
+            ServerLocation::At(_) => {
+                let remote = connection_pool.remote(name);
+                remote.ready_for(connection_key, deadline).await
+            }
+            ServerLocation::Nowhere(error) => Err(RemoteCallError::NotAsked(error)),
+        };
+        match outcome {
+            Ok(info) => return Ok(info),
+            Err(trouble) => attempts.after(trouble, true).await?,
+        }
+    }
+}
+
+async fn local_server(
+    connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+    name: &ServerName,
+    connection_key: &ConnectionKey,
+    deadline: Deadline,
+) -> Result<Arc<PooledServer>, RemoteCallError> {
+    let ensured = connection_pool.server_for(name, connection_key, deadline).await;
+    ensured.map_err(|error| match error {
+        UpstreamError::NoOwner { .. } => RemoteCallError::NotAsked(error),
+        other => RemoteCallError::Final(other),
+    })
+}

@@ -1,0 +1,334 @@
+//! The sources of settings and secrets for connections. They are traits, so that tests and benchmarks of connections
+//! need neither the registry nor the vault.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::future::BoxFuture;
+use futures::stream::BoxStream;
+use secrecy::SecretString;
+use troupe_protocol::access::{SecretName, SecretTemplate};
+use troupe_protocol::error::Code;
+use troupe_protocol::server::{
+    Accounts, GrpcDescriptors, Operation, Sandbox, ServerName, Sharing, Transport,
+};
+use troupe_protocol::time::Timestamp;
+use troupe_adapters::grpc;
+use troupe_adapters::openapi::{Access, Token};
+use troupe_runtime::Deadline;
+use troupe_outbound::ConnectOptions;
+
+use crate::upstream::credentials::account::AccountKey;
+use crate::upstream::credentials::inline_secrets::TextResolver;
+use crate::upstream::credentials::oauth::{Bearer, Bearers};
+use crate::upstream::transport::endpoint::Endpoint;
+
+/// The settings of a registered server that a connection needs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RegisteredServer {
+    /// Whether connections to it are allowed.
+    pub enabled: bool,
+    /// The transport with references to secrets.
+    pub transport: Option<Transport>,
+    /// Maximum number of calls in flight over one connection; `None` for the node's limit.
+    pub calls_max: Option<u32>,
+    /// The time of the last request for a restart.
+    pub restarted_at: Option<Timestamp>,
+}
+
+/// A change of the registered servers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ServerChange {
+    One(ServerName),
+    /// Possibly any server: changes were missed.
+    Any,
+}
+
+/// A change of secrets.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SecretChange {
+    /// The secret with this name.
+    One(SecretName),
+    /// Possibly any secret: changes were missed.
+    Any,
+}
+
+impl SecretChange {
+    /// Whether a transport refers to a changed secret.
+    pub(super) fn concerns(&self, transport: &Transport) -> bool {
+        let secrets = transport.secrets();
+        match self {
+            Self::One(name) => secrets.contains(name),
+            Self::Any => !secrets.is_empty(),
+        }
+    }
+
+    /// Whether a secret of this account has changed, or may have.
+    pub(super) fn is_of_account(&self, account: &AccountKey) -> bool {
+        match self {
+            Self::One(name) => account.owns(name),
+            Self::Any => true,
+        }
+    }
+}
+
+/// The registered servers.
+pub trait ServerSource: Send + Sync + 'static {
+    /// The server with this name, from memory.
+    fn find(&self, name: &ServerName) -> Option<RegisteredServer>;
+
+    /// Which users share a connection to this server. With separate accounts, a connection is for one principal.
+    fn sharing(&self, name: &ServerName) -> Sharing;
+
+    /// Whose account at this server is used for calls.
+    fn accounts(&self, _name: &ServerName) -> Accounts {
+        Accounts::Shared
+    }
+
+    /// The audience of tokens for this server, if tokens of callers are exchanged for it.
+    fn token_audience(&self, _name: &ServerName) -> Option<String> {
+        None
+    }
+
+    /// Whether tokens of callers are exchanged for any server.
+    fn has_token_audiences(&self) -> bool {
+        false
+    }
+
+    fn connect_options(&self, _name: &ServerName) -> ConnectOptions {
+        ConnectOptions::default()
+    }
+
+    /// A part of the options, for each call.
+    fn has_one_process(&self, name: &ServerName) -> bool {
+        self.connect_options(name).has_one_process
+    }
+
+    /// The start timeout in the entry of this server.
+    fn start_timeout(&self, _name: &ServerName) -> Option<Duration> {
+        None
+    }
+
+    /// The timeout of a call to this server, if its entry has one: for all calls, or for the `tool` that is called.
+    fn call_timeout(&self, _name: &ServerName, _tool: &dyn Fn() -> Option<String>) -> Option<Duration> {
+        None
+    }
+
+    /// The changes from now on.
+    fn changes(&self) -> BoxStream<'static, ServerChange>;
+}
+
+/// Why a secret is not available.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SecretFailure {
+    pub code: Code,
+    pub reason: String,
+}
+
+/// Replaces the references in templates by secrets.
+pub trait SecretSource: Send + Sync + 'static {
+    /// The text with all secrets in place of their references.
+    fn resolve<'a>(
+        &'a self,
+        template: &'a SecretTemplate,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<SecretString, SecretFailure>>;
+
+    /// The changes of secrets from now on.
+    fn secret_changes(&self) -> BoxStream<'static, SecretChange> {
+        Box::pin(futures::stream::pending())
+    }
+
+    /// The stored login at this server; `None` if there was none.
+    fn login<'a>(
+        &'a self,
+        _server: &'a ServerName,
+    ) -> BoxFuture<'a, Result<Option<SecretString>, SecretFailure>> {
+        Box::pin(std::future::ready(Ok(None)))
+    }
+
+    /// Stores a login. With `in_place_of`, it replaces only that login, and fails for another one with
+    /// [`Code::WriteConflict`].
+    fn keep_login<'a>(
+        &'a self,
+        server: &'a ServerName,
+        _login: SecretString,
+        _in_place_of: Option<SecretString>,
+    ) -> BoxFuture<'a, Result<(), SecretFailure>> {
+        let failure = SecretFailure {
+            code: Code::StoreUnavailable,
+            reason: format!("logins at {server} cannot be stored"),
+        };
+        Box::pin(std::future::ready(Err(failure)))
+    }
+
+    /// Whether there is a secret with this name, from memory.
+    fn contains(&self, _secret: &SecretName) -> bool {
+        false
+    }
+
+    /// The text with all secrets in place of their references, including those of accounts.
+    fn resolve_for_account<'a>(
+        &'a self,
+        template: &'a SecretTemplate,
+        deadline: Deadline,
+    ) -> BoxFuture<'a, Result<SecretString, SecretFailure>> {
+        self.resolve(template, deadline)
+    }
+
+    /// Stores a secret of an account; `in_place_of` as for [`keep_login`](Self::keep_login).
+    fn keep_for_account<'a>(
+        &'a self,
+        secret: &'a SecretName,
+        _value: SecretString,
+        _in_place_of: Option<SecretString>,
+    ) -> BoxFuture<'a, Result<(), SecretFailure>> {
+        let failure = SecretFailure {
+            code: Code::StoreUnavailable,
+            reason: format!("the secret {secret} cannot be stored"),
+        };
+        Box::pin(std::future::ready(Err(failure)))
+    }
+
+    /// The OpenAPI document or the gRPC descriptors of a server, whose entry contains the digest.
+    fn document<'a>(
+        &'a self,
+        server: &'a ServerName,
+        digest: &'a str,
+    ) -> BoxFuture<'a, Result<Arc<str>, SecretFailure>> {
+        let failure = SecretFailure {
+            code: Code::StoreUnavailable,
+            reason: format!("the document {digest} of {server} is not stored"),
+        };
+        Box::pin(std::future::ready(Err(failure)))
+    }
+}
+
+/// The transport with all secrets and documents in place of their references.
+pub(super) async fn resolve(
+    server: &ServerName,
+    transport: &Transport,
+    secrets: &dyn SecretSource,
+    bearers: &Bearers,
+    deadline: Deadline,
+) -> Result<Endpoint, SecretFailure> {
+    let templates = match transport {
+        Transport::Stdio { env, .. } => env,
+        Transport::StreamableHttp { headers, .. }
+        | Transport::Sse { headers, .. }
+        | Transport::OpenApi { headers, .. }
+        | Transport::Grpc { headers, .. } => headers,
+    };
+    let values = resolve_all(templates, secrets, deadline).await?;
+    let mut texts = TextResolver::new(secrets, deadline);
+    Ok(match transport.clone() {
+        Transport::Stdio {
+            command, args, cwd, ..
+        } => {
+            let command = texts.word(command).await?;
+            let mut resolved_args = Vec::with_capacity(args.len());
+            for arg in args {
+                resolved_args.push(texts.word(arg).await?);
+            }
+            let cwd = match cwd {
+                Some(cwd) => Some(texts.word(cwd).await?),
+                None => None,
+            };
+            Endpoint::Stdio {
+                command,
+                args: resolved_args,
+                cwd,
+                env: values,
+                inline_secrets: texts.secrets(),
+            }
+        }
+        Transport::StreamableHttp { url, .. } => {
+            let url = texts.url(url).await?;
+            Endpoint::StreamableHttp {
+                bearer: bearer_unless_given(server, &url, &values, bearers, deadline).await?,
+                url,
+                headers: values,
+                inline_secrets: texts.secrets(),
+            }
+        }
+        Transport::Sse { url, .. } => {
+            let url = texts.url(url).await?;
+            Endpoint::Sse {
+                bearer: bearer_unless_given(server, &url, &values, bearers, deadline).await?,
+                url,
+                headers: values,
+                inline_secrets: texts.secrets(),
+            }
+        }
+        Transport::OpenApi {
+            document,
+            base_url,
+            security,
+            ..
+        } => {
+            let bearer = bearer_unless_given(server, &base_url, &values, bearers, deadline).await?;
+            let access = Access {
+                server: Some(server.to_string()),
+                bearer: bearer.clone().map(|bearer| bearer as Arc<dyn Token>),
+                base_url: Some(base_url),
+                operations: document.operations,
+                ca_certificate: None,
+                document_url: document.url.clone(),
+                headers: values,
+                security: resolve_all(&security, secrets, deadline).await?,
+            };
+            let text = match document.text {
+                Some(text) => text,
+                None => secrets.document(server, &document.digest).await?,
+            };
+            Endpoint::OpenApi {
+                document: text,
+                access: Arc::new(access),
+                bearer,
+            }
+        }
+        Transport::Grpc { url, descriptors, .. } => {
+            let text = match descriptors {
+                Some(GrpcDescriptors { text: Some(text), .. }) => Some(text),
+                Some(descriptors) => Some(secrets.document(server, &descriptors.digest).await?),
+                None => None,
+            };
+            let access = grpc::Access { url, headers: values };
+            Endpoint::Grpc {
+                descriptors: text,
+                access: Arc::new(access),
+            }
+        }
+    })
+}
+
+/// The token of a login, for an entry that sets no credentials itself.
+async fn bearer_unless_given(
+    server: &ServerName,
+    url: &str,
+    headers: &BTreeMap<String, SecretString>,
+    bearers: &Bearers,
+    deadline: Deadline,
+) -> Result<Option<Arc<Bearer>>, SecretFailure> {
+    let is_given = headers
+        .keys()
+        .any(|name| name.eq_ignore_ascii_case("authorization"));
+    if is_given {
+        Ok(None)
+    } else {
+        bearers.get(server, url, deadline).await
+    }
+}
+
+async fn resolve_all(
+    templates: &BTreeMap<String, SecretTemplate>,
+    secrets: &dyn SecretSource,
+    deadline: Deadline,
+) -> Result<BTreeMap<String, SecretString>, SecretFailure> {
+    let mut values = BTreeMap::new();
+    for (name, template) in templates {
+        values.insert(name.clone(), secrets.resolve(template, deadline).await?);
+    }
+    Ok(values)
+}

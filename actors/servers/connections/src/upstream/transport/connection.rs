@@ -1,0 +1,416 @@
+//! An established connection to a server.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use serde_json::value::RawValue;
+use tokio_util::task::AbortOnDropHandle;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{ClientCapabilities, Era, method};
+use troupe_protocol::trace::TraceParent;
+use troupe_protocol::upstream::UpstreamInfo;
+use troupe_outbound::{BuiltinServer, LocalCall};
+use troupe_runtime::Deadline;
+
+use super::builtin;
+use super::connection_context::ConnectionContext;
+use super::dormant::Recording;
+use super::frame::{self, Dialect};
+use super::http::{self, HttpLink, Mirror, SseLink};
+use super::stdio::StdioLink;
+use crate::upstream::call::calls::{self, CallTable, NewCall};
+use crate::upstream::failure::Failure;
+use crate::upstream::to_client::watch;
+
+/// Timeout for the acknowledgement of subscriptions by a modern server.
+const ACKNOWLEDGED_WITHIN: Duration = Duration::from_secs(5);
+
+/// The transport of a connection.
+pub(in crate::upstream) enum Link {
+    Stdio(StdioLink),
+    Http(HttpLink),
+    Sse(SseLink),
+    /// The node implements the server itself.
+    Local(Arc<dyn BuiltinServer>),
+    /// The process is stopped until the next call.
+    Dormant(Box<Recording>),
+}
+
+/// An established connection. Closing or dropping it ends its process or streams.
+pub(in crate::upstream) struct Connection {
+    pub connection_context: Arc<ConnectionContext>,
+    pub info: Arc<UpstreamInfo>,
+    /// Whether a header contains the caller's name.
+    pub names_caller: bool,
+    link: Link,
+    dialect: Dialect,
+    /// The `subscriptions/listen` request for resources at a modern server over stdio.
+    resources: Mutex<Option<u64>>,
+    calls_in_flight: AtomicUsize,
+}
+
+/// Counts a call while it is in flight.
+struct InFlight<'a>(&'a AtomicUsize);
+
+impl<'a> InFlight<'a> {
+    fn new(calls: &'a AtomicUsize) -> Self {
+        calls.fetch_add(1, Ordering::Relaxed);
+        Self(calls)
+    }
+}
+
+impl Drop for InFlight<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// The previous subscription to resources at a modern server.
+enum Former {
+    /// A request over the shared channel.
+    Request(Option<u64>),
+    Stream(Option<AbortOnDropHandle<()>>),
+}
+
+/// A request to send over a connection.
+pub(in crate::upstream) struct Call<'a> {
+    pub id: u64,
+    pub method: &'a str,
+    pub name: Option<&'a str>,
+    pub params: Option<&'a RawValue>,
+    pub client: &'a ClientCapabilities,
+    pub wants_progress: bool,
+    /// Arguments that a modern HTTP server also requires as headers.
+    pub mirrors: Option<&'a [Mirror]>,
+    /// Timeout without a response or progress.
+    pub timeout: Option<Duration>,
+    /// The time at which the call ends, regardless of progress.
+    pub deadline: Deadline,
+    /// The span of the request, if traces are exported.
+    pub trace: Option<TraceParent>,
+    /// The caller's name, if a header contains it.
+    pub caller: Option<&'a str>,
+}
+
+impl Connection {
+    /// Creates a connection after the handshake.
+    pub fn new(
+        link: Link,
+        dialect: Dialect,
+        info: UpstreamInfo,
+        connection_context: Arc<ConnectionContext>,
+    ) -> Self {
+        // Set only here.
+        let _ = connection_context.era.set(dialect.era());
+        let connection = Self {
+            connection_context,
+            info: Arc::new(info),
+            names_caller: false,
+            link,
+            dialect,
+            resources: Mutex::default(),
+            calls_in_flight: AtomicUsize::new(0),
+        };
+        connection.listen();
+        connection
+    }
+
+    /// Waits until the server's stream for requests is open: some servers drop requests that they send earlier.
+    pub async fn can_be_asked(&self) {
+        if let (Link::Http(link), Era::Legacy) = (&self.link, self.dialect.era()) {
+            link.has_listened().await;
+        }
+    }
+
+    /// Makes a request. Dropping the future does not notify the server; [`Connection::abandon`] does.
+    pub async fn call(&self, call: &Call<'_>) -> Result<RawReply, Failure> {
+        let _in_flight = InFlight::new(&self.calls_in_flight);
+        if let Link::Local(server) = &self.link {
+            let answered = Box::pin(self.call_local(&**server, call)).await;
+            return answered.map_err(|failure| failure.cleaned(&self.connection_context.log));
+        }
+        let line = self.dialect.request_in_trace(
+            call.id,
+            call.method,
+            call.params,
+            call.client,
+            call.wants_progress,
+            call.trace,
+        );
+        let answered = match &self.link {
+            Link::Stdio(link) => link.call(call.id, line).await,
+            Link::Sse(link) => Box::pin(link.call(call.id, call.caller, line)).await,
+            Link::Local(_) => Err(Failure::NotSent("the server has no connection".to_owned())),
+            Link::Dormant(recording) => recording.reply(call.method, call.params),
+            Link::Http(link) => {
+                let mirrored = call
+                    .mirrors
+                    .zip(call.params)
+                    .map(|(mirrors, params)| http::headers_for(mirrors, params));
+                let Call {
+                    id,
+                    method,
+                    name,
+                    trace,
+                    ..
+                } = *call;
+                link.call(http::Outgoing {
+                    id,
+                    method,
+                    name,
+                    mirrored: mirrored.as_ref(),
+                    trace,
+                    caller: call.caller,
+                    line: line.into(),
+                })
+                .await
+            }
+        };
+        answered.map_err(|failure| failure.cleaned(&self.connection_context.log))
+    }
+
+    /// Makes a request of Troupe itself, past the retries and the circuit breaker.
+    pub async fn own_request(
+        &self,
+        calls: &Arc<CallTable>,
+        method: &str,
+        params: Option<&RawValue>,
+        deadline: Deadline,
+    ) -> Result<RawReply, Failure> {
+        let open = calls.begin(NewCall::own(method))?;
+        let call = Call {
+            id: open.id,
+            method,
+            name: None,
+            params,
+            client: &ClientCapabilities::default(),
+            wants_progress: false,
+            mirrors: None,
+            timeout: None,
+            deadline,
+            trace: None,
+            caller: None,
+        };
+        let reply = tokio::time::timeout_at(deadline.instant(), self.call(&call)).await;
+        reply.unwrap_or_else(|_| {
+            Err(Failure::Lost(format!(
+                "the server did not answer {method} in time"
+            )))
+        })
+    }
+
+    /// Handles a call that Troupe implements itself. If the service behind the server is disconnected, the connection
+    /// ends, so that the call can wait for a new one.
+    async fn call_local(&self, server: &dyn BuiltinServer, call: &Call<'_>) -> Result<RawReply, Failure> {
+        let local = LocalCall::of(
+            self.connection_context.calls.clone(),
+            call.id,
+            call.deadline,
+            call.timeout,
+            call.caller,
+        );
+        let answered = async {
+            match call.method {
+                // Health checks test the service behind the server.
+                method::PING | method::DISCOVER => server.reach().await.map_err(Failure::NotSent)?,
+                method::TOOLS_LIST => server.refresh().await,
+                _ => {}
+            }
+            builtin::answer(server, call.method, call.params, None, &local).await
+        };
+        let answered = answered.await;
+        if let Err(failure) = &answered
+            && server.is_disconnected()
+        {
+            self.connection_context.lost(&failure.reason());
+        }
+        answered
+    }
+
+    /// Whether the server is a child process of this node.
+    pub fn is_process(&self) -> bool {
+        matches!(self.link, Link::Stdio(_))
+    }
+
+    /// Whether the process is stopped until the next call.
+    pub fn is_dormant(&self) -> bool {
+        matches!(self.link, Link::Dormant(_))
+    }
+
+    /// Whether the server is reached over HTTP with server-sent events, the transport of 2024-11-05.
+    pub fn is_sse(&self) -> bool {
+        matches!(self.link, Link::Sse(_))
+    }
+
+    /// Allows the server's next process to start while this one still runs.
+    pub fn allow_next_process(&self) {
+        if let Link::Stdio(link) = &self.link {
+            link.allow_next_process();
+        }
+    }
+
+    /// Number of calls in flight over this connection.
+    pub fn calls_in_flight(&self) -> usize {
+        self.calls_in_flight.load(Ordering::Relaxed)
+    }
+
+    /// Whether arguments have to be mirrored into headers, as modern servers over HTTP require.
+    pub fn mirrors_arguments(&self) -> bool {
+        matches!(self.link, Link::Http(_)) && self.dialect.era() == Era::Modern
+    }
+
+    /// Sends two requests to a process, because some servers ignore one of them.
+    pub fn ask_for_any_response(&self) {
+        let Link::Stdio(link) = &self.link else { return };
+        for method in [method::PING, method::TOOLS_LIST] {
+            let line = self.dialect.request(
+                calls::next_call_id(),
+                method,
+                None,
+                &ClientCapabilities::default(),
+                false,
+            );
+            // This fails if the server is gone or does not read.
+            let _ = link.send(line, None);
+        }
+    }
+
+    /// Notifies the server that the call was cancelled.
+    pub fn abandon(&self, id: u64, reason: &str) {
+        match &self.link {
+            Link::Stdio(link) => {
+                // This fails if the server is gone or does not read.
+                let _ = link.send(self.dialect.cancelled(id, reason), None);
+                self.connection_context.abandoned.notify_one();
+            }
+            Link::Http(link) => link.cancelled(id, reason),
+            Link::Sse(link) => link.send_in_background(self.dialect.cancelled(id, reason)),
+            // The work ended with the caller's future.
+            Link::Local(_) | Link::Dormant(_) => {}
+        }
+    }
+
+    /// Subscribes to exactly these resources at a modern server. Returns the resources that the server accepts, or
+    /// `None` without a timely acknowledgement.
+    ///
+    /// The previous stream ends after the new one has started, so that no change is missed.
+    pub async fn listen_to_resources(
+        &self,
+        uris: &BTreeSet<String>,
+        deadline: Deadline,
+    ) -> Option<BTreeSet<String>> {
+        let id = calls::next_call_id();
+        let acknowledged = self.connection_context.acknowledgement(id);
+        let line = watch::listen_params(uris)
+            .filter(|_| !uris.is_empty())
+            .map(|params| {
+                let client = ClientCapabilities::default();
+                self.dialect
+                    .request(id, method::SUBSCRIPTIONS_LISTEN, Some(&params), &client, false)
+            });
+        let is_asked = line.is_some();
+        let former = match &self.link {
+            Link::Stdio(link) => {
+                let former = std::mem::replace(&mut *self.resources.lock(), is_asked.then_some(id));
+                if let Some(line) = line {
+                    // This fails if the server is gone or does not read.
+                    let _ = link.send(line, None);
+                }
+                Former::Request(former)
+            }
+            Link::Http(link) => {
+                let outgoing = line.map(|line| http::Outgoing::plain(id, method::SUBSCRIPTIONS_LISTEN, line));
+                Former::Stream(link.listen_to_resources(outgoing))
+            }
+            // Servers over SSE are legacy and have no such request; local servers have no resources.
+            Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => return Some(BTreeSet::new()),
+        };
+        let within = deadline.remaining().min(ACKNOWLEDGED_WITHIN);
+        let agreed = if is_asked {
+            tokio::time::timeout(within, acknowledged).await
+        } else {
+            Ok(Ok(Vec::new()))
+        };
+        match former {
+            Former::Request(Some(former)) => self.abandon(former, "replaced by a new subscription"),
+            Former::Request(None) => {}
+            Former::Stream(stream) => drop(stream),
+        }
+        match agreed {
+            Ok(Ok(agreed)) => Some(agreed.into_iter().collect()),
+            _ => None,
+        }
+    }
+
+    pub async fn notify(&self, method: &str, params: Option<&RawValue>) -> Result<(), Failure> {
+        let line = self.dialect.notification(method, params);
+        let sent = match &self.link {
+            Link::Stdio(link) => link.send(line, None),
+            Link::Http(link) => link.send(method, line).await,
+            Link::Sse(link) => link.send(line).await,
+            Link::Local(_) | Link::Dormant(_) => Ok(()),
+        };
+        sent.map_err(|failure| failure.cleaned(&self.connection_context.log))
+    }
+
+    /// Closes the connection, with its process or session.
+    pub async fn close(&self) {
+        self.connection_context.closing();
+        match &self.link {
+            Link::Stdio(link) => link.close().await,
+            Link::Http(link) => link.close().await,
+            Link::Sse(link) => link.close().await,
+            Link::Local(_) | Link::Dormant(_) => self.connection_context.lost("the connection was closed"),
+        }
+    }
+
+    /// Suspends or resumes the server's process. Returns whether that was possible.
+    pub fn suspend(&self, is_suspended: bool) -> bool {
+        match &self.link {
+            Link::Stdio(link) => !self.connection_context.is_gone() && link.suspend(is_suspended),
+            Link::Http(_) | Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => false,
+        }
+    }
+
+    /// Closes the connection immediately. A process is killed.
+    pub async fn kill(&self) {
+        self.connection_context.closing();
+        match &self.link {
+            Link::Stdio(link) => link.kill().await,
+            Link::Http(link) => link.close().await,
+            Link::Sse(link) => link.close().await,
+            Link::Local(_) | Link::Dormant(_) => self.connection_context.lost("the connection was closed"),
+        }
+    }
+
+    /// Opens the stream for notifications of the server, where the transport needs one.
+    fn listen(&self) {
+        match (&self.link, self.dialect.era()) {
+            // These transports need no separate stream.
+            (Link::Stdio(_), Era::Legacy) | (Link::Sse(_) | Link::Local(_) | Link::Dormant(_), _) => {}
+            (Link::Http(link), Era::Legacy) => link.listen(None),
+            (link, Era::Modern) => {
+                let id = calls::next_call_id();
+                let Some(line) = frame::listen(id, &self.info.capabilities) else {
+                    return;
+                };
+                match link {
+                    Link::Stdio(link) => {
+                        let _ = link.send(line, None);
+                    }
+                    Link::Sse(_) | Link::Local(_) | Link::Dormant(_) => {}
+                    Link::Http(link) => {
+                        link.listen(Some(http::Outgoing::plain(
+                            id,
+                            method::SUBSCRIPTIONS_LISTEN,
+                            line,
+                        )));
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,249 @@
+//! Streamable HTTP transport for both protocol generations.
+//!
+//! Each request is a POST in the caller's own task, so a call needs no message between tasks. Dropping the call
+//! closes its stream, which cancels it at a modern server. A legacy server that rejects an MCP session as unknown
+//! ([`unknown_session`]) has not processed the request, which is repeated in a new session.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use parking_lot::RwLock;
+use reqwest::Method;
+use reqwest::header::HeaderMap;
+use tokio::task::JoinSet;
+use tokio_util::task::AbortOnDropHandle;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, method};
+use troupe_protocol::trace::TraceParent;
+use url::Url;
+
+use super::connection_context::ConnectionContext;
+use super::endpoint::Endpoint;
+use super::frame::Dialect;
+use crate::upstream::failure::Failure;
+use crate::upstream::lifecycle::connect::ConnectionDependencies;
+
+mod answer;
+mod call_stream;
+mod cookies;
+mod events;
+mod exchange;
+mod http1_pool;
+mod listen;
+mod mirror;
+mod response;
+mod sse;
+mod step_up;
+mod transport;
+mod unknown_session;
+
+use exchange::HttpLinkState;
+pub use mirror::ParamHeaders;
+pub(in crate::upstream) use mirror::{Mirror, check, check_call, headers_for, mirrors_of};
+pub(in crate::upstream) use sse::SseLink;
+use transport::Target;
+
+/// Time to wait for the server's notification stream before the first call.
+const LISTENS_WITHIN: Duration = Duration::from_secs(2);
+/// Timeout for closing a session and for cancellations.
+const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
+/// Maximum number of cancellations in flight to one server; further ones are not sent.
+const FAREWELLS_MAX: usize = 256;
+
+/// An encoded request.
+pub(in crate::upstream) struct Outgoing<'a> {
+    pub id: u64,
+    pub method: &'a str,
+    /// `params.name` or `params.uri`.
+    pub name: Option<&'a str>,
+    /// Headers that mirror arguments.
+    pub mirrored: Option<&'a HeaderMap>,
+    /// The span of the request, if traces are exported.
+    pub trace: Option<TraceParent>,
+    /// The caller's name, if a header contains it.
+    pub caller: Option<&'a str>,
+    pub line: Cow<'a, str>,
+}
+
+impl<'a> Outgoing<'a> {
+    /// A request without a name or URI.
+    pub fn plain(id: u64, method: &'a str, line: impl Into<Cow<'a, str>>) -> Self {
+        Self {
+            id,
+            method,
+            name: None,
+            mirrored: None,
+            trace: None,
+            caller: None,
+            line: line.into(),
+        }
+    }
+}
+
+/// The connection to an HTTP server. Its streams end when it is dropped.
+pub(in crate::upstream) struct HttpLink {
+    link_state: Arc<HttpLinkState>,
+    /// The stream for notifications and requests of the server.
+    listening: parking_lot::Mutex<Option<AbortOnDropHandle<()>>>,
+    /// The stream for resource updates of a modern server.
+    listening_to_resources: parking_lot::Mutex<Option<AbortOnDropHandle<()>>>,
+    /// Cancellations in flight.
+    farewells: parking_lot::Mutex<JoinSet<()>>,
+}
+
+impl HttpLink {
+    /// Creates the connection. Sends nothing yet.
+    pub fn new(
+        endpoint: &Endpoint,
+        dependencies: &ConnectionDependencies,
+        connection_context: &Arc<ConnectionContext>,
+    ) -> Result<Self, Failure> {
+        let target = target_of(endpoint, dependencies)?;
+        let link_state = Arc::new_cyclic(|itself| HttpLinkState {
+            target,
+            message_bytes_max: dependencies.settings.message_bytes_max,
+            connection_context: Arc::clone(connection_context),
+            dialect: RwLock::new(Dialect::MODERN),
+            session: ArcSwapOption::empty(),
+            announced: parking_lot::Mutex::new(connection_context.profile),
+            renewal: tokio::sync::Mutex::new(()),
+            renewed: tokio::sync::Notify::new(),
+            has_listened: tokio::sync::SetOnce::new(),
+            answers: parking_lot::Mutex::default(),
+            itself: itself.clone(),
+        });
+        Ok(Self {
+            link_state,
+            listening: parking_lot::Mutex::default(),
+            listening_to_resources: parking_lot::Mutex::default(),
+            farewells: parking_lot::Mutex::default(),
+        })
+    }
+
+    /// Sets the protocol version for further requests.
+    pub fn set_dialect(&self, dialect: Dialect) {
+        *self.link_state.dialect.write() = dialect;
+    }
+
+    /// Sends a request and reads its answer.
+    pub async fn call(&self, outgoing: Outgoing<'_>) -> Result<RawReply, Failure> {
+        if outgoing.line.len() > self.link_state.message_bytes_max {
+            return Err(Failure::TooLarge(self.link_state.message_bytes_max));
+        }
+        self.link_state.call(&outgoing).await
+    }
+
+    /// Sends `initialize` for clients with these capabilities, and stores the MCP session that the server opens.
+    pub async fn initialize(
+        &self,
+        id: u64,
+        profile: Profile,
+        version: ProtocolVersion,
+    ) -> Result<RawReply, Failure> {
+        self.link_state.session.store(None);
+        self.link_state.initialize(id, profile, version).await
+    }
+
+    /// Sends a notification or response.
+    pub async fn send(&self, method: &str, line: String) -> Result<(), Failure> {
+        self.link_state.send(method, &line).await
+    }
+
+    /// Opens the stream for notifications and requests of the server. `listen` is the request for it at a modern
+    /// server.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the task is owned by the link and ends with it"
+    )]
+    pub fn listen(&self, listen: Option<Outgoing<'static>>) {
+        let task = tokio::spawn(listen::run(Arc::clone(&self.link_state), listen));
+        *self.listening.lock() = Some(AbortOnDropHandle::new(task));
+    }
+
+    /// Waits until that stream is open or has failed, or for a maximum time.
+    pub async fn has_listened(&self) {
+        let _ = tokio::time::timeout(LISTENS_WITHIN, self.link_state.has_listened.wait()).await;
+    }
+
+    /// Opens the stream for resource updates of a modern server. Returns the previous stream, which ends when it is
+    /// dropped.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the task is owned by the link and ends with it"
+    )]
+    pub fn listen_to_resources(&self, listen: Option<Outgoing<'static>>) -> Option<AbortOnDropHandle<()>> {
+        let task = listen.map(|listen| {
+            let running = listen::run(Arc::clone(&self.link_state), Some(listen));
+            AbortOnDropHandle::new(tokio::spawn(running))
+        });
+        std::mem::replace(&mut *self.listening_to_resources.lock(), task)
+    }
+
+    /// Notifies a legacy server that a call was cancelled. A modern server sees the stream close.
+    pub fn cancelled(&self, id: u64, reason: &str) {
+        let dialect = *self.link_state.dialect.read();
+        if dialect.era() == Era::Modern {
+            return;
+        }
+        let line = dialect.cancelled(id, reason);
+        let link_state = Arc::clone(&self.link_state);
+        // The caller is gone, so the connection owns the task.
+        let mut farewells = self.farewells.lock();
+        while farewells.try_join_next().is_some() {}
+        if farewells.len() >= FAREWELLS_MAX {
+            return;
+        }
+        farewells.spawn(async move {
+            let farewell = link_state.send(method::NOTIFICATION_CANCELLED, &line);
+            let _ = tokio::time::timeout(FAREWELL_TIMEOUT, farewell).await;
+        });
+    }
+
+    pub async fn close(&self) {
+        drop(self.listening.lock().take());
+        drop(self.listening_to_resources.lock().take());
+        if let Some(session) = self.link_state.session.swap(None) {
+            let target = &self.link_state.target;
+            let headers = [
+                ("accept", &b"*/*"[..]),
+                (header::SESSION_ID, session.id.as_bytes()),
+                (header::PROTOCOL_VERSION, self.link_state.version()),
+            ];
+            let farewell = target.send(None, Method::DELETE, &headers, "");
+            // Servers need not support this, so a failure is ignored.
+            let _ = tokio::time::timeout(FAREWELL_TIMEOUT, farewell).await;
+        }
+        self.link_state
+            .connection_context
+            .lost("the connection was closed");
+    }
+}
+
+/// The server's URL and the headers from its entry.
+fn target_of(endpoint: &Endpoint, dependencies: &ConnectionDependencies) -> Result<Target, Failure> {
+    let (Endpoint::StreamableHttp {
+        url, headers, bearer, ..
+    }
+    | Endpoint::Sse {
+        url, headers, bearer, ..
+    }) = endpoint
+    else {
+        return Err(Failure::NotSent("the server has no URL".to_owned()));
+    };
+    let url = Url::parse(url).map_err(|error| Failure::NotSent(format!("the URL is invalid ({error})")))?;
+    if !matches!(url.scheme(), "http" | "https") {
+        return Err(Failure::NotSent(format!(
+            "the URL must begin with http:// or https://, not {}://",
+            url.scheme()
+        )));
+    }
+    let headers = client::headers_of(headers).map_err(Failure::NotSent)?;
+    Target::new(
+        url,
+        headers,
+        bearer.clone(),
+        dependencies.options.ca_certificate.clone(),
+    )
+}

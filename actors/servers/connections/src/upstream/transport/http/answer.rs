@@ -1,0 +1,163 @@
+//! Reads the responses of HTTP servers: the type of the body, a whole body, a refusal.
+
+use std::time::{Duration, SystemTime};
+
+use futures::TryStreamExt;
+use reqwest::header::{HeaderMap, HeaderValue, WWW_AUTHENTICATE};
+use troupe_protocol::retry::retry_after;
+use url::Url;
+
+use crate::upstream::failure::Failure;
+use crate::upstream::transport::LARGE_MESSAGE_BYTES;
+use super::response::Response;
+
+/// Maximum length of an error body in messages to people.
+const REFUSAL_BYTES_MAX: usize = 300;
+
+/// The type of a response body.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Body {
+    Json,
+    Events,
+    Other,
+}
+
+/// The type that the response declares for its body.
+pub(super) fn body_of(response: &Response) -> Body {
+    let value = response.header("content-type").unwrap_or_default();
+    let essence = value
+        .split(|byte| *byte == b';')
+        .next()
+        .unwrap_or_default()
+        .trim_ascii();
+    let ends_with = |suffix: &[u8]| {
+        let at = essence.len().checked_sub(suffix.len());
+        at.and_then(|at| essence.get(at..))
+            .is_some_and(|end| end.eq_ignore_ascii_case(suffix))
+    };
+    if essence.eq_ignore_ascii_case(b"application/json") || ends_with(b"+json") {
+        Body::Json
+    } else if essence.eq_ignore_ascii_case(b"text/event-stream") {
+        Body::Events
+    } else {
+        Body::Other
+    }
+}
+
+/// The target of a redirect to another origin, without its query, which may contain a secret.
+pub(super) fn redirect_of(response: &Response) -> Option<Url> {
+    if !response.status().is_redirection() {
+        return None;
+    }
+    let mut url: Url = str::from_utf8(response.header("location")?).ok()?.parse().ok()?;
+    url.set_query(None);
+    url.set_fragment(None);
+    Some(url)
+}
+
+/// Whether the headers of a 401 response request an OAuth token. Servers may omit that.
+pub(super) fn asks_for_token(headers: &HeaderMap) -> bool {
+    let asks = |value: &HeaderValue| {
+        let text = String::from_utf8_lossy(value.as_bytes()).to_ascii_lowercase();
+        text.starts_with("bearer") && (text.contains("resource_metadata") || text.contains("invalid_token"))
+    };
+    headers.get_all(WWW_AUTHENTICATE).iter().any(asks)
+}
+
+/// Reads the whole body, up to a maximum size.
+pub(super) async fn whole(mut response: Response, bytes_max: usize) -> Result<Vec<u8>, Failure> {
+    let expected = response.bytes_expected().unwrap_or_default();
+    if expected > bytes_max as u64 {
+        return Err(Failure::TooLarge(bytes_max));
+    }
+    let mut body = Vec::with_capacity(expected as usize);
+    while let Some(chunk) = response.try_next().await.map_err(Failure::Lost)? {
+        if body.len() + chunk.len() > bytes_max {
+            return Err(Failure::TooLarge(bytes_max));
+        }
+        if body.len() > LARGE_MESSAGE_BYTES && body.capacity() < body.len() + chunk.len() {
+            body.reserve_exact(bytes_max - body.len());
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
+}
+
+/// Reads an error response as a failure with the beginning of its body.
+pub(super) async fn refusal(response: Response) -> Failure {
+    let status = response.status().as_u16();
+    let requested = retry_after(&response.headers(), SystemTime::now());
+    let body = whole(response, 64 * 1024).await.unwrap_or_default();
+    refused(status, &body, requested)
+}
+
+/// A failure with the beginning of the body.
+pub(super) fn refused(status: u16, body: &[u8], retry_after: Option<Duration>) -> Failure {
+    let text = String::from_utf8_lossy(&body[..body.len().min(REFUSAL_BYTES_MAX)]);
+    let looks_like_a_page = text.trim_start().starts_with('<');
+    let words = if looks_like_a_page {
+        String::new()
+    } else {
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    Failure::Refused {
+        status,
+        body: words,
+        retry_after,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use reqwest::Method;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::upstream::transport::http::transport::Target;
+
+    #[tokio::test]
+    async fn a_truncated_answer_reports_its_error_on_both_http_clients() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let url = format!("http://{}/mcp", listener.local_addr().unwrap());
+        let target = Target::new(url.parse().unwrap(), HeaderMap::new(), None, None).unwrap();
+        let cuts = async {
+            for begun in [
+                "content-length: 100\r\n\r\n{\"jsonrpc\":",
+                "transfer-encoding: chunked\r\n\r\n40\r\n{\"jsonrpc\":",
+            ] {
+                for _ in 0..2 {
+                    let (mut stream, _) = listener.accept().await.unwrap();
+                    assert!(stream.read(&mut [0; 4_096]).await.unwrap() > 0);
+                    let answer = format!("HTTP/1.1 200 OK\r\ncontent-type: application/json\r\n{begun}");
+                    stream.write_all(answer.as_bytes()).await.unwrap();
+                }
+            }
+        };
+        let calls = async {
+            let mut ends = Vec::new();
+            for _ in 0..2 {
+                let own = target.send(None, Method::POST, &[], "").await.unwrap();
+                let general = target
+                    .send_with_client(None, Method::POST, target.url.clone(), &[], "")
+                    .await
+                    .unwrap();
+                for response in [own, general.into()] {
+                    ends.push(whole(response, 1_024).await.unwrap_err());
+                }
+            }
+            ends
+        };
+        let ((), ends) = tokio::join!(cuts, calls);
+        for end in ends {
+            let Failure::Lost(words) = &end else {
+                panic!("{end:?}")
+            };
+            assert!(
+                words.contains("end of file") || words.contains("unexpected EOF"),
+                "{words}"
+            );
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! The response of an HTTP server, from the connection pool or from the general client.
+
+use std::borrow::Cow;
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use async_compression::tokio::bufread::GzipDecoder;
+use bytes::Bytes;
+use futures::{Stream, TryStreamExt};
+use http::header::{HeaderMap, HeaderName, HeaderValue};
+use http_body::Body as _;
+use reqwest::{Body, StatusCode};
+use tokio_util::io::{ReaderStream, StreamReader};
+use troupe_outbound::http_client::{check_decoded, in_words};
+
+use super::http1_pool::PooledResponse;
+
+/// The head of a response, and the parts of its body as a stream. An error of the stream is a message.
+pub(super) enum Response {
+    Pooled(PooledResponse),
+    General(Box<http::Response<Body>>),
+}
+
+impl From<reqwest::Response> for Response {
+    fn from(response: reqwest::Response) -> Self {
+        Self::General(Box::new(response.into()))
+    }
+}
+
+impl Response {
+    /// A response from the pool, decoded as by the general client.
+    pub fn decoded(response: PooledResponse) -> Result<Self, String> {
+        let response = Self::Pooled(response);
+        match response.header("content-encoding") {
+            None => Ok(response),
+            Some(b"gzip") if response.bytes_expected() == Some(0) => Ok(response),
+            Some(b"gzip") => {
+                let (status, headers) = (response.status(), response.headers().into_owned());
+                let mut decoder = GzipDecoder::new(StreamReader::new(response.map_err(io::Error::other)));
+                decoder.multiple_members(true);
+                let mut decoded = http::Response::new(Body::wrap_stream(ReaderStream::new(decoder)));
+                (*decoded.status_mut(), *decoded.headers_mut()) = (status, headers);
+                Ok(Self::General(Box::new(decoded)))
+            }
+            Some(_) => check_decoded(&response.headers()).map(|()| response),
+        }
+    }
+
+    pub fn status(&self) -> StatusCode {
+        match self {
+            Self::Pooled(response) => response.head().status,
+            Self::General(response) => response.status(),
+        }
+    }
+
+    /// The first header with this name.
+    pub fn header(&self, name: &'static str) -> Option<&[u8]> {
+        match self {
+            Self::Pooled(response) => response.head().values(name).next(),
+            Self::General(response) => response.headers().get(name).map(HeaderValue::as_bytes),
+        }
+    }
+
+    /// All headers, which may have to be copied.
+    pub fn headers(&self) -> Cow<'_, HeaderMap> {
+        let copied = |(name, value)| {
+            HeaderName::from_bytes(name)
+                .ok()
+                .zip(HeaderValue::from_bytes(value).ok())
+        };
+        match self {
+            Self::Pooled(response) => Cow::Owned(response.head().fields().filter_map(copied).collect()),
+            Self::General(response) => Cow::Borrowed(response.headers()),
+        }
+    }
+
+    /// The remaining length of the body in bytes, if it is known.
+    pub fn bytes_expected(&self) -> Option<u64> {
+        match self {
+            Self::Pooled(response) => response.bytes_expected(),
+            Self::General(response) => response.body().size_hint().exact(),
+        }
+    }
+
+    /// Whether the response is a redirect.
+    pub fn is_redirect(&self) -> bool {
+        matches!(self.status().as_u16(), 301 | 302 | 303 | 307 | 308) && self.header("location").is_some()
+    }
+
+    /// Ends the use of a stream that has brought its answer. Many servers send its end a moment later; the connection is kept.
+    pub fn release(mut self) {
+        if let Self::Pooled(response) = &mut self {
+            response.is_answered = true;
+        }
+    }
+}
+
+impl Stream for Response {
+    type Item = Result<Bytes, String>;
+
+    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        let body = match self.get_mut() {
+            Self::Pooled(response) => return response.poll_body(context).map(Result::transpose),
+            Self::General(response) => response.body_mut(),
+        };
+        while let Some(frame) = ready!(Pin::new(&mut *body).poll_frame(context)) {
+            // Trailers are ignored.
+            if let Ok(data) = frame.map_err(|error| in_words(&error))?.into_data() {
+                return Poll::Ready(Some(Ok(data)));
+            }
+        }
+        Poll::Ready(None)
+    }
+}

@@ -1,0 +1,307 @@
+//! Sends requests to a server: over a pool of plain connections if possible, otherwise with the general HTTP client.
+//!
+//! Most servers behind a gateway use plain HTTP without a proxy. For them, the general client repeats the same work
+//! for each call: it parses the URL, checks for proxies and redirects, and runs a task for each connection. TLS,
+//! proxies, redirects and passwords in URLs need the general client.
+
+use std::borrow::Cow;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+
+use reqwest::header::{
+    ACCEPT_ENCODING, AUTHORIZATION, CONTENT_LENGTH, COOKIE, HOST, HeaderMap, HeaderValue, TRANSFER_ENCODING,
+    USER_AGENT,
+};
+use reqwest::{Method, StatusCode};
+use tokio::sync::OnceCell;
+use troupe_protocol::address::is_on_this_machine;
+use url::Url;
+use troupe_outbound::http_client::{AGENT, check_decoded, for_server, in_words, with_remedy};
+use troupe_outbound::caller_name;
+
+use crate::upstream::credentials::oauth::{Bearer, has_authorization_server};
+use crate::upstream::failure::Failure;
+use super::cookies::Cookies;
+use super::http1_pool::{Http1Pool, SendError};
+use super::response::Response;
+use super::answer;
+
+/// The variables that name a proxy for plain HTTP.
+const PROXY_VARIABLES: [&str; 4] = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];
+
+/// A header that depends on the request: its name and its value.
+pub(super) type Header<'a> = (&'a str, &'a [u8]);
+
+/// A server's URL, its credentials, and the route to it.
+pub(super) struct Target {
+    pub url: Url,
+    /// The headers of all requests: those from the server's entry, which may be secret, and defaults.
+    entry: HeaderMap,
+    /// The token of an OAuth login, unless the entry has an `Authorization` header.
+    bearer: Option<Arc<Bearer>>,
+    /// Whether the server has an authorization server. Determined at the first 401 response that does not say so.
+    has_login: OnceCell<bool>,
+    own: Option<DirectRoute>,
+    ca_certificate: Option<String>,
+    cookies: Cookies,
+    names_caller: bool,
+}
+
+/// A pool of plain connections to the server.
+struct DirectRoute {
+    connections: Arc<Http1Pool>,
+    path: String,
+    host: String,
+    /// Whether the server has redirected a request. The general client, which follows redirects, is then used.
+    is_redirected: AtomicBool,
+}
+
+impl Target {
+    /// Creates the target. Sends nothing yet.
+    pub fn new(
+        url: Url,
+        mut entry: HeaderMap,
+        bearer: Option<Arc<Bearer>>,
+        ca_certificate: Option<String>,
+    ) -> Result<Self, Failure> {
+        let goes_directly = is_on_this_machine(&url) || !has_proxy();
+        let own = if goes_directly {
+            DirectRoute::to(&url)
+        } else {
+            None
+        };
+        if own.is_none() {
+            // Created here to detect errors early. A direct route hardly ever needs the general client, which loads
+            // all certificates that the machine trusts.
+            for_server(&url, ca_certificate.as_deref()).map_err(Failure::NotSent)?;
+        }
+        // A compressing proxy would hold back the events of a stream.
+        for (name, default) in [(ACCEPT_ENCODING, "identity"), (USER_AGENT, AGENT)] {
+            entry.entry(name).or_insert(HeaderValue::from_static(default));
+        }
+        // These describe a body.
+        entry.remove(CONTENT_LENGTH);
+        entry.remove(TRANSFER_ENCODING);
+        Ok(Self {
+            names_caller: entry.values().any(|value| caller_name::is_in(value.as_bytes())),
+            cookies: Cookies::default(),
+            ca_certificate,
+            url,
+            entry,
+            bearer,
+            has_login: OnceCell::new(),
+            own,
+        })
+    }
+
+    /// The headers of the entry, with the cookies and the caller's name if there are any.
+    fn common_headers(&self, url: &Url, caller: Option<&str>) -> Cow<'_, HeaderMap> {
+        let mut headers = Cow::Borrowed(&self.entry);
+        if let Some(cookie) = self.cookies.header(url, self.entry.get(COOKIE)) {
+            headers.to_mut().insert(COOKIE, cookie);
+        }
+        match self.names_caller {
+            true => Cow::Owned(caller_name::filled_in(headers.into_owned(), caller)),
+            false => headers,
+        }
+    }
+
+    fn token(&self) -> Option<HeaderValue> {
+        self.bearer.as_ref()?.header()
+    }
+
+    /// A cookie for a named caller may be that caller's login, so others must not send it.
+    fn keep_cookies(&self, headers: &HeaderMap, url: &Url, caller: Option<&str>) {
+        if caller.is_none() {
+            self.cookies.keep(url, headers);
+        }
+    }
+
+    /// Sends a request with these further headers, and waits for the head of its response.
+    pub async fn send(
+        &self,
+        caller: Option<&str>,
+        method: Method,
+        headers: &[Header<'_>],
+        body: &str,
+    ) -> Result<Response, SendError> {
+        let own = self.own.as_ref();
+        if let Some(own) = own.filter(|own| !own.is_redirected.load(Ordering::Relaxed)) {
+            let write_head = |head: &mut Vec<u8>| self.write_head(head, own, caller, &method, headers);
+            let response = own.connections.send(write_head, body.as_bytes()).await?;
+            let response = Response::decoded(response).map_err(SendError::Broken)?;
+            if response.header("set-cookie").is_some() {
+                self.keep_cookies(&response.headers(), &self.url, caller);
+            }
+            if !response.is_redirect() {
+                if self.may_want_login(response.status()) {
+                    Box::pin(async { self.look_for_login(&response.headers()).await }).await;
+                }
+                return Ok(response);
+            }
+            own.is_redirected.store(true, Ordering::Relaxed);
+        }
+        let sent = async {
+            self.send_with_client(caller, method, self.url.clone(), headers, body)
+                .await
+                .map(Response::from)
+        };
+        Box::pin(sent).await
+    }
+
+    fn write_head(
+        &self,
+        head: &mut Vec<u8>,
+        own: &DirectRoute,
+        caller: Option<&str>,
+        method: &Method,
+        headers: &[Header<'_>],
+    ) {
+        for part in [method.as_str(), " ", &own.path, " HTTP/1.1\r\n"] {
+            head.extend_from_slice(part.as_bytes());
+        }
+        let mut write = |name: &str, value: &[u8]| {
+            // A value must not add a header.
+            if memchr::memchr2(b'\r', b'\n', value).is_none() {
+                for part in [name.as_bytes(), b": ", value, b"\r\n"] {
+                    head.extend_from_slice(part);
+                }
+            }
+        };
+        if !self.entry.contains_key(HOST) {
+            write("host", own.host.as_bytes());
+        }
+        for (name, value) in &*self.common_headers(&self.url, caller) {
+            write(name.as_str(), value.as_bytes());
+        }
+        if let Some(token) = self.token() {
+            write("authorization", token.as_bytes());
+        }
+        for (name, value) in headers {
+            write(name, value);
+        }
+    }
+
+    /// Sends a request with the general client, possibly to another URL than the server's.
+    pub async fn send_with_client(
+        &self,
+        caller: Option<&str>,
+        method: Method,
+        url: Url,
+        headers: &[Header<'_>],
+        body: &str,
+    ) -> Result<reqwest::Response, SendError> {
+        let client =
+            for_server(&self.url, self.ca_certificate.as_deref()).map_err(SendError::NotConnected)?;
+        let mut common = self.common_headers(&url, caller).into_owned();
+        common.extend(self.token().map(|token| (AUTHORIZATION, token)));
+        let request = client.request(method, url).headers(common);
+        let request = headers
+            .iter()
+            .fold(request, |request, (name, value)| request.header(*name, *value));
+        let sent = request.body(body.to_owned()).send().await;
+        let response = sent.map_err(|error| {
+            let words = in_words(&error);
+            if error.is_connect() {
+                SendError::NotConnected(with_remedy(words))
+            } else {
+                SendError::Broken(words)
+            }
+        })?;
+        self.keep_cookies(response.headers(), response.url(), caller);
+        check_decoded(response.headers()).map_err(SendError::Broken)?;
+        if self.may_want_login(response.status()) {
+            Box::pin(self.look_for_login(response.headers())).await;
+        }
+        Ok(response)
+    }
+
+    /// Whether a server rejects requests without credentials.
+    fn may_want_login(&self, status: StatusCode) -> bool {
+        status == StatusCode::UNAUTHORIZED && self.bearer.is_none() && !self.entry.contains_key(AUTHORIZATION)
+    }
+
+    /// Determines once whether the server has an authorization server: some do not say so in the response.
+    async fn look_for_login(&self, headers: &HeaderMap) {
+        let looking =
+            async { answer::asks_for_token(headers) || has_authorization_server(self.url.as_str()).await };
+        self.has_login.get_or_init(|| looking).await;
+    }
+
+    /// Whether the server requires an OAuth login. Entries with an `Authorization` header have none.
+    pub fn wants_login(&self, response: &Response) -> bool {
+        response.status() == StatusCode::UNAUTHORIZED
+            && !self.entry.contains_key(AUTHORIZATION)
+            && (self.bearer.is_some() || self.has_login.get() == Some(&true))
+    }
+
+    /// The token of the OAuth login, if requests use one.
+    pub fn bearer(&self) -> Option<&Arc<Bearer>> {
+        self.bearer.as_ref()
+    }
+
+    /// Whether requests use the token of an OAuth login.
+    pub fn has_token(&self) -> bool {
+        self.bearer.is_some()
+    }
+
+    /// Handles a response that requires a login: requests the renewal of the token, if there is one.
+    pub fn challenged(&self) -> Failure {
+        if let Some(bearer) = &self.bearer {
+            bearer.challenge();
+        }
+        Failure::NeedsLogin
+    }
+}
+
+impl DirectRoute {
+    fn to(url: &Url) -> Option<Self> {
+        let is_plain = url.scheme() == "http" && url.username().is_empty() && url.password().is_none();
+        let host = url.host_str().filter(|_| is_plain)?;
+        let authority = url
+            .port()
+            .map_or_else(|| host.to_owned(), |port| format!("{host}:{port}"));
+        let path = url.query().map_or_else(
+            || url.path().to_owned(),
+            |query| format!("{}?{query}", url.path()),
+        );
+        let origin = format!("http://{authority}/").parse().ok()?;
+        Some(Self {
+            connections: Arc::new(Http1Pool::new(origin)),
+            path,
+            host: authority,
+            is_redirected: AtomicBool::new(false),
+        })
+    }
+}
+
+/// Whether plain HTTP goes through a proxy, as the environment of the process says.
+fn has_proxy() -> bool {
+    static HAS_PROXY: OnceLock<bool> = OnceLock::new();
+    *HAS_PROXY.get_or_init(|| {
+        PROXY_VARIABLES
+            .iter()
+            .any(|name| std::env::var_os(name).is_some())
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn only_plain_http_addresses_use_the_http1_pool() {
+        for (url, host, path) in [
+            ("http://127.0.0.1:8080/mcp?a=b", "127.0.0.1:8080", "/mcp?a=b"),
+            ("http://[::1]/", "[::1]", "/"),
+            ("http://localhost", "localhost", "/"),
+        ] {
+            let own = DirectRoute::to(&url.parse().unwrap()).unwrap();
+            assert_eq!((own.host.as_str(), own.path.as_str()), (host, path));
+        }
+        for url in ["https://127.0.0.1/mcp", "http://ada:secret@127.0.0.1/mcp"] {
+            assert!(DirectRoute::to(&url.parse().unwrap()).is_none(), "{url}");
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! Messages to and from a connected server.
+//!
+//! # Layout
+//! - `connection` sends requests over `stdio` or `http`; `endpoint`: where to; `connection_context`: what its readers share
+//! - `frame` encodes requests, `incoming` interprets messages, `answer_id` finds the call of an unreadable response
+//! - `flood`: the rate limit for notifications; `forbidden`: requests that modern servers must not send
+//! - `builtin`: servers that are part of the node
+//! - `dormant`: stands in for an idle process
+
+pub(super) mod answer_id;
+pub(super) mod builtin;
+pub(super) mod connection;
+pub(super) mod connection_context;
+pub(super) mod dormant;
+pub(super) mod endpoint;
+pub(super) mod flood;
+pub(super) mod forbidden;
+pub(super) mod frame;
+pub(super) mod http;
+pub(super) mod incoming;
+pub(super) mod stdio;
+
+/// A message of unknown length that has grown to this size gets room for the largest message at once. Pages count only when they
+/// are written, whereas each step of growth would leave a copy behind.
+const LARGE_MESSAGE_BYTES: usize = 1024 * 1024;

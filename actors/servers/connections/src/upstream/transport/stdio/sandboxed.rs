@@ -1,0 +1,143 @@
+//! Starts a server in its sandbox.
+//!
+//! # Layout
+//! - here: what a server gets; `packages`: the installation, a step of its own; `runner`: what `npx` and `uvx` are asked to run
+
+mod packages;
+mod runner;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::server::Sandbox;
+use troupe_sandbox::{Request, Running};
+use troupe_outbound::KeptFiles;
+
+use super::environment::{certificate_files, for_sandbox};
+use super::process::{self, Pipes, ProcessTree, SpawnError};
+use super::server_files::{ServerFiles, Temporary};
+use crate::upstream::lifecycle::connect::ConnectionDependencies;
+use crate::upstream::log::LogRing;
+use runner::Runner;
+
+/// Extensions of the files that interpreters run.
+const SCRIPTS: [&str; 9] = ["cjs", "jar", "js", "mjs", "php", "py", "rb", "sh", "ts"];
+
+/// The command line of a server.
+pub(super) struct CommandLine<'a> {
+    pub command: &'a str,
+    pub args: &'a [String],
+    pub cwd: Option<&'a str>,
+    pub env: &'a BTreeMap<String, SecretString>,
+    /// The folder of the MCP bundle whose manifest has this command line.
+    pub bundle: Option<&'a str>,
+}
+
+/// What has to live as long as the process.
+pub(super) struct Confinement {
+    pub running: Running,
+    _package: Option<packages::Installed>,
+    _temporary: Option<Temporary>,
+}
+
+pub(super) async fn spawn(
+    line: &CommandLine<'_>,
+    allowed: &Sandbox,
+    dependencies: &ConnectionDependencies,
+) -> Result<(ProcessTree, Pipes, Confinement), SpawnError> {
+    let refused = |reason: String| SpawnError::Sandbox(reason);
+    let files = dependencies.settings.server_files.as_deref();
+    let files = files.ok_or_else(|| refused("this node has no folder for sandboxes".to_owned()))?;
+    let (folder, kept) = (
+        files.of(dependencies.calls.server()),
+        dependencies.options.kept_files,
+    );
+    let home = match (kept, &dependencies.identity) {
+        (KeptFiles::All { registered_at }, user) if !user.is_one_client() => {
+            let user = user.digest().unwrap_or_else(|| "shared".to_owned());
+            Some(folder.join(format!("homes/{}-{user}", registered_at.unix_ms())))
+        }
+        _ => None,
+    };
+    let temporary = home.is_none().then(|| files.temporary()).transpose();
+    let temporary =
+        temporary.map_err(|error| refused(format!("cannot create a temporary folder: {error}")))?;
+    let scratch = temporary.as_ref().map_or(&folder, |temporary| &temporary.0);
+
+    let mut request = Request {
+        program: process::find(line.command, line.cwd, line.env)?,
+        args: line.args.to_vec(),
+        cwd: line.cwd.map(PathBuf::from),
+        env: for_sandbox(false),
+        private: home.unwrap_or_else(|| scratch.join("private")),
+        provided: certificate_files(),
+        allowed: allowed.clone(),
+        ..Request::default()
+    };
+    let own_variables = line
+        .env
+        .iter()
+        .map(|(name, value)| (name.clone(), value.expose_secret().to_owned()));
+    request.env.extend(own_variables);
+    let mut package = None;
+    if let Some(runner) = Runner::of(line.command, line.args) {
+        let packages = if kept == KeptFiles::Nothing {
+            scratch
+        } else {
+            &folder
+        }
+        .join("packages");
+        let installed = packages::install(&runner, line, &packages, files, &dependencies.log).await?;
+        installed.run_with(&mut request);
+        request.args = runner.args;
+        package = Some(installed);
+    } else if let Some(bundle) = line.bundle {
+        request.provided.push(bundle.into());
+        // Its manifest must not choose which other programs are readable.
+        let is_name = !line.command.contains('/');
+        request
+            .programs
+            .extend(which::which(line.command).ok().filter(|_| is_name));
+    } else {
+        request.programs = [request.program.clone()]
+            .into_iter()
+            .chain(script_of(line))
+            .collect();
+    }
+    let (tree, pipes, running) = start(files, request, &dependencies.log).await.map_err(refused)?;
+    let confinement = Confinement {
+        running,
+        _package: package,
+        _temporary: temporary,
+    };
+    Ok((tree, pipes, confinement))
+}
+
+fn script_of(line: &CommandLine<'_>) -> Option<PathBuf> {
+    let is_script = |path: &&Path| {
+        path.extension()
+            .is_some_and(|own| SCRIPTS.iter().any(|known| own == *known))
+    };
+    let script = line.args.iter().map(Path::new).find(is_script)?;
+    Some(Path::new(line.cwd.unwrap_or_default()).join(script))
+}
+
+async fn start(
+    files: &ServerFiles,
+    request: Request,
+    log: &Arc<LogRing>,
+) -> Result<(ProcessTree, Pipes, Running), String> {
+    let (log, is_installation) = (Arc::clone(log), request.installs_in.is_some());
+    let on_refusal = Arc::new(move |refusal: troupe_sandbox::Refusal| match is_installation {
+        // The permissions of the server do not apply to its installation.
+        true => log.warn(&format!("the installation cannot use {}", refusal.subject())),
+        false => log.warn(&refusal.to_string()),
+    });
+    let launch = files.launcher.prepare(request, on_refusal).await?;
+    let (program, args) = launch.command();
+    let (tree, pipes) = process::spawn_bare(program, |process| process.args(args))?;
+    let running = launch.complete(tree.id()).await?;
+    Ok((tree, pipes, running))
+}

@@ -1,0 +1,260 @@
+//! HTTP clients for servers, shared by all connections so that pools and TLS settings exist once.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::sync::OnceLock;
+use std::time::{Duration, SystemTime};
+
+use parking_lot::Mutex;
+use reqwest::{Client, redirect};
+use reqwest::header::{CONTENT_ENCODING, HeaderMap, HeaderName, HeaderValue};
+use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::address::is_on_this_machine;
+use troupe_protocol::error::innermost;
+use troupe_protocol::retry::retry_after;
+use url::Url;
+
+/// The `User-Agent` header of Troupe.
+pub const AGENT: &str = concat!("troupe/", env!("CARGO_PKG_VERSION"));
+/// Timeout for connecting, including TLS.
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Maximum number of redirects within one origin: some servers redirect `/mcp` to `/mcp/`.
+const REDIRECTS_MAX: usize = 3;
+/// A server with TLS rejects plain text with a TLS alert.
+pub const NOT_HTTP: &str =
+    "the server did not respond with HTTP; if the server uses TLS, use https:// instead of http://";
+/// Maximum number of redirects for a download.
+const DOWNLOAD_REDIRECTS_MAX: usize = 10;
+/// Maximum number of clients with certificates of their own that are kept for further connections.
+const KEPT_CLIENTS_MAX: usize = 256;
+/// How long an idle connection is kept. Shorter than what servers commonly allow.
+pub const IDLE_TIMEOUT: Duration = Duration::from_secs(50);
+
+/// The client for a server at this address.
+///
+/// Addresses on this machine never go through a proxy, whatever the environment says.
+pub fn for_address(url: &Url) -> Result<Client, String> {
+    static DIRECT: OnceLock<Result<Client, String>> = OnceLock::new();
+    static BY_ENVIRONMENT: OnceLock<Result<Client, String>> = OnceLock::new();
+    if is_on_this_machine(url) {
+        DIRECT.get_or_init(|| build(|builder| builder.no_proxy())).clone()
+    } else {
+        BY_ENVIRONMENT.get_or_init(|| build(|builder| builder)).clone()
+    }
+}
+
+/// As [`for_address`], for a server that may have trusted certificates of its own, in PEM format.
+pub fn for_server(url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
+    static KEPT: Mutex<BTreeMap<(String, bool), Client>> = Mutex::new(BTreeMap::new());
+    let Some(pem) = ca_certificate else {
+        return for_address(url);
+    };
+    let is_local = is_on_this_machine(url);
+    let (key, mut kept) = ((pem.to_owned(), is_local), KEPT.lock());
+    if let Some(client) = kept.get(&key) {
+        return Ok(client.clone());
+    }
+    let tls = super::trust::client_config(pem)?;
+    let client = build(|builder| {
+        let builder = builder.tls_backend_preconfigured(tls);
+        if is_local { builder.no_proxy() } else { builder }
+    })?;
+    if kept.len() >= KEPT_CLIENTS_MAX {
+        kept.pop_first();
+    }
+    Ok(kept.entry(key).or_insert(client).clone())
+}
+
+/// Refuses a body that is still encoded. The clients decode gzip, and request no other encoding.
+pub fn check_decoded(headers: &HeaderMap) -> Result<(), String> {
+    // Some servers name their character set in this header.
+    let is_compression = |name: &&str| {
+        ["br", "compress", "deflate", "gzip", "zstd"]
+            .iter()
+            .any(|known| name.to_lowercase().contains(known))
+    };
+    let encoding = headers
+        .get(CONTENT_ENCODING)
+        .and_then(|encoding| encoding.to_str().ok());
+    encoding.filter(is_compression).map_or(Ok(()), |encoding| Err(format!("the response is compressed with {encoding}, which Troupe has not requested; use gzip or no compression")))
+}
+
+fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) -> Result<Client, String> {
+    // The provider belongs to the process; a second installation fails without effect.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let builder = Client::builder()
+        .user_agent(AGENT)
+        .connect_timeout(CONNECT_TIMEOUT)
+        .pool_idle_timeout(IDLE_TIMEOUT)
+        .tcp_nodelay(true)
+        .redirect(redirect::Policy::custom(within_origin));
+    adjust(builder)
+        .build()
+        .map_err(|error| format!("cannot create the HTTP client ({})", in_words(&error)))
+}
+
+/// The client for a download. Unlike requests to servers, a download has no credentials in its headers, so redirects
+/// to other origins are followed.
+pub fn for_download(url: &Url) -> Result<Client, String> {
+    let is_local = is_on_this_machine(url);
+    build(|builder| {
+        let builder = builder
+            .no_gzip()
+            .redirect(redirect::Policy::custom(never_to_plain_http));
+        if is_local { builder.no_proxy() } else { builder }
+    })
+}
+
+fn never_to_plain_http(attempt: redirect::Attempt<'_>) -> redirect::Action {
+    let was_encrypted = attempt
+        .previous()
+        .last()
+        .is_some_and(|from| from.scheme() == "https");
+    let is_encrypted = attempt.url().scheme() == "https";
+    if (was_encrypted && !is_encrypted) || attempt.previous().len() > DOWNLOAD_REDIRECTS_MAX {
+        attempt.stop()
+    } else {
+        attempt.follow()
+    }
+}
+
+/// Why a download failed.
+#[derive(Debug, thiserror::Error)]
+pub enum NotFetched {
+    /// The request failed.
+    #[error("{0}")]
+    Unreachable(String),
+    /// The server answered with an error, and may have requested a pause.
+    #[error("HTTP {0}")]
+    Status(reqwest::StatusCode, Option<Duration>),
+    /// The response exceeds the size limit.
+    #[error("the response exceeds {bytes_max} bytes")]
+    TooLarge {
+        /// Size of the part that was read.
+        bytes: usize,
+        /// Size limit.
+        bytes_max: usize,
+    },
+}
+
+/// Downloads the content of a URL. Returns it with the final URL after redirects.
+pub async fn fetch(url: Url, within: Duration, bytes_max: usize) -> Result<(Vec<u8>, Url), NotFetched> {
+    let client = for_address(&url).map_err(NotFetched::Unreachable)?;
+    let response = client.get(url).timeout(within).send().await;
+    let response = response.map_err(|error| NotFetched::Unreachable(in_words(&error)))?;
+    if !response.status().is_success() {
+        let requested = retry_after(response.headers(), SystemTime::now());
+        return Err(NotFetched::Status(response.status(), requested));
+    }
+    let from = response.url().clone();
+    Ok((body_of(response, bytes_max).await?, from))
+}
+
+/// Reads the body of a response.
+pub async fn body_of(mut response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, NotFetched> {
+    let lost = |error: reqwest::Error| NotFetched::Unreachable(in_words(&error));
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(lost)? {
+        if body.len() + chunk.len() > bytes_max {
+            return Err(NotFetched::TooLarge {
+                bytes: body.len() + chunk.len(),
+                bytes_max,
+            });
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(body)
+}
+
+/// Follows redirects only within the origin, because headers may contain secrets for it.
+fn within_origin(attempt: redirect::Attempt<'_>) -> redirect::Action {
+    let same_origin = attempt
+        .previous()
+        .last()
+        .is_some_and(|from| from.origin() == attempt.url().origin());
+    if same_origin && attempt.previous().len() <= REDIRECTS_MAX {
+        attempt.follow()
+    } else {
+        attempt.stop()
+    }
+}
+
+/// The message for a connection timeout.
+pub const CONNECTING_TOOK_TOO_LONG: &str = "the connection timed out";
+
+/// The cause of an error. The URL is left out, because its query may contain a secret.
+pub fn in_words(error: &reqwest::Error) -> String {
+    let cause = error.source().map(innermost);
+    match (error.is_connect(), error.is_timeout(), cause) {
+        (true, true, _) => CONNECTING_TOOK_TOO_LONG.to_owned(),
+        (true, false, Some(cause)) => connection_cause(cause),
+        (false, true, _) => "the response timed out".to_owned(),
+        (_, _, Some(cause)) => response_cause(cause),
+        (_, _, None) => "the HTTP request failed".to_owned(),
+    }
+}
+
+/// The cause of a failed connection, without the terms of the operating system and of the TLS library.
+pub fn connection_cause(cause: &dyn Error) -> String {
+    let cause = cause.to_string();
+    let cause = cause.split(" (os error").next().unwrap_or_default();
+    // The first bytes of the server are not those of TLS.
+    if cause.starts_with("received corrupt message") {
+        return "the server does not use TLS; use http:// instead of https://".to_owned();
+    }
+    if let Some(reason) = cause.strip_prefix("failed to lookup address information: ") {
+        return format!("the host name cannot be resolved ({reason})");
+    }
+    match cause.strip_prefix("invalid peer certificate: ") {
+        Some(reason) => format!("the TLS certificate is invalid ({reason})"),
+        None => cause.to_owned(),
+    }
+}
+
+/// Adds the remedy to the cause of a failed connection to a registered server.
+pub fn with_remedy(cause: String) -> String {
+    match cause.contains("UnknownIssuer") || cause.contains("CaUsedAsEndEntity") {
+        true => format!("{cause}; to trust the server's authority or its own certificate, set --ca-file"),
+        false => cause,
+    }
+}
+
+/// The cause of a missing or invalid response, without the terms of the HTTP library.
+fn response_cause(cause: &dyn Error) -> String {
+    match cause.to_string().as_str() {
+        "invalid HTTP version parsed" => NOT_HTTP.to_owned(),
+        cause => cause.to_owned(),
+    }
+}
+
+/// The headers from a server's entry, which may be secret.
+///
+/// Which header is invalid in HTTP.
+pub fn headers_of(given: &BTreeMap<String, SecretString>) -> Result<HeaderMap, String> {
+    let mut headers = HeaderMap::with_capacity(given.len());
+    for (name, value) in given {
+        let invalid = || format!("header {name:?} contains characters that HTTP does not allow");
+        let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| invalid())?;
+        let mut value = HeaderValue::from_str(value.expose_secret()).map_err(|_| invalid())?;
+        value.set_sensitive(true);
+        headers.insert(name, value);
+    }
+    Ok(headers)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+
+    use super::*;
+
+    #[test]
+    fn an_address_with_the_wrong_scheme_comes_with_the_right_one() {
+        let tls = io::Error::other("received corrupt message of type InvalidContentType");
+        assert!(connection_cause(&tls).ends_with("use http:// instead of https://"));
+        let http = io::Error::other("invalid HTTP version parsed");
+        assert!(response_cause(&http).ends_with("use https:// instead of http://"));
+        let refused = io::Error::other("Connection refused (os error 111)");
+        assert_eq!(connection_cause(&refused), "Connection refused");
+    }
+}

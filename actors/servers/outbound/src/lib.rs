@@ -1,0 +1,21 @@
+//! What all parts share that reach a server, or that answer in place of one.
+//!
+//! # Layout
+//! - [`http_client`]: HTTP clients; [`trust`]: certificates of single servers; [`caller_name`]: the caller's name in headers
+//! - `error`: why a request got no reply; [`programs`]: programs that start servers, and how to install them
+//! - `options`: the settings of a connection beside its transport
+//! - `builtin`: servers for which the node itself answers; `local_call`: one call of such a server
+
+mod builtin;
+pub mod caller_name;
+mod error;
+pub mod http_client;
+mod local_call;
+mod options;
+pub mod programs;
+pub mod trust;
+
+pub use builtin::{BuiltinError, BuiltinServer};
+pub use error::{UpstreamError, on_path, retry_in};
+pub use local_call::{LocalCall, ProgressReceiver};
+pub use options::{ConnectOptions, KeptFiles};

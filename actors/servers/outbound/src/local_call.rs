@@ -1,0 +1,86 @@
+//! One call of a server that Troupe itself answers for: its limits, and the receiver of its progress.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::json;
+use troupe_protocol::jsonrpc::Message;
+use troupe_protocol::mcp::method;
+use troupe_runtime::Deadline;
+
+/// The calls in flight to a server, by their IDs.
+pub trait ProgressReceiver: Send + Sync {
+    /// Restarts the timeout of a call.
+    fn restart_timeout(&self, id: u64);
+
+    /// Passes a progress notification to the caller, and restarts the timeout.
+    fn progress(&self, id: u64, notification: &Message<'_>);
+}
+
+/// The limits of one call, and the receiver of its progress.
+pub struct LocalCall {
+    /// The call ends at this moment, whatever progress it makes.
+    pub deadline: Deadline,
+    /// Timeout without a response or progress.
+    pub idle_timeout: Option<Duration>,
+    /// The caller's name, if a header contains it.
+    pub caller: Option<String>,
+    reports_to: Option<(Arc<dyn ProgressReceiver>, u64)>,
+}
+
+impl LocalCall {
+    /// A call whose progress has no receiver.
+    pub fn within(deadline: Deadline) -> Self {
+        Self {
+            deadline,
+            idle_timeout: None,
+            caller: None,
+            reports_to: None,
+        }
+    }
+
+    /// The call with this ID in the table.
+    pub fn of(
+        table: Arc<dyn ProgressReceiver>,
+        id: u64,
+        deadline: Deadline,
+        idle_timeout: Option<Duration>,
+        caller: Option<&str>,
+    ) -> Self {
+        Self {
+            deadline,
+            idle_timeout,
+            caller: caller.map(str::to_owned),
+            reports_to: Some((table, id)),
+        }
+    }
+
+    /// The longest time until the call times out, if it makes no progress.
+    pub fn timeout(&self) -> Duration {
+        let remaining = self.deadline.remaining();
+        self.idle_timeout.map_or(remaining, |idle| idle.min(remaining))
+    }
+
+    /// Restarts the timeout.
+    pub fn restart_timeout(&self) {
+        if let Some((table, id)) = &self.reports_to {
+            table.restart_timeout(*id);
+        }
+    }
+
+    /// Reports progress to the caller, if requested, and restarts the timeout.
+    pub fn report(&self, progress: usize, message: &str) {
+        let Some((table, id)) = &self.reports_to else {
+            return;
+        };
+        let notification = json!({
+            "jsonrpc": "2.0",
+            "method": method::NOTIFICATION_PROGRESS,
+            "params": { "progressToken": id, "progress": progress, "message": message },
+        })
+        .to_string();
+        if let Ok(notification) = Message::parse_str(&notification) {
+            table.progress(*id, &notification);
+        }
+    }
+}

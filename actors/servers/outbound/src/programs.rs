@@ -1,0 +1,65 @@
+//! Programs that start many MCP servers: how to install them, and which of them install packages.
+
+/// Programs that may install packages before they start a server.
+const PACKAGE_TOOLS: [&str; 24] = [
+    "bun", "bunx", "cargo", "deno", "dnx", "docker", "dotnet", "go", "jbang", "mcpb", "mvn", "nerdctl",
+    "nix", "npm", "npx", "pip", "pipx", "pnpm", "pnpx", "podman", "poetry", "uv", "uvx", "yarn",
+];
+
+/// How to install a program, such as `install uv (https://docs.astral.sh/uv)`; `None` for an unknown one.
+pub fn install_hint(program: &str) -> Option<&'static str> {
+    Some(match program {
+        "npx" | "npm" | "node" => "install Node.js (https://nodejs.org)",
+        "uvx" | "uv" => "install uv (https://docs.astral.sh/uv)",
+        "bunx" | "bun" => "install Bun (https://bun.sh)",
+        "deno" => "install Deno (https://deno.com)",
+        "docker" => "install Docker (https://docs.docker.com/engine/install)",
+        "git" => "install Git (https://git-scm.com)",
+        "python" | "python3" => "install Python (https://www.python.org)",
+        _ => return None,
+    })
+}
+
+/// Whether a command line contains a package tool, even after another program: `env A=1 npx …`, `sh -c "npx …"`.
+pub fn installs_packages(command: &str, args: &[String]) -> bool {
+    let words = args.iter().flat_map(|arg| arg.split_whitespace());
+    std::iter::once(command).chain(words).any(is_package_tool)
+}
+
+fn is_package_tool(word: &str) -> bool {
+    let name = word
+        .rsplit(['/', '\\'])
+        .next()
+        .unwrap_or(word)
+        .to_ascii_lowercase();
+    let name = [".exe", ".cmd", ".ps1"]
+        .iter()
+        .find_map(|extension| name.strip_suffix(extension))
+        .unwrap_or(&name);
+    PACKAGE_TOOLS.contains(&name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn package_tools_are_recognised() {
+        for (line, expected) in [
+            ("npx -y @modelcontextprotocol/server-memory", true),
+            ("/opt/homebrew/bin/uvx mcp-server-time", true),
+            ("C:\\node\\npx.CMD -y x", true),
+            ("cmd /c npx -y x", true),
+            ("env TOKEN=1 uv run server.py", true),
+            ("python3 server.py", false),
+            ("node /srv/npx-server/index.js", false),
+        ] {
+            let mut words = line.split(' ').map(str::to_owned);
+            let command = words.next().unwrap_or_default();
+            let args: Vec<String> = words.collect();
+            assert_eq!(installs_packages(&command, &args), expected, "{line}");
+        }
+        let script = ["-c", "cd /srv && npx -y x"].map(str::to_owned);
+        assert!(installs_packages("sh", &script));
+    }
+}

@@ -1,0 +1,58 @@
+//! The registry: which MCP servers there are, in which versions, and how each is operated.
+//!
+//! Replicated state of the cluster. The actor ([`RegistryActor`]) is the only writer of its node: it decides on what this
+//! node has read, seals the secrets of what is registered, and writes the change with a guard on what it was decided on;
+//! when another node was faster, it decides again. It follows what all nodes write, and publishes a new [`RegistryView`],
+//! from which everyone reads without asking it.
+//!
+//! # Layout
+//! - `messages`: messages to the registry, [`RegistryHandle`]
+//! - `state`: its decisions, pure; `record`: what is stored, and which version is the latest; `storage`: the replicated records
+//! - `draft`: from what a user gives to a checked operation that holds no secret; `process`: sandbox and idle stop
+//! - `setup`: servers as a setup has them, and many changes as one batch
+//! - [`install`]: an entry of a catalogue as a server
+//! - `view`, `list`, `search`, `official`: what can be read, as functions
+//! - [`virtual_servers`]: parts of several servers offered as one: kept by an actor of their own
+//! - `import`: other forms of registries and desktop clients' files
+//!
+//! Whether servers answer is the business of `troupe_connections::health`, talking to them that of `troupe_connections::upstream`.
+
+mod draft;
+mod error;
+pub mod import;
+pub mod install;
+mod list;
+mod messages;
+mod official;
+mod process;
+mod record;
+mod search;
+mod secrets;
+mod setup;
+mod shell;
+mod state;
+mod storage;
+mod view;
+pub mod virtual_servers;
+
+pub use draft::transport_to_test;
+pub use error::RegistryError;
+pub use import::ImportContext;
+pub use list::Health;
+pub use messages::{RegistryEvent, RegistryHandle, RegistryMessage};
+pub use process::changed as changed_sandbox;
+pub use draft::seal::login_secret;
+pub use secrets::SecretSealer;
+pub use setup::RegistryDraft;
+pub use shell::{RegistryActor, child};
+pub use state::Installation;
+pub use storage::TREES;
+pub use record::version::compare_versions;
+pub use view::RegistryView;
+pub use virtual_servers::{VirtualServer, VirtualServerError, VirtualServersHandle};
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &troupe_store::Store) {
+    storage::RegistryStorage::new(store);
+    virtual_servers::tree(store);
+}

@@ -1,0 +1,353 @@
+//! Servers as a setup has them, and many changes as one batch.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use troupe_protocol::access::{SecretName, SecretTemplate};
+use troupe_protocol::capacity::Capacity;
+use troupe_protocol::server::{
+    ClearText, GrpcSource, NewServer, OpenApiSource, SandboxChange, ServerEntry, ServerJson, ServerName,
+    Transport, TransportKind,
+};
+use troupe_store::{RecordBatch, Store, WriteError};
+use troupe_adapters::openapi::Documents;
+
+use crate::draft::check::check_accounts;
+use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
+use crate::error::RegistryError;
+use crate::secrets::SecretSealer;
+use crate::shell::{digest_of, now, registration_of};
+use crate::state::{Change, RegistryState, unused_version};
+use crate::storage::RegistryStorage;
+
+/// The servers as they are after the changes in `batch`.
+pub struct RegistryDraft {
+    kept: RegistryStorage,
+    state: RegistryState,
+    documents: Documents,
+    sealer: Arc<dyn SecretSealer>,
+    /// The OpenAPI documents and gRPC descriptors of servers whose own have changed; `None` if they have none any more.
+    descriptions: BTreeMap<ServerName, Option<String>>,
+    pub batch: RecordBatch,
+}
+
+impl RegistryDraft {
+    /// # Errors
+    /// When the store cannot read the servers.
+    pub async fn read(
+        store: &Store,
+        sealer: Arc<dyn SecretSealer>,
+        capacity: Capacity,
+    ) -> Result<Self, RegistryError> {
+        let mut kept = RegistryStorage::new(store);
+        let mut state = kept.read().await.map_err(|error| RegistryError::store(&error))?;
+        state.capacity = capacity;
+        Ok(Self {
+            kept,
+            state,
+            documents: Documents::new(store),
+            sealer,
+            descriptions: BTreeMap::new(),
+            batch: RecordBatch::default(),
+        })
+    }
+
+    pub fn entries(&self) -> impl Iterator<Item = ServerEntry> {
+        self.state.servers().values().filter_map(|record| record.entry())
+    }
+
+    fn description(&self, name: &ServerName) -> Option<String> {
+        let stored = || {
+            self.documents
+                .get(name, &digest_of(self.state.servers().get(name)?)?)
+                .ok()
+        };
+        self.descriptions.get(name).map_or_else(stored, Clone::clone)
+    }
+
+    /// The request that registers the same server again.
+    pub fn export(&self, entry: ServerEntry) -> NewServer {
+        let ServerEntry {
+            name,
+            manifest,
+            operation,
+            ..
+        } = entry;
+        let mut new = NewServer {
+            enabled: (!operation.enabled).then_some(false),
+            labels: operation.labels,
+            call_timeout_ms: operation.call_timeout_ms,
+            start_timeout_ms: operation.start_timeout_ms,
+            sharing: Some(operation.sharing).filter(|sharing| !sharing.is_shared()),
+            accounts: Some(operation.accounts).filter(|accounts| !accounts.are_shared()),
+            token_audience: operation.token_audience,
+            tool_timeouts_ms: operation.tool_timeouts_ms,
+            calls_max: operation.calls_max,
+            process_per_capabilities: operation.process_per_capabilities.then_some(true),
+            ca_certificate: operation.ca_certificate,
+            sandbox: operation.sandbox.map(|sandbox| SandboxChange {
+                allow_read: sandbox.allow_read,
+                allow_write: sandbox.allow_write,
+                allow_hosts: sandbox.allow_hosts,
+                ..SandboxChange::default()
+            }),
+            idle_stop_ms: operation.idle_stop_ms,
+            ..NewServer::default()
+        };
+        if operation.transport.is_some() && is_plain(&name, &manifest) {
+            new.title.clone_from(&manifest.title);
+            let default = draft::local_manifest(&name, None, None).description;
+            new.description =
+                Some(manifest.description.clone()).filter(|description| *description != default);
+        } else {
+            new.manifest = Some(Box::new(ServerJson::clone(&manifest)));
+        }
+        match operation.transport {
+            None => {}
+            Some(Transport::Stdio {
+                command,
+                args,
+                cwd,
+                env,
+            }) => (new.command, new.args, new.cwd, new.env) = (Some(command), args, cwd, as_written(env)),
+            Some(Transport::StreamableHttp { url, headers }) => {
+                (new.url, new.headers) = (Some(url), as_written(headers))
+            }
+            Some(Transport::Sse { url, headers }) => {
+                (new.url, new.transport, new.headers) =
+                    (Some(url), Some(TransportKind::Sse), as_written(headers))
+            }
+            Some(Transport::OpenApi {
+                document,
+                base_url,
+                headers,
+                security,
+            }) => {
+                new.headers = as_written(headers);
+                new.openapi = Some(OpenApiSource {
+                    document: self.description(&name),
+                    url: document.url,
+                    base_url: Some(base_url),
+                    operations: Some(document.operations).filter(|operations| !operations.is_empty()),
+                    security: as_written(security)
+                        .into_iter()
+                        .map(|(scheme, value)| (scheme, Some(value)))
+                        .collect(),
+                    ..OpenApiSource::default()
+                });
+            }
+            Some(Transport::Grpc { url, headers, .. }) => {
+                new.headers = as_written(headers);
+                new.grpc = Some(GrpcSource {
+                    url: Some(url),
+                    descriptors: self.description(&name),
+                    ..GrpcSource::default()
+                });
+            }
+        }
+        new
+    }
+
+    /// Completes a request with the stored OpenAPI document or gRPC descriptors, if it means those. Otherwise they have to be fetched
+    /// and checked.
+    pub fn reuse_description(&self, name: &str, new: &mut NewServer) -> bool {
+        let Some(record) = self.state.servers().get(name) else {
+            return false;
+        };
+        let is_stored = |text: &String| Some(Documents::digest(text)) == digest_of(record);
+        match (&record.operation.transport, &mut new.openapi, &mut new.grpc) {
+            (
+                Some(Transport::OpenApi {
+                    document,
+                    base_url,
+                    security,
+                    ..
+                }),
+                Some(source),
+                _,
+            ) if source
+                .document
+                .as_ref()
+                .map_or(source.url.is_some() && source.url == document.url, is_stored)
+                && source.base_url.as_ref().is_none_or(|url| url == base_url)
+                && source.operations.as_deref().unwrap_or_default() == document.operations
+                && source.security.keys().eq(security.keys()) =>
+            {
+                source.document = source.document.take().or_else(|| self.description(&record.name));
+                (source.base_url, source.notes) = (Some(base_url.clone()), document.notes.clone());
+                source.document.is_some()
+            }
+            (
+                Some(Transport::Grpc {
+                    descriptors: Some(known),
+                    ..
+                }),
+                _,
+                Some(source),
+            ) if source.descriptors.as_ref().is_some_and(is_stored) => {
+                source.notes.clone_from(&known.notes);
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Registers or changes a server. Its values are public, as the file is. Returns the missing secrets that keep it disabled.
+    ///
+    /// # Errors
+    /// As when it is registered.
+    pub fn put(
+        &mut self,
+        name: &str,
+        wanted: &NewServer,
+        by: &str,
+    ) -> Result<Vec<SecretName>, RegistryError> {
+        let named = NewServer {
+            name: Some(name.to_owned()),
+            ..wanted.clone()
+        };
+        let (mut new, _) = registration_of(named, by.to_owned(), &*self.sealer, keep_values)?;
+        check_accounts(&mut new.operation, wanted.accounts)?;
+        let known = self.state.servers().get(name).cloned();
+        if let Some(known) = &known {
+            let (operation, former) = (&mut new.operation, &known.operation);
+            (operation.owner, operation.restarted_at) = (former.owner.clone(), former.restarted_at);
+            operation.origin.clone_from(&former.origin);
+            if let Some(current) = known
+                .entry()
+                .map(|entry| entry.manifest)
+                .filter(|_| wanted.manifest.is_none())
+            {
+                new.manifest.version.clone_from(&current.version);
+                let has_text = wanted.title.is_some() || wanted.description.is_some();
+                if !has_text && !current.name.starts_with(LOCAL_NAMESPACE) {
+                    new.manifest = ServerJson::clone(&current);
+                } else if new.manifest != *current {
+                    new.manifest.version = unused_version(known, &current.version);
+                }
+            }
+        }
+        let mut missing = Vec::new();
+        if new.operation.enabled
+            && known
+                .as_ref()
+                .is_none_or(|known| known.operation != new.operation)
+        {
+            missing.extend(new.operation.transport.iter().flat_map(Transport::secrets));
+            missing.retain(|secret| {
+                secret.account_value().is_none()
+                    && secret.source_reference().is_none()
+                    && !self.sealer.contains(secret)
+            });
+            new.operation.enabled = missing.is_empty();
+        }
+        let change = self.state.replace(new, now())?;
+        if let Some(record) = change
+            .puts
+            .first()
+            .filter(|record| digest_of(record) != known.as_deref().and_then(digest_of))
+        {
+            self.descriptions.insert(
+                record.name.clone(),
+                draft::description_in(wanted.openapi.as_ref(), wanted.grpc.as_ref()),
+            );
+        }
+        self.take(name, change)?;
+        Ok(missing)
+    }
+
+    /// # Errors
+    /// When there is no such server.
+    pub fn remove(&mut self, name: &ServerName) -> Result<(), RegistryError> {
+        let mut change = self.state.remove(name, now())?;
+        change.dropped_secrets.push(seal::login_secret(name)?);
+        self.descriptions.insert(name.clone(), None);
+        self.take(name.as_str(), change)
+    }
+
+    fn take(&mut self, name: &str, change: Change) -> Result<(), RegistryError> {
+        let former = self
+            .state
+            .servers()
+            .get(name)
+            .and_then(|record| record.operation.transport.clone());
+        let parts = self.kept.parts(&self.state, &change, BTreeMap::new());
+        for part in parts.map_err(|error| RegistryError::store(&error))? {
+            // The guards of parts assume that they are written one by one.
+            self.batch.changes.extend(part.batch.changes);
+        }
+        // Another server of the files, or their earlier version, may need a secret that was named.
+        let named = former.iter().flat_map(Transport::secrets).collect::<Vec<_>>();
+        for secret in change
+            .dropped_secrets
+            .iter()
+            .filter(|secret| !named.contains(secret))
+        {
+            self.batch.append(self.sealer.forget(secret));
+        }
+        self.state.apply(change);
+        Ok(())
+    }
+
+    /// Stores the new descriptions, to which no server refers yet. Returns the guards that the batch needs.
+    ///
+    /// # Errors
+    /// When a write fails.
+    pub async fn store_descriptions(&self) -> Result<RecordBatch, WriteError> {
+        let mut guards = RecordBatch::default();
+        for (name, text) in &self.descriptions {
+            if let Some(text) = text {
+                guards.append(self.documents.put(name, text).await?);
+            }
+        }
+        Ok(guards)
+    }
+
+    /// After the batch is written, removes the descriptions that it has replaced.
+    ///
+    /// # Errors
+    /// When a write fails.
+    pub async fn forget_former_descriptions(&self) -> Result<(), WriteError> {
+        for (name, text) in &self.descriptions {
+            self.documents
+                .forget_others(name, text.as_deref().map(Documents::digest).as_deref())
+                .await?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether a manifest has nothing but a title and a description.
+fn is_plain(name: &ServerName, manifest: &ServerJson) -> bool {
+    let plain = draft::local_manifest(name, manifest.title.clone(), Some(manifest.description.clone()));
+    *manifest
+        == ServerJson {
+            version: manifest.version.clone(),
+            ..plain
+        }
+}
+
+fn keep_values(transport: &mut DraftTransport) {
+    let keep = |values: &mut DraftValues| {
+        for value in values.values_mut() {
+            if let DraftValue::Seal(text) = value {
+                *value = DraftValue::Keep(SecretTemplate::literal(text.expose()));
+            }
+        }
+    };
+    keep(transport.values_mut());
+    if let DraftTransport::OpenApi { security, .. } = transport {
+        keep(security);
+    }
+}
+
+fn as_written(values: BTreeMap<String, SecretTemplate>) -> BTreeMap<String, ClearText> {
+    let text_of = |template: SecretTemplate| match template.as_str() {
+        text if SecretTemplate::is_meant_by(text) => ClearText::from(text),
+        text => text.replace("$$", "$").into(),
+    };
+    values
+        .into_iter()
+        .map(|(name, template)| (name, text_of(template)))
+        .collect()
+}

@@ -1,0 +1,197 @@
+//! The registry's replicated records: reading and following them; `change`: changing them.
+
+mod change;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use troupe_protocol::server::ServerName;
+
+use crate::messages::RegistryEvent;
+use crate::record::{Assembly, StoredRecord, server_key};
+use crate::state::{Change, RegistryState};
+pub(super) use change::Part;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
+use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, WriteError};
+
+/// The registry's replicated trees.
+pub const TREES: &[&str] = &[TREE];
+const TREE: &str = "registry";
+const SCHEMA_VERSION: u16 = 1;
+const SERVER_PREFIX: &str = "server/";
+const VERSION_PREFIX: &str = "version/";
+const DELETED_PREFIX: &str = "deleted/";
+/// Up to this number of servers that change together, each has an event of its own.
+const TOLD_ONE_BY_ONE_MAX: usize = 8;
+
+/// What has changed since the state was as it was given.
+#[derive(Default)]
+pub(super) struct News {
+    pub change: Change,
+    pub events: Vec<RegistryEvent>,
+}
+
+/// The records, as far as they have been read.
+pub(super) struct RegistryStorage {
+    store: Store,
+    tree: ReplicatedTree<StoredRecord>,
+    feed: TreeFeed,
+    /// Of each server's record, as it was read: what a change was decided on.
+    heads: Heads,
+}
+
+impl RegistryStorage {
+    pub fn new(store: &Store) -> Self {
+        Self {
+            store: store.clone(),
+            tree: store.replicated(TREE, SCHEMA_VERSION),
+            feed: store.follow(TREES),
+            heads: BTreeMap::new(),
+        }
+    }
+
+    /// Wakes the followers of the registry.
+    pub fn nudges(&self) -> TreeFeed {
+        self.store.follow(TREES)
+    }
+
+    /// Reads everything, on a thread that may wait for the disk.
+    pub async fn read(&mut self) -> Result<RegistryState, StoreError> {
+        self.feed.drain();
+        let tree = self.tree.clone();
+        let read = tokio::task::spawn_blocking(move || read_all(&tree)).await;
+        let (state, heads) = read.map_err(|error| StoreError::Failed {
+            folder: self.store.folder().to_owned(),
+            reason: error.to_string(),
+        })??;
+        self.heads = heads;
+        Ok(state)
+    }
+
+    /// What has changed, here or at other nodes, since `state` was read; nothing when nothing has.
+    pub async fn catch_up(&mut self, state: &RegistryState) -> Result<Option<News>, StoreError> {
+        let keys = match self.feed.drain() {
+            None => return Ok(None),
+            Some(TreeChange::Everything) => {
+                let now = self.read().await?;
+                return Ok(Some(News {
+                    change: state.difference(&now),
+                    events: vec![imported(now.servers().len())],
+                }));
+            }
+            Some(TreeChange::Keys(keys)) => keys,
+        };
+        let mut news = News::default();
+        let names: BTreeSet<ServerName> = keys
+            .iter()
+            .filter_map(|changed| server_of(&changed.key))
+            .collect();
+        for name in names {
+            self.read_server(state, name, &mut news)?;
+        }
+        if keys.iter().any(|changed| changed.key.starts_with(DELETED_PREFIX)) {
+            self.read_deleted(state, &mut news.change)?;
+        }
+        if news.events.len() > TOLD_ONE_BY_ONE_MAX {
+            news.events = vec![imported(news.events.len())];
+        }
+        Ok(Some(news))
+    }
+
+    fn read_server(
+        &mut self,
+        state: &RegistryState,
+        name: ServerName,
+        news: &mut News,
+    ) -> Result<(), StoreError> {
+        // The head first: when it is older than the versions that are read then, a guard on it does not hold.
+        let key = server_key(&name);
+        let mut assembly = Assembly::default();
+        match self.tree.get_versioned(&key)? {
+            Some(head) => {
+                self.heads.insert(name.clone(), head.version);
+                assembly.take(&key, head.value);
+            }
+            None => {
+                self.heads.remove(&name);
+            }
+        }
+        for version in self.tree.scan_prefix(&format!("{VERSION_PREFIX}{name}/")) {
+            let (key, version) = version?;
+            assembly.take(&key, version);
+        }
+        let now = assembly.finish().0.pop();
+        let before = state.servers().get(&name);
+        match (before, now) {
+            (Some(before), Some(now)) if **before == now => {}
+            (None, None) => {}
+            (before, Some(now)) => {
+                news.events.push(match before {
+                    Some(_) => RegistryEvent::Updated { name },
+                    None => RegistryEvent::Registered { name },
+                });
+                news.change.puts.push(Arc::new(now));
+            }
+            (Some(_), None) => {
+                news.events.push(RegistryEvent::Removed { name: name.clone() });
+                news.change.removes.push(name);
+            }
+        }
+        Ok(())
+    }
+
+    fn read_deleted(&self, state: &RegistryState, change: &mut Change) -> Result<(), StoreError> {
+        let mut assembly = Assembly::default();
+        for record in self.tree.scan_prefix(DELETED_PREFIX) {
+            let (key, record) = record?;
+            assembly.take(&key, record);
+        }
+        let now = RegistryState::from_records(assembly);
+        let difference = state.difference_of_deleted(&now);
+        change.forgets.extend(difference.forgets);
+        change.remembers.extend(difference.remembers);
+        Ok(())
+    }
+
+    /// Whether a server's entry can be read, or there is none.
+    pub fn is_readable(&self, name: &ServerName) -> bool {
+        self.tree.is_writable(&server_key(name)).unwrap_or(false)
+    }
+
+    /// Waits until the records show everything that was acknowledged before.
+    pub async fn linearize(&self) -> Result<(), WriteError> {
+        self.store.linearize(Deadline::within(WRITE_WITHIN)).await
+    }
+}
+
+type Heads = BTreeMap<ServerName, RecordVersion>;
+
+fn read_all(tree: &ReplicatedTree<StoredRecord>) -> Result<(RegistryState, Heads), StoreError> {
+    let mut heads = Heads::new();
+    let mut assembly = Assembly::default();
+    for record in tree.scan_versioned("") {
+        let (key, record) = record?;
+        if let StoredRecord::Server(head) = &record.value {
+            heads.insert(head.name.clone(), record.version);
+        }
+        assembly.take(&key, record.value);
+    }
+    Ok((RegistryState::from_records(assembly), heads))
+}
+
+fn server_of(key: &str) -> Option<ServerName> {
+    let name = match key.strip_prefix(VERSION_PREFIX) {
+        Some(rest) => rest.split('/').next()?,
+        None => key.strip_prefix(SERVER_PREFIX)?,
+    };
+    ServerName::new(name).ok()
+}
+
+fn imported(count: usize) -> RegistryEvent {
+    let count = u32::try_from(count).unwrap_or(u32::MAX);
+    RegistryEvent::Imported { count }
+}
+
+#[cfg(test)]
+mod tests;

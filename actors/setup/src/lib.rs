@@ -1,0 +1,334 @@
+//! The setup of the cluster as files: exporting it, and applying it as one write.
+//!
+//! Each family of actors has a draft: its state in memory, changed by the decisions of the single commands. The changes of all drafts
+//! are one batch, and the actors follow it as they follow the writes of other nodes. The difference is that between two exports.
+//!
+//! # Layout
+//! - here: the steps that wait; `plan`: the report and the batch; `draft`: all drafts together
+//! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
+//!
+//! State: replicated (trees `setup_sources` and `setup_folder_error`).
+
+mod difference;
+mod draft;
+mod files;
+mod names;
+mod plan;
+mod tools;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use troupe_protocol::capacity::Capacity;
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::server::NewServer;
+use troupe_protocol::setup::{ApplySetup, ExportedSetup, ManagedObject, Setup, SetupFile};
+use troupe_identity::access::{self, AccessError, AccessHandle};
+use troupe_catalog::Catalogs;
+use troupe_policy::guards::GuardsHandle;
+use troupe_language_model::{LanguageModelError, LanguageModelHandle};
+use troupe_limits::LimitsHandle;
+use troupe_registry::{RegistryDraft, RegistryError, RegistryHandle, SecretSealer, VirtualServersHandle};
+use troupe_runtime::Deadline;
+use troupe_store::replicated::{Conflict, WRITE_WITHIN, staged_tree};
+use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, WriteError};
+use troupe_assistant::tools::document::ToolDocument;
+
+use draft::Draft;
+use files::{Fault, Files};
+use plan::Order;
+pub use plan::Plan;
+
+/// The table and the name of an object.
+type Id = (String, String);
+
+/// Tables that are one object, without a name.
+const SINGLE_TABLES: [&str; 2] = ["access", "assistant"];
+const SOURCE_CHARS_MAX: usize = 100;
+const ERROR_KEY: &str = "error";
+/// The trees on which a plan depends, beside those of access and the registry.
+const OTHER_TREES: [&str; 7] = [
+    "catalogs",
+    "guards",
+    "language_model",
+    "language_model_settings",
+    "limits",
+    "setup_sources",
+    "virtual_servers",
+];
+/// The trees of access that change without an administrator.
+const BUSY_TREES: [&str; 3] = ["account_proofs", "login_codes", "sessions"];
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourceRecord {
+    source: String,
+    /// Whether a server is disabled only because secrets are missing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    waits_for_secrets: bool,
+}
+
+/// Opens the trees of this family, for the list of all trees.
+pub fn open_trees(store: &Store) -> (ReplicatedTree<SourceRecord>, ReplicatedTree<String>) {
+    staged_tree(store);
+    (
+        store.replicated("setup_sources", 1),
+        store.replicated("setup_folder_error", 1),
+    )
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum SetupError {
+    #[error("{0}")]
+    Invalid(String),
+    #[error("{0}")]
+    Internal(String),
+    #[error(transparent)]
+    Access(#[from] AccessError),
+    #[error(transparent)]
+    Models(#[from] LanguageModelError),
+    #[error(transparent)]
+    Registry(#[from] RegistryError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl Coded for SetupError {
+    fn code(&self) -> Code {
+        match self {
+            Self::Invalid(_) => Code::InvalidSetup,
+            Self::Internal(_) => Code::Internal,
+            Self::Access(error) => error.code(),
+            Self::Models(error) => error.code(),
+            Self::Registry(error) => error.code(),
+            Self::Store(error) => error.code(),
+            Self::Write(error) => error.code(),
+        }
+    }
+}
+
+/// The families whose state a setup has.
+pub struct SetupParts {
+    pub store: Store,
+    pub sealer: Arc<dyn SecretSealer>,
+    pub capacity: Capacity,
+    pub access: AccessHandle,
+    pub catalogs: Arc<Catalogs>,
+    pub guards: GuardsHandle,
+    pub language_model: LanguageModelHandle,
+    pub limits: LimitsHandle,
+    pub registry: RegistryHandle,
+    pub virtual_servers: VirtualServersHandle,
+}
+
+/// Exports and applies setups. Cheap to clone.
+#[derive(Clone)]
+pub struct Setups {
+    parts: Arc<SetupParts>,
+    sources: ReplicatedTree<SourceRecord>,
+    folder_error: ReplicatedTree<String>,
+}
+
+impl Setups {
+    pub fn new(parts: SetupParts) -> Self {
+        let (sources, folder_error) = open_trees(&parts.store);
+        Self {
+            parts: Arc::new(parts),
+            sources,
+            folder_error,
+        }
+    }
+
+    fn stored_sources(&self) -> Result<BTreeMap<Id, SourceRecord>, StoreError> {
+        let id_of = |key: String| {
+            key.split_once('/')
+                .map(|(table, name)| (table.to_owned(), name.to_owned()))
+                .unwrap_or_default()
+        };
+        self.sources
+            .scan_prefix("")
+            .map(|record| record.map(|(key, record)| (id_of(key), record)))
+            .collect()
+    }
+
+    /// The objects that a source has applied.
+    ///
+    /// # Errors
+    /// When the store cannot read them.
+    pub fn managed(&self) -> Result<Vec<ManagedObject>, StoreError> {
+        let sources = self.stored_sources()?.into_iter();
+        Ok(sources
+            .map(|((table, name), record)| ManagedObject {
+                table,
+                name,
+                source: record.source,
+            })
+            .collect())
+    }
+
+    /// Why the folder of the settings was not applied.
+    pub fn folder_error(&self) -> Option<String> {
+        self.folder_error.get(ERROR_KEY).ok().flatten()
+    }
+
+    /// # Errors
+    /// When the write fails.
+    pub async fn set_folder_error(&self, error: Option<String>) -> Result<(), WriteError> {
+        match error {
+            same if same == self.folder_error() => Ok(()),
+            Some(error) => self.folder_error.put(ERROR_KEY, &error).await,
+            None => self.folder_error.remove(ERROR_KEY).await,
+        }
+    }
+
+    async fn draft(&self) -> Result<Draft, SetupError> {
+        let parts = Arc::clone(&self.parts);
+        let registry = RegistryDraft::read(&parts.store, Arc::clone(&parts.sealer), parts.capacity).await?;
+        blocking(move || Draft::read(parts, registry)).await
+    }
+
+    /// # Errors
+    /// When no majority is reachable, or the store cannot read.
+    pub async fn export(&self) -> Result<ExportedSetup, SetupError> {
+        self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        let (draft, this) = (self.draft().await?, self.clone());
+        blocking(move || {
+            let (mut setup, mut notes) = (draft.export(), Vec::new());
+            for ((_, name), _) in this.stored_sources()?.iter().filter(|(_, record)| record.waits_for_secrets) {
+                setup.servers.entry(name.clone()).and_modify(|server| server.enabled = None);
+            }
+            setup.access.take_if(|access| !access.closed);
+            setup.assistant.take_if(|assistant| *assistant == Default::default());
+            for (name, _) in this.parts.catalogs.export().iter().filter(|(_, catalog)| catalog.is_none()) {
+                notes.push(format!("the catalogue {name} is left out, because it was added as a file"));
+            }
+            for entry in draft.registry.entries().filter(|entry| entry.operation.transport.as_ref().is_some_and(|own| own.has_clear_credentials())) {
+                notes.push(format!("the URL or command of {} seems to contain a credential; replace it with ${{secret:NAME}}", entry.name));
+            }
+            let objects = difference::objects_of(&setup);
+            let mut names = names::Names::new(objects.keys(), draft.directory.key_names());
+            names.check(&setup, &Setup::default());
+            for fault in &names.faults {
+                notes.push(format!("{}: {}. Another cluster would refuse the file", fault.path.join("."), fault.text));
+            }
+            Ok(ExportedSetup { text: files::text_of(&setup)?, notes })
+        })
+        .await
+    }
+
+    /// Checks a setup, and changes nothing. `describe` fetches and checks the OpenAPI document or gRPC descriptors of a server.
+    ///
+    /// # Errors
+    /// The errors in the files; a conflict if the cluster's setup has changed meanwhile.
+    pub async fn plan<F: Future<Output = Result<NewServer, String>>>(
+        &self,
+        request: &ApplySetup,
+        by: &str,
+        tools: Vec<Arc<ToolDocument>>,
+        describe: impl Fn(NewServer) -> F,
+    ) -> Result<Plan, SetupError> {
+        let source = request.source.clone();
+        if !(1..=SOURCE_CHARS_MAX).contains(&source.chars().count()) || source.contains(char::is_control) {
+            return Err(SetupError::Invalid(format!(
+                "`source` must be one line of 1 to {SOURCE_CHARS_MAX} characters"
+            )));
+        }
+        // A failed or slow `>` leaves an empty file.
+        let is_empty = |file: &&SetupFile| file.text.trim_start_matches('\u{feff}').trim().is_empty();
+        if let Some(file) = request.files.iter().find(is_empty).filter(|_| request.prune) {
+            return Err(SetupError::Invalid(format!(
+                "{} is empty; to prune all that it had, write a comment into it",
+                file.name
+            )));
+        }
+        let given = request.files.clone();
+        let (files, mut wanted) = blocking(move || Files::read(given)).await?;
+        self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        let mut changes = self
+            .parts
+            .store
+            .follow(&[access::TREES, troupe_registry::TREES, &OTHER_TREES[..]].concat());
+        let draft = self.draft().await?;
+        for (name, server) in wanted
+            .servers
+            .iter_mut()
+            .filter(|(_, server)| server.openapi.is_some() || server.grpc.is_some())
+        {
+            if !draft.registry.reuse_description(name, server) {
+                let described = describe(server.clone()).await;
+                let described =
+                    described.map_err(|error| files.error(&[Fault::at(&["servers", name], error)]))?;
+                (server.openapi, server.grpc) = (described.openapi, described.grpc);
+            }
+        }
+        let (this, order) = (
+            self.clone(),
+            Order {
+                files,
+                source,
+                prune: request.prune,
+                by: by.to_owned(),
+                tools,
+            },
+        );
+        let plan = blocking(move || {
+            let mut plan = this.plan_in(draft, &wanted, &order)?;
+            this.parts.store.guard_changes(&mut plan.batch)?;
+            Ok(plan)
+        });
+        let plan = plan.await?;
+        let changed = match changes.drain().filter(|_| !request.dry_run) {
+            None => None,
+            Some(TreeChange::Everything) => Some(Conflict {
+                tree: "all".to_owned(),
+                key: String::new(),
+            }),
+            Some(TreeChange::Keys(keys)) => {
+                let matters = |tree: &str| !BUSY_TREES.contains(&tree);
+                keys.into_iter()
+                    .find(|changed| matters(&changed.tree))
+                    .map(|changed| Conflict {
+                        tree: changed.tree,
+                        key: changed.key,
+                    })
+            }
+        };
+        changed.map_or(Ok(plan), |conflict| Err(WriteError::Conflict(conflict).into()))
+    }
+
+    /// Makes all changes of a plan, or none. All nodes use them when this returns.
+    ///
+    /// # Errors
+    /// When the write fails.
+    pub async fn commit(&self, plan: &mut Plan) -> Result<(), SetupError> {
+        let (parts, mut batch) = (&self.parts, std::mem::take(&mut plan.batch));
+        if !batch.is_empty() {
+            batch.append(plan.draft.registry.store_descriptions().await?);
+            parts.store.write_whole(batch).await?;
+        }
+        // The registry itself reports that it cannot be read.
+        let _ = tokio::join!(
+            parts.access.refresh(),
+            parts.registry.refresh(),
+            parts.virtual_servers.refresh(),
+            parts.limits.refresh(),
+            parts.guards.refresh()
+        );
+        // Also waits for the other nodes.
+        plan.draft.models.refresh().await;
+        if let Err(error) = plan.draft.registry.forget_former_descriptions().await {
+            tracing::warn!(%error, "cannot delete an unneeded OpenAPI document or gRPC descriptor set");
+        }
+        Ok(())
+    }
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, SetupError> + Send + 'static,
+) -> Result<T, SetupError> {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|error| SetupError::Internal(error.to_string()))?
+}

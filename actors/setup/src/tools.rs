@@ -1,0 +1,170 @@
+//! Finds the names of tools and arguments in a setup that the servers do not have. Pure.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use troupe_protocol::access::NewAccessRule;
+use troupe_protocol::server::name::BUILTIN_SERVER;
+use troupe_protocol::setup::{Expectation, Setup};
+use troupe_protocol::virtual_server::VirtualKind;
+use troupe_policy::arguments_read_by;
+use troupe_protocol::pattern::{matches, names_tool, without_server};
+use troupe_protocol::condition::may_have_argument;
+use troupe_assistant::tools::document::ToolDocument;
+
+use crate::files::{Fault, closest};
+
+/// The tools of the servers that have listed them, and that the setup leaves as they are.
+pub(super) struct Tools<'a> {
+    of_server: HashMap<&'a str, Vec<&'a ToolDocument>>,
+    before: &'a Setup,
+    after: &'a Setup,
+}
+
+impl<'a> Tools<'a> {
+    pub fn new(listed: &'a [Arc<ToolDocument>], before: &'a Setup, after: &'a Setup) -> Self {
+        let mut of_server: HashMap<&str, Vec<&ToolDocument>> = HashMap::new();
+        for tool in listed {
+            of_server.entry(&tool.server).or_default().push(tool);
+        }
+        of_server.retain(|name, _| before.servers.get(*name) == after.servers.get(*name));
+        Self {
+            of_server,
+            before,
+            after,
+        }
+    }
+
+    /// The expectation with the name that its tool has at the server. With a misspelt tool, it would hold whatever the rules say.
+    pub fn resolved(&self, name: &str, expectation: &Expectation) -> Result<Expectation, Fault> {
+        let (server, Some(given)) = (expectation.server.as_str(), expectation.tool.as_deref()) else {
+            return Ok(expectation.clone());
+        };
+        let fault = |text: String| Fault::at(&["expectations", name, "tool"], text);
+        if given.contains('*') {
+            return Err(fault(
+                "must be one tool, not a pattern; without `tool`, the expectation is about all tools"
+                    .to_owned(),
+            ));
+        }
+        let virtual_server = self.after.virtual_servers.get(server);
+        let known: Option<Vec<&str>> =
+            match virtual_server.filter(|_| !self.after.servers.contains_key(server)) {
+                Some(definition) => {
+                    let tools = definition
+                        .items
+                        .iter()
+                        .filter(|item| item.kind == VirtualKind::Tool);
+                    Some(tools.map(|item| item.exposed_name()).collect())
+                }
+                None => self
+                    .of_server
+                    .get(server)
+                    .map(|tools| tools.iter().map(|tool| tool.name.as_str()).collect()),
+            };
+        let tool = match &known {
+            None => without_server(given, server).unwrap_or(given),
+            Some(known) => known
+                .iter()
+                .find(|tool| names_tool(given, server, tool))
+                .ok_or_else(|| fault(no_tool(given, known.iter().copied())))?,
+        };
+        Ok(Expectation {
+            tool: Some(tool.to_owned()),
+            ..expectation.clone()
+        })
+    }
+
+    /// Probable mistakes in the rules and virtual servers that change. They are no errors, because tools can come later.
+    pub fn doubts(&self) -> Vec<Fault> {
+        let mut doubts = Vec::new();
+        for (name, rule) in self
+            .after
+            .rules
+            .iter()
+            .filter(|(name, rule)| self.before.rules.get(*name) != Some(rule))
+        {
+            doubts.extend(self.doubts_of_rule(name, rule));
+        }
+        let virtual_servers = self.after.virtual_servers.iter();
+        for (name, server) in
+            virtual_servers.filter(|(name, server)| self.before.virtual_servers.get(*name) != Some(server))
+        {
+            for item in server.items.iter().filter(|item| item.kind == VirtualKind::Tool) {
+                let tools = self.of_server.get(item.server.as_str());
+                if let Some(tools) = tools.filter(|tools| tools.iter().all(|tool| tool.name != item.name)) {
+                    let text = no_tool(&item.name, tools.iter().map(|tool| tool.name.as_str()));
+                    doubts.push(Fault::at(&["virtual_servers", name, "items"], text));
+                }
+            }
+        }
+        doubts
+    }
+
+    fn doubts_of_rule(&self, name: &str, rule: &NewAccessRule) -> Vec<Fault> {
+        let mut doubts = Vec::new();
+        let Some(mut tools) = self.at_servers_of(rule) else {
+            return doubts;
+        };
+        let fits = |pattern: &str, tool: &ToolDocument| names_tool(pattern, &tool.server, &tool.name);
+        for pattern in rule
+            .tools
+            .iter()
+            .filter(|pattern| !tools.iter().any(|tool| fits(pattern, tool)))
+        {
+            let text = no_tool(pattern, tools.iter().map(|tool| tool.name.as_str()));
+            doubts.push(Fault::at(&["rules", name, "tools"], text));
+        }
+        tools.retain(|tool| rule.tools.is_empty() || rule.tools.iter().any(|pattern| fits(pattern, tool)));
+        for argument in rule
+            .condition
+            .iter()
+            .flat_map(|condition| arguments_read_by(condition))
+        {
+            if !tools
+                .iter()
+                .any(|tool| may_have_argument(&tool.input_schema.read(), &argument.name))
+            {
+                let text = format!("no tool of the rule has the argument `{}`", argument.name);
+                doubts.push(Fault::at(&["rules", name, "condition"], text));
+            }
+        }
+        doubts
+    }
+
+    /// The tools of a rule's servers, if the rule depends on them and all are known.
+    fn at_servers_of(&self, rule: &NewAccessRule) -> Option<Vec<&'a ToolDocument>> {
+        if self.of_server.is_empty() || (rule.tools.is_empty() && rule.condition.is_none()) {
+            return None;
+        }
+        let is_named = |server: &&str| rule.servers.iter().any(|pattern| matches(pattern, server));
+        if rule
+            .servers
+            .iter()
+            .any(|name| self.after.virtual_servers.contains_key(name))
+        {
+            return None;
+        }
+        let enabled = self
+            .after
+            .servers
+            .iter()
+            .filter(|(_, server)| server.enabled != Some(false));
+        let mut tools = Vec::new();
+        for server in enabled.map(|(name, _)| name.as_str()).filter(is_named) {
+            tools.extend(self.of_server.get(server)?);
+        }
+        tools.extend(
+            self.of_server
+                .get(BUILTIN_SERVER)
+                .filter(|_| is_named(&BUILTIN_SERVER))
+                .into_iter()
+                .flatten(),
+        );
+        (!tools.is_empty()).then_some(tools)
+    }
+}
+
+fn no_tool<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> String {
+    format!("no tool matches `{name}`{}", closest(name, known))
+}

@@ -1,0 +1,143 @@
+//! What is in a backup.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::io::Seek;
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use troupe_protocol::access::SecretName;
+use troupe_assistant::documents;
+use troupe_cluster::log::OWN_TREES;
+use troupe_secrets::vault;
+use troupe_store::BlobId;
+use troupe_store::replicated::{RecordChange, records_of_chunk};
+
+use crate::error::BackupError;
+use crate::file::{BackupReader, Header, Part, Contents};
+
+/// Counts records, and remembers what a restore must know before it begins.
+#[derive(Default)]
+pub(super) struct Census {
+    records: u64,
+    pub(super) secrets: Vec<SecretName>,
+    pub(super) vault: Option<vault::backup::SealedVault>,
+    /// The files that each document needs.
+    documents: Vec<Vec<BlobId>>,
+}
+
+impl Census {
+    /// A record of a later release may not be readable here: it is counted, and is part of the backup all the same.
+    pub(super) fn take(&mut self, change: &RecordChange) {
+        if OWN_TREES.contains(&change.tree.as_str()) {
+            return;
+        }
+        self.records += 1;
+        match vault::backup::BackedUp::of(change) {
+            Ok(Some(vault::backup::BackedUp::Secret(name))) => self.secrets.push(name),
+            Ok(Some(vault::backup::BackedUp::Key(vault))) => self.vault = Some(vault),
+            Ok(None) | Err(_) => {}
+        }
+        if let Ok(Some(document)) = documents::backup::BackedUp::of(change) {
+            self.documents.push(document.files().cloned().collect());
+        }
+    }
+
+    /// The files that documents need.
+    pub(super) fn files_needed(&self) -> HashSet<BlobId> {
+        self.documents.iter().flatten().cloned().collect()
+    }
+
+    /// What there is when these files are there.
+    pub(super) fn contents(&self, has_file: impl Fn(&BlobId) -> bool, file_bytes: u64) -> Contents {
+        let is_incomplete = |files: &&Vec<BlobId>| !files.iter().all(&has_file);
+        Contents {
+            records: self.records,
+            secrets: self.secrets.len() as u64,
+            documents: self.documents.len() as u64,
+            documents_without_files: self.documents.iter().filter(is_incomplete).count() as u64,
+            files: self.files_needed().iter().filter(|id| has_file(id)).count() as u64,
+            file_bytes,
+        }
+    }
+}
+
+/// A backup that was read to its end and is whole.
+pub struct Examined {
+    /// Its header.
+    pub header: Header,
+    /// What is in it.
+    pub contents: Contents,
+    pub(super) census: Census,
+    /// The files in it that are whole.
+    pub(super) files: HashSet<BlobId>,
+}
+
+/// Reads a backup to its end, and checks the file, each record and the content of each document. Needs no node. Blocks.
+///
+/// # Errors
+/// When the file is no backup, was written by a later release, is damaged or incomplete.
+pub fn examine(backup: &mut File) -> Result<Examined, BackupError> {
+    examine_with(backup, |_, _| Ok(()))
+}
+
+/// As [`examine`], with a further check of each record.
+pub(super) fn examine_with(
+    backup: &mut File,
+    check: impl Fn(&Header, &RecordChange) -> Result<(), BackupError>,
+) -> Result<Examined, BackupError> {
+    backup.rewind()?;
+    let mut reader = BackupReader::begin(&*backup)?;
+    let header = reader.header().clone();
+    let mut census = Census::default();
+    let mut files = FileCheck::default();
+    while let Some(part) = reader.next()? {
+        match part {
+            Part::Records(chunk) => {
+                for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
+                    check(&header, &change)?;
+                    census.take(&change);
+                }
+            }
+            Part::File(id) => files.begin(Some(id)),
+            Part::Data(bytes) => files.take(&bytes),
+        }
+    }
+    files.begin(None);
+    backup.rewind()?;
+    Ok(Examined {
+        contents: census.contents(|id| files.whole.contains(id), files.whole_bytes),
+        header,
+        census,
+        files: files.whole,
+    })
+}
+
+/// Compares the content of files with their ids.
+#[derive(Default)]
+struct FileCheck {
+    current: Option<BlobId>,
+    digest: Sha256,
+    bytes: u64,
+    whole: HashSet<BlobId>,
+    whole_bytes: u64,
+}
+
+impl FileCheck {
+    /// The file in hand has ended, and another begins or none does.
+    fn begin(&mut self, next: Option<BlobId>) {
+        let found = hex::encode(self.digest.finalize_reset());
+        let bytes = std::mem::take(&mut self.bytes);
+        if let Some(id) = std::mem::replace(&mut self.current, next)
+            && id.as_str() == found
+            && self.whole.insert(id)
+        {
+            self.whole_bytes += bytes;
+        }
+    }
+
+    fn take(&mut self, bytes: &[u8]) {
+        self.digest.update(bytes);
+        self.bytes += bytes.len() as u64;
+    }
+}

@@ -1,0 +1,95 @@
+//! Why a backup cannot be made, read or restored.
+
+use std::io;
+
+use troupe_protocol::error::{Code, Coded};
+use troupe_assistant::documents::DocumentError;
+use troupe_cluster::log::{ImageError, LogError};
+use troupe_identity::access::AccessError;
+use troupe_secrets::vault::VaultError;
+use troupe_runtime::AskError;
+use troupe_store::StoreError;
+
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// The file is damaged, or no backup.
+    #[error("cannot use the backup, because {0}")]
+    Invalid(String),
+    /// A later release wrote records that this one does not know.
+    #[error(
+        "Troupe {version} created the backup, and this release ({}) cannot read {record}. Upgrade all nodes, \
+         then restore the backup", env!("CARGO_PKG_VERSION")
+    )]
+    TooNew {
+        /// The release that wrote it.
+        version: String,
+        /// The first record that cannot be read.
+        record: String,
+    },
+    /// Some nodes still run an earlier release.
+    #[error(
+        "Troupe {version} created the backup, but these nodes run an earlier release: {nodes}. Upgrade these \
+         nodes, then restore the backup"
+    )]
+    NodesTooOld {
+        /// The release that wrote it.
+        version: String,
+        nodes: String,
+    },
+    /// The key or passphrase that was given is another one.
+    #[error(
+        "the key or passphrase does not decrypt the secrets of this backup, so nothing was restored. Use the \
+         passphrase of the backup or of the old vault (--passphrase-file), or cluster/identity.json of an \
+         old node (--key-file)"
+    )]
+    KeyWrong,
+    /// The file cannot be read or written.
+    #[error("access to the backup file failed ({0})")]
+    Io(#[from] io::Error),
+    /// The work panicked.
+    #[error("an internal error interrupted the backup or restore; see the log of the node")]
+    Internal,
+    /// The task that requested the restore has ended.
+    #[error("the restore was cancelled before it changed any data; run `troupe restore` again")]
+    Cancelled,
+    /// The actor did not answer.
+    #[error(transparent)]
+    Ask(#[from] AskError),
+    #[error(transparent)]
+    Log(#[from] LogError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Vault(#[from] VaultError),
+    #[error(transparent)]
+    Access(#[from] AccessError),
+    /// The files of documents.
+    #[error(transparent)]
+    Documents(#[from] DocumentError),
+}
+
+impl From<ImageError> for BackupError {
+    fn from(error: ImageError) -> Self {
+        match error {
+            ImageError::Io(error) => Self::Io(error),
+            error => Self::Invalid(error.to_string()),
+        }
+    }
+}
+
+impl Coded for BackupError {
+    fn code(&self) -> Code {
+        match self {
+            Self::Invalid(_) | Self::TooNew { .. } | Self::NodesTooOld { .. } => Code::BackupInvalid,
+            Self::KeyWrong => Code::InvalidField,
+            Self::Io(_) => Code::StoreUnavailable,
+            Self::Internal | Self::Cancelled => Code::Internal,
+            Self::Ask(error) => error.code(),
+            Self::Log(error) => error.code(),
+            Self::Store(error) => error.code(),
+            Self::Vault(error) => error.code(),
+            Self::Access(error) => error.code(),
+            Self::Documents(error) => error.code(),
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! Backups: the records of a cluster, the files of its documents, and what opens its secrets, in one file.
+//!
+//! A backup holds the records as they were at one position of the log, while the cluster goes on. A restore first reads and
+//! checks the whole file, then copies the files of documents to a majority of the nodes, and only then writes records: so what a
+//! record refers to is there before the record.
+//!
+//! # Layout
+//! - here: [`Backups`], with which the rest of the node makes and restores them
+//! - `file`: the format; `contents`: reading all of a backup, and saying what is in it; needs no node
+//! - `write`, `restore`: the two directions; `schedule`: regular backups in a folder
+//! - `actor`: what outlives a request
+//! - `error`: what can go wrong
+//!
+//! The log's part, how records are replaced while the cluster runs, is in [`troupe_cluster::log`].
+
+pub mod actor;
+mod contents;
+mod error;
+mod file;
+mod restore;
+mod schedule;
+mod write;
+
+use troupe_assistant::documents::DocumentsHandle;
+use troupe_cluster::log::LogHandle;
+use troupe_identity::access::AccessHandle;
+use troupe_secrets::vault::VaultHandle;
+use troupe_store::Store;
+
+pub use actor::{BackupsHandle, BackupsMessage, LastBackup, actor};
+pub use file::{Contents, Header, read_header};
+pub use contents::{Examined, examine};
+pub use error::BackupError;
+pub use restore::{RestoreRequest, RestoreSummary};
+pub use schedule::ScheduleSettings;
+pub use write::{BackupOptions, PreparedBackup};
+
+/// Makes and restores backups. Cheap to clone.
+#[derive(Clone)]
+pub struct Backups {
+    /// Where records and files are.
+    pub store: Store,
+    /// The log that orders writes.
+    pub log: LogHandle,
+    /// What names the cluster.
+    pub authority: String,
+    /// The documents, whose files are part of a backup.
+    pub documents: DocumentsHandle,
+    pub vault: VaultHandle,
+    pub access: AccessHandle,
+}
+
+/// Runs blocking work outside the async threads.
+async fn in_background<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
+) -> Result<T, BackupError> {
+    let done = tokio::task::spawn_blocking(work).await;
+    done.unwrap_or(Err(BackupError::Internal))
+}

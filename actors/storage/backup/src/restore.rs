@@ -1,0 +1,385 @@
+//! Restoring a backup, into its own cluster or another.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::io::{BufWriter, Seek, Write};
+use std::time::Duration;
+
+use futures::StreamExt;
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use troupe_protocol::access::{Principal, SecretName};
+use troupe_protocol::cluster::{ClusterFormat, NodeName};
+use troupe_protocol::time::Timestamp;
+use troupe_assistant::documents;
+use troupe_cluster::log::{BackupHeader, ImageWriter, OWN_TREES, Restored, Spared};
+use troupe_identity::access::{RenamedKey, keys_of_other_nodes, rename_duplicates};
+use troupe_secrets::vault::backup::{SecretsRestore, remove_secrets};
+use troupe_secrets::vault::{self, BackupKey};
+use troupe_runtime::Deadline;
+use troupe_store::replicated::{RecordChange, chunk_of_records, records_of_chunk};
+use troupe_store::{BlobId, BlobWriter, Blobs, Store, files};
+
+use crate::contents::{Examined, examine_with};
+use crate::error::BackupError;
+use crate::file::{BackupReader, Header, Part};
+use crate::{Backups, in_background};
+
+/// Not restored: join strings, invitations and login codes that were used since would work again, sessions that ended would go
+/// on, and limits would forget the latest calls.
+const NEVER_RESTORED: &[&str] = &[
+    "invitations",
+    "user_invitations",
+    "sessions",
+    "login_codes",
+    "limit_loans",
+    // An approval that was used must not come back.
+    "approvals",
+    // Their files are not in the backup.
+    "kept_results",
+    // They tell of this cluster's nodes, and of the restore itself.
+    "events",
+    "event_states",
+];
+/// Longest search for files that are in no backup, on other nodes.
+const SEARCH_WITHIN: Duration = Duration::from_secs(120);
+/// Files that are copied to other nodes at the same time.
+const FILES_AT_ONCE: usize = 4;
+/// A chunk of records is closed at this size.
+const CHUNK_BYTES: usize = 96 * 1024;
+
+/// What is to be restored.
+pub struct RestoreRequest {
+    pub backup: File,
+    /// Who restores: this principal's key stays.
+    pub by: Principal,
+    /// A key that was given to open the secrets.
+    pub given_key: Option<BackupKey>,
+    /// Keys of this node that may open the secrets too.
+    pub own_keys: Vec<BackupKey>,
+    /// How long it may take.
+    pub within: Duration,
+}
+
+/// What a restore did.
+#[derive(Debug, Clone)]
+pub struct RestoreSummary {
+    /// When the backup was made.
+    pub made_at: Timestamp,
+    /// What happened to the records.
+    pub records: Restored,
+    /// Whether the secrets of the backup can be used here.
+    pub with_secrets: bool,
+    /// The secrets that were left out.
+    pub secrets_to_set: Vec<SecretName>,
+    /// Documents in the backup.
+    pub documents: u64,
+    /// Documents that cannot be read, because no node has their files.
+    pub documents_without_files: u64,
+    /// Keys that were renamed, because another key has their name.
+    pub keys_renamed: Vec<RenamedKey>,
+    /// Administrator keys that were made for nodes which are no members of this cluster.
+    pub keys_of_other_nodes: Vec<String>,
+}
+
+impl Backups {
+    /// Replaces the records of the cluster by those of a backup. The members, their keys and the caller's key stay. Nothing is
+    /// written before the whole backup was read and found to be right.
+    ///
+    /// # Errors
+    /// When the backup cannot be used, the given key does not open its secrets, or a write fails.
+    pub async fn restore(&self, request: RestoreRequest) -> Result<RestoreSummary, BackupError> {
+        let deadline = Deadline::within(request.within);
+        let (store, mut backup) = (self.store.clone(), request.backup);
+        let examined = in_background(move || {
+            let examined = examine_with(&mut backup, |header, change| check(&store, header, change))?;
+            Ok((examined, backup))
+        });
+        let (examined, backup) = examined.await?;
+        self.refuse_old_nodes(&examined.header.origin)?;
+        let is_own = examined.header.origin.authority == self.authority;
+        let (examined, secrets) = self
+            .open_secrets(examined, is_own, request.given_key, request.own_keys)
+            .await?;
+        let with_secrets = !matches!(secrets, SecretsRestore::LeftOut);
+        let spared = Spared {
+            trees: NEVER_RESTORED,
+            records: self.records_kept(&request.by, is_own),
+        };
+
+        let backup = self.restore_files(&examined, backup, request.within).await?;
+        let available = self.files_available(&examined).await;
+        let folder = self.store.folder().to_owned();
+        let origin = examined.header.origin.clone();
+        let rewritten = in_background(move || {
+            let mut rewriting = Rewriting::begin(files::nameless(&folder)?, &origin)?;
+            rewriting.run(backup, &secrets, &available)?;
+            rewriting.finish()
+        });
+        let (records, documents_without_files) = rewritten.await?;
+        // First of all: no server of another cluster may get a secret that has the same name here.
+        let removed = match is_own {
+            true => Vec::new(),
+            false => remove_secrets(&self.store).await?,
+        };
+        let mut records = self.log.restore(records, spared, deadline).await?;
+        let restored: HashSet<&str> = match with_secrets {
+            true => examined.census.secrets.iter().map(SecretName::as_str).collect(),
+            false => HashSet::new(),
+        };
+        let gone = removed.iter().filter(|name| !restored.contains(name.as_str()));
+        records.removed += gone.count() as u64;
+        let keys_renamed = rename_duplicates(&self.store).await?;
+        self.access.refresh().await;
+        self.store.show_everywhere().await;
+        let membership = self.log.membership().borrow().clone();
+        let members = membership.members.values().map(|member| member.name.clone());
+        let members: Vec<NodeName> = members.collect();
+        let secrets_to_set = match with_secrets {
+            true => Vec::new(),
+            false => examined.census.secrets,
+        };
+        Ok(RestoreSummary {
+            made_at: examined.header.origin.made_at,
+            records,
+            with_secrets,
+            secrets_to_set,
+            documents: examined.contents.documents,
+            documents_without_files,
+            keys_renamed,
+            keys_of_other_nodes: keys_of_other_nodes(&self.store, &members)?,
+        })
+    }
+
+    /// A node of an earlier release could not read the records.
+    fn refuse_old_nodes(&self, origin: &BackupHeader) -> Result<(), BackupError> {
+        let format = ClusterFormat::of_release(&origin.version);
+        let membership = self.log.membership().borrow().clone();
+        let too_old = membership
+            .members
+            .values()
+            .filter(|member| member.format() < format);
+        let nodes: Vec<&str> = too_old.map(|member| member.name.as_str()).collect();
+        if nodes.is_empty() {
+            return Ok(());
+        }
+        Err(BackupError::NodesTooOld {
+            version: origin.version.clone(),
+            nodes: nodes.join(", "),
+        })
+    }
+
+    /// Finds the key of the backup's secrets, unless they are sealed with the key of this cluster anyway.
+    async fn open_secrets(
+        &self,
+        examined: Examined,
+        is_own: bool,
+        given: Option<BackupKey>,
+        own: Vec<BackupKey>,
+    ) -> Result<(Examined, SecretsRestore), BackupError> {
+        if is_own {
+            return Ok((examined, SecretsRestore::Unchanged));
+        }
+        if examined.census.vault.is_none() {
+            return Ok((examined, SecretsRestore::LeftOut));
+        }
+        let is_given = given.is_some();
+        let keys: Vec<BackupKey> = given.into_iter().chain(own).collect();
+        let opened = in_background(move || {
+            let wrapped = examined.header.vault_key.as_ref();
+            let key = match &examined.census.vault {
+                Some(vault) => vault.open(wrapped, &keys)?,
+                None => None,
+            };
+            Ok((examined, key))
+        });
+        let (examined, key) = opened.await?;
+        if is_given && key.is_none() {
+            return Err(BackupError::KeyWrong);
+        }
+        let secrets = key.map_or(SecretsRestore::LeftOut, |key| {
+            SecretsRestore::Resealed(self.vault.resealer(key))
+        });
+        Ok((examined, secrets))
+    }
+
+    /// Records that a restore keeps: the keys of the caller and the nodes, and the vault's key record.
+    fn records_kept(&self, by: &Principal, is_own: bool) -> HashSet<(String, String)> {
+        let mut kept = self.access.kept_by_a_restore(by);
+        if !is_own {
+            kept.extend(vault::KEY_RECORDS.map(|(tree, key)| (tree.to_owned(), key.to_owned())));
+        }
+        kept
+    }
+
+    /// Writes the files of the backup to this node, and has a majority of the nodes fetch them.
+    async fn restore_files(
+        &self,
+        examined: &Examined,
+        backup: File,
+        within: Duration,
+    ) -> Result<File, BackupError> {
+        let files: Vec<BlobId> = examined.files.iter().cloned().collect();
+        if files.is_empty() {
+            return Ok(backup);
+        }
+        self.documents.announce_files(&files, within).await?;
+        let (written, to_copy) = mpsc::channel(FILES_AT_ONCE);
+        let (blobs, wanted) = (self.store.blobs().clone(), examined.files.clone());
+        let writing = in_background(move || write_files(backup, &blobs, &wanted, &written));
+        let copying = ReceiverStream::new(to_copy)
+            .map(|id: BlobId| async move { self.documents.replicate_file(&id).await })
+            .buffer_unordered(FILES_AT_ONCE)
+            .fold(Ok(()), |all, one| async move { all.and(one) });
+        let (backup, copied) = tokio::join!(writing, copying);
+        copied?;
+        backup
+    }
+
+    /// The files that documents of the backup will find: those of the backup, and those that nodes have anyway.
+    async fn files_available(&self, examined: &Examined) -> HashSet<BlobId> {
+        let mut available = examined.files.clone();
+        let deadline = Deadline::within(SEARCH_WITHIN);
+        for id in examined.census.files_needed() {
+            // After the deadline, documents stay as they are, and the nodes continue to look for the files.
+            let is_over = deadline.instant() <= tokio::time::Instant::now();
+            if !available.contains(&id)
+                && (is_over || self.documents.file_path(&id, deadline).await.is_some())
+            {
+                available.insert(id);
+            }
+        }
+        available
+    }
+}
+
+/// Whether this release can read a record.
+fn check(store: &Store, header: &Header, change: &RecordChange) -> Result<(), BackupError> {
+    let tree = change.tree.as_str();
+    if OWN_TREES.contains(&tree) || NEVER_RESTORED.contains(&tree) {
+        return Ok(());
+    }
+    store.check_record(change).map_err(|error| {
+        tracing::warn!(%error, "cannot read a record of the backup");
+        BackupError::TooNew {
+            version: header.origin.version.clone(),
+            record: format!("record {:?} of tree `{tree}`", change.key),
+        }
+    })
+}
+
+/// Writes the files of a backup as blobs, and says so of each.
+fn write_files(
+    mut backup: File,
+    blobs: &Blobs,
+    wanted: &HashSet<BlobId>,
+    written: &mpsc::Sender<BlobId>,
+) -> Result<File, BackupError> {
+    backup.rewind()?;
+    let mut reader = BackupReader::begin(&backup)?;
+    let mut current: Option<(BlobId, BlobWriter)> = None;
+    loop {
+        let part = reader.next()?;
+        if !matches!(part, Some(Part::Data(_)))
+            && let Some((id, blob)) = current.take()
+            && blob.finish()?
+            && written.blocking_send(id).is_err()
+        {
+            return Err(BackupError::Cancelled);
+        }
+        match part {
+            Some(Part::File(id)) if wanted.contains(&id) => current = Some((id.clone(), blobs.begin(&id)?)),
+            Some(Part::Data(bytes)) => {
+                if let Some((_, blob)) = &mut current {
+                    blob.write(&bytes)?;
+                }
+            }
+            Some(Part::File(_) | Part::Records(_)) => {}
+            None => break,
+        }
+    }
+    backup.rewind()?;
+    Ok(backup)
+}
+
+/// The records of a backup as they are to be here: an image for the log.
+struct Rewriting {
+    image: ImageWriter<BufWriter<File>>,
+    /// Records for the next chunk.
+    gathered: Vec<RecordChange>,
+    bytes: usize,
+    documents_without_files: u64,
+}
+
+impl Rewriting {
+    fn begin(out: File, origin: &BackupHeader) -> Result<Self, BackupError> {
+        let header = serde_json::to_vec(origin).map_err(|error| BackupError::Invalid(error.to_string()))?;
+        Ok(Self {
+            image: ImageWriter::begin(BufWriter::new(out), &header)?,
+            gathered: Vec::new(),
+            bytes: 0,
+            documents_without_files: 0,
+        })
+    }
+
+    fn run(
+        &mut self,
+        backup: File,
+        secrets: &SecretsRestore,
+        available: &HashSet<BlobId>,
+    ) -> Result<(), BackupError> {
+        let mut reader = BackupReader::begin(backup)?;
+        while let Some(part) = reader.next()? {
+            let Part::Records(chunk) = part else { continue };
+            for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
+                let Some(change) = secrets.restored(change).map_err(BackupError::Invalid)? else {
+                    continue;
+                };
+                let change = self.with_files(change, available).map_err(BackupError::Invalid)?;
+                self.take(change)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// A document whose files are missing is restored as one that must be read again, or cannot be.
+    fn with_files(
+        &mut self,
+        change: RecordChange,
+        available: &HashSet<BlobId>,
+    ) -> Result<RecordChange, String> {
+        let document = documents::backup::BackedUp::of(&change)?;
+        let restored = document.and_then(|document| document.restored(|id| available.contains(id)));
+        let Some(restored) = restored else {
+            return Ok(change);
+        };
+        self.documents_without_files += u64::from(documents::backup::has_failed(&restored));
+        change.with_value(&restored)
+    }
+
+    fn take(&mut self, change: RecordChange) -> Result<(), BackupError> {
+        self.bytes += change.bytes();
+        self.gathered.push(change);
+        if self.bytes >= CHUNK_BYTES {
+            self.close_chunk()?;
+        }
+        Ok(())
+    }
+
+    fn close_chunk(&mut self) -> Result<(), BackupError> {
+        self.bytes = 0;
+        if let Some(chunk) = chunk_of_records(&std::mem::take(&mut self.gathered)) {
+            self.image.chunk(&chunk)?;
+        }
+        Ok(())
+    }
+
+    fn finish(mut self) -> Result<(File, u64), BackupError> {
+        self.close_chunk()?;
+        let mut out = self.image.finish()?;
+        out.flush()?;
+        let mut file = out.into_inner().map_err(std::io::IntoInnerError::into_error)?;
+        file.rewind()?;
+        Ok((file, self.documents_without_files))
+    }
+}

@@ -1,0 +1,153 @@
+//! Making a backup.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::io::{BufReader, Seek, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use secrecy::SecretString;
+use troupe_cluster::log::{BackupHeader, ImageReader};
+use troupe_runtime::Deadline;
+use troupe_store::replicated::records_of_chunk;
+use troupe_store::{BlobId, files};
+
+use crate::contents::Census;
+use crate::file::{Contents, BackupWriter, Header};
+use crate::error::BackupError;
+use crate::{Backups, in_background};
+
+/// Longest wait for what was acknowledged at other nodes; without a majority, the backup has what this node has.
+const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
+/// Longest wait for a document's file that only other nodes have.
+const FETCH_WITHIN: Duration = Duration::from_secs(60);
+
+/// What a backup is to hold.
+#[derive(Default, Clone)]
+pub struct BackupOptions {
+    /// Leave out the files of documents.
+    pub without_documents: bool,
+    /// Seals the vault's key, so that another cluster can open the secrets with this passphrase.
+    pub passphrase: Option<SecretString>,
+}
+
+/// A backup whose records are fixed. Only [`write`](Self::write) remains, which may take as long as it takes.
+pub struct PreparedBackup {
+    header: Header,
+    records: File,
+    files: Vec<(BlobId, PathBuf)>,
+}
+
+impl Backups {
+    /// Takes the records as they are now.
+    ///
+    /// # Errors
+    /// When the records cannot be read, the disk is full, or the passphrase is too short.
+    pub async fn prepare(&self, options: BackupOptions) -> Result<PreparedBackup, BackupError> {
+        if let Err(error) = self.log.linearize(Deadline::within(LINEARIZE_WITHIN)).await {
+            tracing::warn!(%error, "the majority of the nodes is unreachable, so the backup contains only the data \
+                of this node; other nodes may have newer data");
+        }
+        let folder = self.store.folder().to_owned();
+        let records = in_background(move || Ok(files::nameless(&folder)?)).await?;
+        let copy = records.try_clone()?;
+        let now = jiff::Timestamp::now().into();
+        let origin = self.log.backup(copy, self.authority.clone(), now).await?;
+        let (records, census) = in_background(move || count(records)).await?;
+        let (vault, passphrase) = (self.vault.clone(), options.passphrase);
+        let vault_key = in_background(move || {
+            let wrapped = passphrase.map(|passphrase| vault.wrap_key(&passphrase));
+            Ok(wrapped.transpose()?)
+        });
+        let vault_key = vault_key.await?;
+        let files = match options.without_documents {
+            true => Vec::new(),
+            false => self.files(&census).await,
+        };
+        Ok(PreparedBackup {
+            header: header(origin, &census, &files, vault_key),
+            records,
+            files,
+        })
+    }
+
+    async fn files(&self, census: &Census) -> Vec<(BlobId, PathBuf)> {
+        let mut found = Vec::new();
+        for id in census.files_needed() {
+            match self
+                .documents
+                .file_path(&id, Deadline::within(FETCH_WITHIN))
+                .await
+            {
+                Some(path) => found.push((id, path)),
+                None => {
+                    tracing::warn!(%id, "no node has the file of a document, so the backup does not contain the file")
+                }
+            }
+        }
+        found
+    }
+}
+
+fn header(
+    origin: BackupHeader,
+    census: &Census,
+    files: &[(BlobId, PathBuf)],
+    vault_key: Option<troupe_secrets::vault::WrappedKey>,
+) -> Header {
+    let ids: HashSet<&BlobId> = files.iter().map(|(id, _)| id).collect();
+    let sizes = files.iter().filter_map(|(_, path)| path.metadata().ok());
+    let bytes = sizes.map(|file| file.len()).sum();
+    Header {
+        origin,
+        contents: Some(census.contents(|id| ids.contains(id), bytes)),
+        vault_key,
+    }
+}
+
+fn count(mut records: File) -> Result<(File, Census), BackupError> {
+    records.rewind()?;
+    let mut census = Census::default();
+    let mut image = ImageReader::begin(BufReader::new(&records))?;
+    while let Some(chunk) = image.next_chunk()? {
+        for change in records_of_chunk(&chunk).map_err(BackupError::Invalid)? {
+            census.take(&change);
+        }
+    }
+    Ok((records, census))
+}
+
+impl PreparedBackup {
+    /// Where it comes from.
+    pub fn origin(&self) -> &BackupHeader {
+        &self.header.origin
+    }
+
+    /// What it will hold.
+    pub fn contents(&self) -> Contents {
+        self.header.contents.unwrap_or_default()
+    }
+
+    /// Writes the backup, a piece at a time. Blocks.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn write(mut self, out: impl Write) -> Result<(), BackupError> {
+        let mut writer = BackupWriter::begin(out, &self.header)?;
+        self.records.rewind()?;
+        let mut image = ImageReader::begin(BufReader::new(&self.records))?;
+        while let Some(chunk) = image.next_chunk()? {
+            writer.records(&chunk)?;
+        }
+        for (id, path) in &self.files {
+            match File::open(path) {
+                Ok(file) => writer.file(id, file)?,
+                // Its document was removed since.
+                Err(error) => {
+                    tracing::info!(%id, %error, "the file of a document is missing, so the backup does not contain the file")
+                }
+            }
+        }
+        writer.finish()
+    }
+}

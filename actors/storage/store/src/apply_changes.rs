@@ -1,0 +1,35 @@
+//! Waiting until an actor that follows replicated records applies them, here or on all nodes.
+
+use std::time::Duration;
+
+use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+
+use crate::Store;
+
+/// How long an actor may take to apply the records that its node has received.
+const APPLIED_WITHIN: Duration = Duration::from_secs(10);
+
+/// Waits until the actor applies all records that this node has received. `refresh` is the message that asks for it.
+///
+/// # Errors
+/// When the actor does not answer.
+pub async fn apply_here<M: Message>(
+    mailbox: &Mailbox<M>,
+    refresh: fn(Reply<()>) -> M,
+) -> Result<(), AskError> {
+    mailbox.ask(refresh, Deadline::within(APPLIED_WITHIN)).await
+}
+
+/// As [`apply_here`], and waits for the other nodes.
+///
+/// # Errors
+/// When the actor does not answer.
+pub async fn apply_everywhere<M: Message>(
+    mailbox: &Mailbox<M>,
+    refresh: fn(Reply<()>) -> M,
+    store: &Store,
+) -> Result<(), AskError> {
+    apply_here(mailbox, refresh).await?;
+    store.show_everywhere().await;
+    Ok(())
+}

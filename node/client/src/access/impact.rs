@@ -1,0 +1,165 @@
+//! What a change of access rules does, in words; the question before a server opens to every user.
+
+use serde_json::json;
+use troupe_protocol::{
+    access::{AccessChange, AccessDefault, AccessImpact, AccessRule, AffectedCalls, RuleEffect},
+    api::{PAGE_ITEMS_MAX, Page},
+    text::escaped,
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use crate::cluster::node::{ask_yes, has_terminal};
+use crate::output::Output;
+
+/// Maximum number of names in one line. `--dry-run --json` prints all.
+const NAMES_SHOWN_MAX: usize = 20;
+
+/// The node's answer to a change that is not made yet.
+pub struct Preview {
+    /// `None` if the node runs an earlier release.
+    impact: Option<AccessImpact>,
+    /// Whether the change is about a rule that requires approval, which neither opens nor closes anything.
+    is_about_approval: bool,
+    is_dry_run: bool,
+}
+
+impl Preview {
+    /// Asks the node, and prints its warnings.
+    pub async fn of(
+        client: &Client,
+        change: &AccessChange,
+        is_dry_run: bool,
+        output: Output,
+    ) -> Result<Self, CliError> {
+        let impact: Option<AccessImpact> = match client.post(&["access", "preview"], change).await {
+            Ok(answer) => {
+                Some(serde_json::from_value(answer).map_err(|error| CliError::unknown_format(&error))?)
+            }
+            // The change itself reports a mistake.
+            Err(CliError::Problem(problem)) if !is_dry_run && problem.status < 500 => None,
+            Err(error) => return Err(error),
+        };
+        for warning in impact.iter().flat_map(|impact| &impact.warnings) {
+            output.note(&format!("warning: {warning}"));
+        }
+        let is_about_approval = matches!(change, AccessChange::Add(rule) if rule.effect == RuleEffect::Ask);
+        Ok(Self {
+            impact,
+            is_about_approval,
+            is_dry_run,
+        })
+    }
+
+    pub fn has_existing_rule(&self) -> bool {
+        self.impact
+            .as_ref()
+            .is_some_and(|impact| impact.existing_rule.is_some())
+    }
+
+    /// Asks a person at a terminal if the change opens a server to every user.
+    pub fn confirm(&self, question: &str, is_confirmed: bool) -> Result<(), CliError> {
+        let opening = self.impact.as_ref().filter(|impact| !impact.opened.is_empty());
+        let Some(impact) = opening.filter(|_| !is_confirmed && has_terminal()) else {
+            return Ok(());
+        };
+        ask_yes(&format!("{}\n{question}", in_words(impact)))
+    }
+
+    /// Prints who gains and who loses: as the answer of a dry run, else as a note.
+    pub fn show(self, output: Output) -> Result<(), CliError> {
+        match self.impact {
+            Some(impact) if self.is_dry_run => {
+                output.note("dry run, nothing is changed:");
+                return output.show(json!(impact), |impact: AccessImpact| in_words(&impact));
+            }
+            Some(impact) if !self.is_about_approval => output.note(&in_words(&impact)),
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+pub fn in_words(impact: &AccessImpact) -> String {
+    let mut lines = Vec::new();
+    if !impact.closed.is_empty() {
+        lines.push(format!(
+            "closes {}: only calls that an allow rule covers are permitted",
+            listed(&impact.closed)
+        ));
+    }
+    if !impact.opened.is_empty() {
+        lines.push(format!(
+            "opens {} to every user: no allow rule is left",
+            listed(&impact.opened)
+        ));
+    }
+    for (verb, all) in [("gain", &impact.gains), ("lose", &impact.losses)] {
+        lines.extend(all.iter().map(
+            |AffectedCalls {
+                 callers,
+                 servers,
+                 calls,
+             }| {
+                let ending = if callers.len() == 1 { "s" } else { "" };
+                format!(
+                    "{} {verb}{ending} at {}: {}",
+                    listed(callers),
+                    listed(servers),
+                    escaped(calls)
+                )
+            },
+        ));
+    }
+    if impact.gains.is_empty() && impact.losses.is_empty() {
+        lines.push("no current user or key gains or loses access".to_owned());
+    }
+    lines.join("\n")
+}
+
+/// The first names, and the number of the others.
+pub fn listed<T: ToString>(names: &[T]) -> String {
+    let shown: Vec<String> = names
+        .iter()
+        .take(NAMES_SHOWN_MAX)
+        .map(ToString::to_string)
+        .collect();
+    let shown = escaped(&shown.join(", "));
+    match names.len().saturating_sub(NAMES_SHOWN_MAX) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
+
+/// The default for new servers. Earlier releases have none: their servers are open.
+pub async fn read_default(client: &Client) -> AccessDefault {
+    let answer = client.get(&["access", "default"], &[]).await.ok();
+    answer
+        .and_then(|answer| serde_json::from_value(answer).ok())
+        .unwrap_or_default()
+}
+
+/// Prints how to open those of these new servers that are closed by default.
+pub async fn note_closed(client: &Client, mut servers: Vec<String>, output: Output) {
+    let default = read_default(client).await;
+    if !default.closed {
+        return;
+    }
+    let rules = client
+        .get(&["access", "rules"], &[("limit", PAGE_ITEMS_MAX.to_string())])
+        .await
+        .ok();
+    let rules: Option<Page<AccessRule>> = rules.and_then(|rules| serde_json::from_value(rules).ok());
+    let rules = rules.map(|page| page.items).unwrap_or_default();
+    let is_closed_by_rule = |server: &str| rules.iter().any(|rule| rule.definition.closes(server));
+    servers.retain(|server| !default.open_servers.contains(server) && !is_closed_by_rule(server));
+    let (verb, name) = match servers.as_slice() {
+        [] => return,
+        [name] => ("is", name.as_str()),
+        _ => ("are", "SERVER"),
+    };
+    output.note(&format!(
+        "{} {verb} closed to every user, because new servers are closed by default; to allow calls, run `troupe access allow CALLERS {name}`",
+        listed(&servers)
+    ));
+}

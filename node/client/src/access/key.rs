@@ -1,0 +1,349 @@
+//! `troupe key …`; `rotate` has a file of its own.
+
+mod rotate;
+
+use std::{fmt::Write as _, process::ExitCode};
+
+use clap::Subcommand;
+use serde_json::{Value, json};
+use troupe_machine::is_container;
+use troupe_protocol::{
+    access::{KeyInfo, KeyScope, NewKey, Role, ToolsShown},
+    api::{CreatedKey, LoginLink, PAGE_ITEMS_MAX, Page},
+    error::Code,
+    time::Timestamp,
+};
+use url::{Host, Url};
+
+use crate::{Target, tool_details};
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::{Output, Table, ago, duration, or_dash};
+use crate::unknown_names::{self, Names};
+
+/// Maximum lifetime of a key with an expiry, in hours: a century.
+const HOURS_MAX: i64 = 100 * 366 * 24;
+
+#[derive(Debug, Subcommand)]
+pub enum KeyCommand {
+    /// Create an API key. Troupe shows the key only once.
+    Add {
+        /// Name of the key, such as "ada's laptop".
+        name: String,
+        /// Role of the key: user, operator or admin. Keys with restrictions, such as --server or --read-only, cannot
+        /// have the role admin.
+        #[arg(long, default_value_t = Role::User, value_parser = role)]
+        role: Role,
+        /// Tools that MCP clients see at /mcp. full: all tools; search: only find_tools and call_tool, with which the
+        /// client finds and calls all other tools.
+        // `--tools` was the name in 0.1; beside `--tool` it would be mistaken for it.
+        #[arg(
+            long,
+            alias = "tools",
+            value_name = "full|search",
+            default_value_t = ToolsShown::Full,
+            value_parser = tools_shown
+        )]
+        tools_shown: ToolsShown,
+        /// Owner of the key; see `troupe user list` [default: you, or no owner if you are an administrator].
+        #[arg(long, value_name = "USER")]
+        user: Option<String>,
+        /// Restrict the key to this server; * stands for any characters; can be repeated.
+        #[arg(long = "server", value_name = "SERVER")]
+        servers: Vec<String>,
+        /// Restrict the key to this tool; * stands for any characters; can be repeated.
+        #[arg(long = "tool", value_name = "TOOL")]
+        only_tools: Vec<String>,
+        /// Restrict the key to tools that their server marks as read-only.
+        #[arg(long)]
+        read_only: bool,
+        /// Restrict the key to the address of this virtual server (/mcp/virtual/NAME); * stands for any characters; can
+        /// be repeated.
+        #[arg(long = "virtual-server", value_name = "NAME")]
+        virtual_servers: Vec<String>,
+        /// Expiry of the key: a period such as 12h or 90d, or a time such as 2027-01-31T00:00:00Z [default: never].
+        #[arg(long, value_name = "TIME", value_parser = end)]
+        expires: Option<Timestamp>,
+    },
+    /// List the names, roles and last use of keys, but not the keys themselves.
+    List,
+    /// Replace the secret of a key. Name, rights, access rules and limits stay. Troupe shows the new key only once.
+    Rotate(rotate::RotateArgs),
+    /// Revoke a key. The key stops working, and its sessions end.
+    Revoke {
+        /// Name or ID of the key; see `troupe key list`.
+        #[arg(id = "which", value_name = "KEY")]
+        key: String,
+    },
+    /// Create a one-time link that signs you in to the web UI as administrator.
+    LoginLink,
+}
+
+pub fn role(text: &str) -> Result<Role, String> {
+    text.parse()
+        .map_err(|_| "expected user, operator or admin".to_owned())
+}
+
+/// A time from now, or a moment.
+fn end(text: &str) -> Result<Timestamp, String> {
+    let invalid =
+        || "expected a period such as 12h or 90d, or a time such as 2027-01-31T00:00:00Z".to_owned();
+    let hours = |unit: char| match unit {
+        'h' => Some(1),
+        'd' => Some(24),
+        'w' => Some(7 * 24),
+        _ => None,
+    };
+    let unit = text
+        .chars()
+        .next_back()
+        .and_then(|unit| Some((unit, hours(unit)?)));
+    let Some((unit, hours)) = unit else {
+        return text.parse().map_err(|_| invalid());
+    };
+    let count: i64 = text.trim_end_matches(unit).parse().map_err(|_| invalid())?;
+    let hours = count
+        .checked_mul(hours)
+        .filter(|hours| (1..=HOURS_MAX).contains(hours));
+    let span = jiff::SignedDuration::from_hours(hours.ok_or_else(invalid)?);
+    Ok((jiff::Timestamp::now() + span).into())
+}
+
+fn tools_shown(text: &str) -> Result<ToolsShown, String> {
+    text.parse().map_err(|_| "expected full or search".to_owned())
+}
+
+pub async fn run(
+    client: &Client,
+    target: &Target,
+    command: KeyCommand,
+    output: Output,
+) -> Result<ExitCode, CliError> {
+    match command {
+        KeyCommand::Add {
+            name,
+            role,
+            tools_shown,
+            user,
+            servers,
+            only_tools,
+            read_only,
+            virtual_servers,
+            expires,
+        } => {
+            let new = NewKey {
+                tools: tools_shown,
+                user,
+                scope: KeyScope {
+                    servers,
+                    tools: only_tools,
+                    read_only,
+                    virtual_servers,
+                },
+                expires_at: expires,
+                ..NewKey::new(name.clone(), role)
+            };
+            let names = Names {
+                servers: new.scope.servers.clone(),
+                tools: new.scope.tools.clone(),
+            };
+            let virtual_servers = &new.scope.virtual_servers;
+            unknown_names::warn_of_access(client, names, output).await;
+            unknown_names::warn_of_virtual_servers(client, virtual_servers, output).await;
+            tool_details::warn_of_read_only(client, &new.scope, output).await;
+            let made = client.post(&["keys"], &new).await?;
+            output.note(&format!("key for {name} (role: {role}), shown only once:"));
+            let url = made["url"].as_str().map(str::to_owned);
+            output.show(made, |made: CreatedKey| made.key)?;
+            if let Some(url) = url {
+                let scope = match is_of_container_host(&url) {
+                    true => " (for other machines, set edge.public_url)",
+                    false => "",
+                };
+                output.note(&format!("\n{}{scope}", addresses_in_words(&url, virtual_servers)));
+            }
+        }
+        KeyCommand::List => {
+            let keys = client.get(&["keys"], &[]).await?;
+            output.show(keys, |page: Page<KeyInfo>| list_in_words(page.items))?;
+        }
+        KeyCommand::Rotate(args) => return rotate::run(client, target, args, output).await,
+        KeyCommand::Revoke { key } => {
+            let id = find(&known_keys(client).await?, &key)?;
+            let answer = client.delete(&["keys", &id]).await.map_err(|error| {
+                error.with_detail(
+                    Code::KeyNotFound,
+                    format!("no key has the name or ID {key:?}; see `troupe key list`"),
+                )
+            })?;
+            output.show(answer, |_: Value| format!("revoked {key}"))?;
+        }
+        KeyCommand::LoginLink => {
+            let link = client.post(&["login-link"], &json!({})).await?;
+            let url = link["url"].as_str().unwrap_or_default().to_owned();
+            output.show(link, |link: LoginLink| {
+                format!(
+                    "{}\nThe link works once, within {}.",
+                    link.url,
+                    duration(link.expires_in_ms)
+                )
+            })?;
+            note_container(&url, output);
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Explains a link to a node in a container.
+pub fn note_container(url: &str, output: Output) {
+    if is_of_container_host(url) {
+        output.note(
+            "Open the link on the machine that runs the container. For links that work on other machines, set \
+             edge.public_url (TROUPE_EDGE_PUBLIC_URL) to the address of that machine.",
+        );
+    }
+}
+
+/// Whether an address of a node in a container works only on the machine that runs the container.
+fn is_of_container_host(url: &str) -> bool {
+    is_container() && is_loopback(url)
+}
+
+fn is_loopback(url: &str) -> bool {
+    let url = Url::parse(url).ok();
+    match url.as_ref().and_then(Url::host) {
+        Some(Host::Ipv4(address)) => address.is_loopback(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        Some(Host::Domain(name)) => name == "localhost",
+        None => false,
+    }
+}
+
+/// Where a new key can be used.
+fn addresses_in_words(url: &str, virtual_servers: &[String]) -> String {
+    if virtual_servers.is_empty() {
+        return format!("sign in with this key at {url}/, or connect MCP clients to {url}/mcp");
+    }
+    let addresses = virtual_servers.iter();
+    let addresses: Vec<String> = addresses
+        .map(|name| format!("{url}/mcp/virtual/{name}"))
+        .collect();
+    format!("connect MCP clients to {}", addresses.join(" or "))
+}
+
+fn list_in_words(keys: Vec<KeyInfo>) -> String {
+    let headings = [
+        "id",
+        "name",
+        "role",
+        "user",
+        "scope",
+        "tools shown",
+        "key",
+        "created",
+        "last used",
+        "expires",
+    ];
+    let mut table = Table::new(&headings);
+    let mut rotated = String::new();
+    let now = Timestamp::from(jiff::Timestamp::now());
+    for key in keys {
+        if let Some(end) = key.old_secret_expires_at.filter(|end| *end > now) {
+            let _ = writeln!(rotated, "the old secret of {} stays valid until {end}", key.name);
+        }
+        let used = or_dash(key.last_used_at.map(ago));
+        table.row([
+            key.id.to_string(),
+            key.name,
+            key.role.to_string(),
+            or_dash(key.user),
+            scope_in_words(&key.scope),
+            key.tools.to_string(),
+            key.hint,
+            ago(key.created_at),
+            used,
+            or_dash(key.expires_at),
+        ]);
+    }
+    format!("{}{rotated}", table.or("no keys"))
+}
+
+fn scope_in_words(scope: &KeyScope) -> String {
+    let read_only = scope.read_only.then(|| "read-only".to_owned());
+    let virtual_servers = scope.virtual_servers.iter();
+    let addresses = virtual_servers.map(|name| format!("/mcp/virtual/{name}"));
+    let parts: Vec<String> = scope
+        .servers
+        .iter()
+        .chain(&scope.tools)
+        .cloned()
+        .chain(read_only)
+        .chain(addresses)
+        .collect();
+    or_dash((!parts.is_empty()).then(|| parts.join(", ")))
+}
+
+async fn known_keys(client: &Client) -> Result<Vec<KeyInfo>, CliError> {
+    let limit = ("limit", PAGE_ITEMS_MAX.to_string());
+    let keys = client.get(&["keys"], &[limit]).await?;
+    let keys: Page<KeyInfo> =
+        serde_json::from_value(keys).map_err(|error| CliError::unknown_format(&error))?;
+    Ok(keys.items)
+}
+
+/// Resolves a key's name or ID to its ID. An ID takes precedence over a name. The node refuses text that matches neither.
+fn find(keys: &[KeyInfo], key: &str) -> Result<String, CliError> {
+    if keys.iter().any(|known| known.id.to_string() == key) {
+        return Ok(key.to_owned());
+    }
+    let ids: Vec<String> = keys
+        .iter()
+        .filter(|known| known.name == key)
+        .map(|known| known.id.to_string())
+        .collect();
+    match ids.as_slice() {
+        [] => Ok(key.to_owned()),
+        [id] => Ok(id.clone()),
+        _ => Err(CliError::Failed(format!(
+            "{} keys are named {key}; use one of these IDs: {}",
+            ids.len(),
+            ids.join(", ")
+        ))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_loopback_addresses_need_an_explanation_in_a_container() {
+        for url in [
+            "http://127.0.0.1:7500/#/login?code=a",
+            "http://[::1]:7500",
+            "http://localhost:7500",
+        ] {
+            assert!(is_loopback(url), "{url}");
+        }
+        for url in [
+            "https://troupe.example.org/#/login?code=127.0.0.1",
+            "http://192.0.2.7:7500",
+            "",
+        ] {
+            assert!(!is_loopback(url), "{url}");
+        }
+    }
+
+    #[test]
+    fn a_key_for_virtual_servers_comes_with_their_addresses() {
+        let words = |names: &[&str]| {
+            let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
+            addresses_in_words("http://troupe", &names)
+        };
+        assert!(words(&[]).ends_with("connect MCP clients to http://troupe/mcp"));
+        assert_eq!(
+            words(&["support"]),
+            "connect MCP clients to http://troupe/mcp/virtual/support"
+        );
+    }
+}

@@ -1,0 +1,431 @@
+//! `troupe access …`; in the modules, the commands for users, keys, approvals, guards, limits and the audit log.
+
+use std::{process::ExitCode, str::FromStr};
+
+use clap::{Args, Subcommand, ValueEnum};
+use serde_json::Value;
+use troupe_protocol::{
+    access::{
+        AccessChange, AccessDefault, AccessExplanation, AccessQuestion, AccessRule, InvalidCaller,
+        NewAccessDefault, NewAccessRule, RuleApprover, RuleCaller, RuleEffect, ToolAnnotation,
+    },
+    api::{PAGE_ITEMS_MAX, Page},
+    error::{Code, Problem},
+    time::Timestamp,
+};
+
+use super::{
+    client::Client,
+    error::CliError,
+    output::{Output, Table, or_dash},
+    tool_details,
+    unknown_names::{self, Names},
+};
+
+pub mod user;
+pub mod limit;
+pub mod key;
+pub mod guard;
+pub mod audit;
+pub mod approval;
+mod impact;
+mod matrix;
+
+use impact::Preview;
+use crate::Readers;
+pub use impact::{in_words as impact_in_words, note_closed};
+
+const EXAMPLES: &str = "Examples:
+  troupe access allow group:sales crm  # only sales may use the server crm
+  troupe access deny everyone shop --tool 'delete_*'
+  troupe access allow group:interns '*' --annotation read_only
+  troupe access deny user:bot shop --tool refund --if 'arguments.amount > 100'
+  troupe access deny everyone files --tool write_file --if '!arguments.path.isWithin(\"/shared\")'
+  troupe access ask group:sales crm --tool 'delete_*' --approver group:managers
+
+A deny rule overrides every other rule. If a server has an allow rule, calls that match no
+allow rule are denied. An ask rule does not allow calls: if the server has allow rules, the
+call must match one of them, too.";
+
+#[derive(Debug, Subcommand)]
+pub enum AccessCommand {
+    /// Add a rule that allows calls.
+    ///
+    /// A server without allow rules is open to every user, unless `troupe access default` closes it. Once a server has
+    /// an allow rule, only calls that match an allow rule are permitted.
+    #[command(after_help = EXAMPLES)]
+    Allow(RuleArgs),
+    /// Add a rule that denies calls. A deny rule overrides every allow rule.
+    #[command(after_help = EXAMPLES)]
+    Deny(RuleArgs),
+    /// Add a rule that requires approval: a person must approve each call before Troupe makes it.
+    ///
+    /// Approvers decide with `troupe approval` or in the web UI.
+    #[command(after_help = EXAMPLES)]
+    Ask {
+        #[command(flatten)]
+        rule: RuleArgs,
+        /// Approver of the calls: user:NAME, group:NAME, key:NAME, role:ROLE, or caller (callers approve their own
+        /// calls); can be repeated [default: administrators].
+        #[arg(long = "approver", value_name = "APPROVER")]
+        approvers: Vec<RuleApprover>,
+        /// Require a person: only the form of the MCP client and the web UI can approve, not API keys, webhooks or a
+        /// "yes" in a chat. Recommended with `--approver caller`.
+        #[arg(long)]
+        in_person: bool,
+    },
+    /// Show which group may use which server, or all rights of one user or key.
+    Matrix {
+        /// Name of a user or key [default: all groups].
+        name: Option<String>,
+    },
+    /// List the access rules.
+    List,
+    /// Remove an access rule.
+    Remove {
+        /// Name or ID of the rule; see `troupe access list`.
+        id: String,
+        #[command(flatten)]
+        opening: OpeningArgs,
+    },
+    /// Show or set whether new servers are open to every user, or closed until an allow rule opens them.
+    ///
+    /// The setting applies to all nodes. Closing changes nothing for the servers that exist.
+    Default {
+        /// Access to new servers [default: show the setting].
+        access: Option<DefaultAccess>,
+        #[command(flatten)]
+        opening: OpeningArgs,
+    },
+    /// Show whether a user or key may call a tool, and which rule decides.
+    Explain {
+        /// Name of the user or key. If a user and a key have the same name, use user:NAME or key:NAME.
+        name: String,
+        /// Tool as SERVER__TOOL, such as crm__delete_order. To check access to resources and prompts, enter only the
+        /// name of the server. SERVER can be a virtual server.
+        tool: String,
+        /// Arguments of the call as a JSON object, such as '{"amount": 50}'. Needed if a rule has a condition (--if).
+        #[arg(long, value_name = "JSON")]
+        arguments: Option<String>,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum DefaultAccess {
+    /// Every user may call a server that has no allow rule.
+    Open,
+    /// No user may call a new server until it has an allow rule.
+    Closed,
+}
+
+/// Options of commands that can open a server to every user.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct OpeningArgs {
+    /// Show who would gain and lose access, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask before a server becomes open to every user.
+    #[arg(long, short)]
+    yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct RuleArgs {
+    /// Callers to which the rule applies: everyone, user:NAME, group:NAME, key:NAME, or role:ROLE (user, operator or
+    /// admin); comma-separated.
+    callers: CallerList,
+    /// Servers or virtual servers to which the rule applies, separated by spaces or commas; * stands for any characters.
+    #[arg(required = true, num_args = 1.., value_delimiter = ',')]
+    servers: Vec<String>,
+    /// Apply the rule only to this tool, as TOOL or SERVER__TOOL; * stands for any characters; can be repeated.
+    #[arg(long = "tool", value_name = "TOOL")]
+    tools: Vec<String>,
+    /// Apply the rule only to tools with this annotation: read_only, destructive, idempotent or open_world; can be
+    /// repeated.
+    #[arg(long = "annotation", value_name = "ANNOTATION", value_parser = annotation)]
+    annotations: Vec<ToolAnnotation>,
+    /// Apply the rule only if this CEL expression (https://cel.dev) is true, such as 'arguments.amount <= 100'.
+    #[arg(long = "if", value_name = "EXPRESSION")]
+    condition: Option<String>,
+    /// Name of the rule. To edit a rule, add it again with its name, or with its ID as the name.
+    #[arg(long)]
+    name: Option<String>,
+    /// End of the rule: a date such as 2030-01-31, which begins at midnight UTC, or a time such as 2030-01-31T18:00:00+01:00.
+    #[arg(long, value_name = "DATE", value_parser = end)]
+    until: Option<Timestamp>,
+    /// Note on the rule. If a deny rule refuses a call, the caller sees the note.
+    #[arg(long, value_name = "TEXT", default_value = "", hide_default_value = true)]
+    note: String,
+    /// Show who would gain and lose access, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Callers in one word. A `Vec` would appear as `<CALLERS>...` in the help, as if spaces separated the callers.
+#[derive(Debug, Clone)]
+struct CallerList(Vec<RuleCaller>);
+
+impl FromStr for CallerList {
+    type Err = InvalidCaller;
+
+    fn from_str(text: &str) -> Result<Self, InvalidCaller> {
+        text.split(',')
+            .map(str::parse)
+            .collect::<Result<_, _>>()
+            .map(Self)
+    }
+}
+
+fn end(text: &str) -> Result<Timestamp, String> {
+    let at = text
+        .parse::<jiff::Timestamp>()
+        .or_else(|_| format!("{text}T00:00:00Z").parse());
+    match at.map_err(|_| "expected a date such as 2030-01-31, or a time such as 2030-01-31T18:00:00+01:00")? {
+        at if at <= jiff::Timestamp::now() => Err("the time has passed".to_owned()),
+        at => Ok(at.into()),
+    }
+}
+
+fn annotation(text: &str) -> Result<ToolAnnotation, String> {
+    text.parse()
+        .map_err(|_| "expected read_only, destructive, idempotent or open_world".to_owned())
+}
+
+pub async fn run(client: &Client, readers: &dyn Readers, command: AccessCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        AccessCommand::Allow(args) => add(client, readers, RuleEffect::Allow, args, Vec::new(), false, output).await?,
+        AccessCommand::Deny(args) => add(client, readers, RuleEffect::Deny, args, Vec::new(), false, output).await?,
+        AccessCommand::Ask {
+            rule,
+            approvers,
+            in_person,
+        } => {
+            add(client, readers, RuleEffect::Ask, rule, approvers, in_person, output).await?;
+        }
+        AccessCommand::Matrix { name } => {
+            let query = Vec::from_iter(name.map(|name| ("caller", name)));
+            output.show(client.get(&["access", "matrix"], &query).await?, matrix::in_words)?;
+        }
+        AccessCommand::List => {
+            let limit = ("limit", PAGE_ITEMS_MAX.to_string());
+            let rules = client.get(&["access", "rules"], &[limit]).await?;
+            let default = impact::read_default(client).await;
+            output.show(rules, |page: Page<AccessRule>| match page.items.is_empty() {
+                true if default.closed => "no access rules".to_owned(),
+                _ => in_words(page.items),
+            })?;
+            if default.closed {
+                output.note(&default_in_words(default));
+            }
+        }
+        AccessCommand::Remove { id, opening } => {
+            let query = [("search", format!("\"name\":{}", Value::from(id.as_str())))];
+            let named = client.get(&["access", "rules"], &query).await?;
+            let id = named["items"][0]["id"].as_str().map_or(id, str::to_owned);
+            let Ok(rule) = id.parse() else {
+                let detail = format!("access rule {id:?} does not exist; see `troupe access list`");
+                return Err(CliError::Problem(Box::new(Problem::new(
+                    Code::AccessRuleNotFound,
+                    detail,
+                ))));
+            };
+            let preview = Preview::of(client, &AccessChange::Remove(rule), opening.dry_run, output).await?;
+            if !opening.dry_run {
+                preview.confirm("Remove the last allow rule?", opening.yes)?;
+                let answer = client.delete(&["access", "rules", &id]).await?;
+                output.show(answer, |_: Value| format!("removed access rule {id}"))?;
+            }
+            preview.show(output)?;
+        }
+        AccessCommand::Default { access: None, .. } => {
+            output.show(client.get(&["access", "default"], &[]).await?, default_in_words)?;
+        }
+        AccessCommand::Default {
+            access: Some(access),
+            opening,
+        } => {
+            let new = NewAccessDefault {
+                closed: access == DefaultAccess::Closed,
+            };
+            let preview = Preview::of(client, &AccessChange::Default(new), opening.dry_run, output).await?;
+            if !opening.dry_run {
+                preview.confirm("Open these servers?", opening.yes)?;
+                output.show(client.put(&["access", "default"], &new).await?, default_in_words)?;
+            }
+            preview.show(output)?;
+        }
+        AccessCommand::Explain {
+            name,
+            tool,
+            arguments,
+        } => {
+            let arguments = arguments.map(|text| serde_json::from_str(&text)).transpose();
+            let arguments = arguments
+                .map_err(|error| CliError::Usage(format!("--arguments must be a JSON object ({error})")))?;
+            let (server, tool) = match tool.split_once("__") {
+                Some((server, tool)) => (server.to_owned(), Some(tool.to_owned())),
+                None => (tool, None),
+            };
+            let question = AccessQuestion {
+                caller: name,
+                server,
+                tool,
+                arguments,
+            };
+            let answer = client.post(&["access", "explain"], &question).await?;
+            output.show(answer, explained)?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn add(
+    client: &Client,
+    readers: &dyn Readers,
+    effect: RuleEffect,
+    args: RuleArgs,
+    approvers: Vec<RuleApprover>,
+    in_person: bool,
+    output: Output,
+) -> Result<(), CliError> {
+    let rule = NewAccessRule {
+        name: args.name,
+        expires_at: args.until,
+        effect,
+        callers: args.callers.0,
+        servers: args.servers,
+        tools: args.tools,
+        annotations: args.annotations,
+        condition: args.condition,
+        note: args.note,
+        approvers,
+        in_person,
+    };
+    let names = Names {
+        servers: rule.servers.clone(),
+        tools: rule.tools.clone(),
+    };
+    unknown_names::warn_of_access(client, names, output).await;
+    tool_details::warn_of_condition(client, readers, &rule, output).await;
+    let preview = Preview::of(client, &AccessChange::Add(rule.clone()), args.dry_run, output).await?;
+    if !args.dry_run {
+        let added = client.post(&["access", "rules"], &rule).await?;
+        let done = match (preview.has_existing_rule(), &rule.name) {
+            (false, _) => "added",
+            (true, None) => "kept the existing",
+            (true, Some(_)) => "replaced",
+        };
+        output.show(added, |rule: AccessRule| {
+            let id = rule.id;
+            format!("{}\n{done} access rule {id}", in_words(vec![rule]))
+        })?;
+    }
+    preview.show(output)
+}
+
+fn default_in_words(default: AccessDefault) -> String {
+    let closed = "new servers are closed until an allow rule opens them";
+    match (default.closed, default.open_servers.is_empty()) {
+        (false, _) => "new servers are open to every user until they have an allow rule".to_owned(),
+        (true, true) => closed.to_owned(),
+        (true, false) => format!(
+            "{closed}\nthese earlier servers are open while they have no allow rule: {}",
+            impact::listed(&default.open_servers)
+        ),
+    }
+}
+
+fn explained(answer: AccessExplanation) -> String {
+    let asks = |rule: &AccessRule| rule.definition.effect == RuleEffect::Ask;
+    let decided = match answer.allowed {
+        true if answer.rule.as_ref().is_some_and(asks) => "approval required",
+        true => "allowed",
+        false => "denied",
+    };
+    let decided = match answer.depends_on_arguments {
+        true => answer.reason, // says so
+        false => format!("{decided}: {}", answer.reason),
+    };
+    let rules: Vec<AccessRule> = answer.rule.into_iter().chain(answer.closed_by).collect();
+    match rules.is_empty() {
+        true => decided,
+        false => format!("{decided}\n{}", in_words(rules)),
+    }
+}
+
+fn in_words(rules: Vec<AccessRule>) -> String {
+    let mut table = Table::new(&[
+        "id",
+        "effect",
+        "callers",
+        "servers",
+        "tools",
+        "annotations",
+        "if",
+        "approvers",
+        "note",
+        "name",
+        "until",
+    ]);
+    for rule in rules {
+        let definition = rule.definition;
+        let list = |items: Vec<String>| or_dash((!items.is_empty()).then(|| items.join(", ")));
+        let strings = |items: &[ToolAnnotation]| items.iter().map(ToString::to_string).collect();
+        table.row([
+            rule.id.to_string(),
+            definition.effect.to_string(),
+            list(definition.callers.iter().map(ToString::to_string).collect()),
+            list(definition.servers),
+            list(definition.tools),
+            list(strings(&definition.annotations)),
+            or_dash(definition.condition),
+            list(
+                definition
+                    .approvers
+                    .iter()
+                    .map(ToString::to_string)
+                    .chain(definition.in_person.then(|| "in person".to_owned()))
+                    .collect(),
+            ),
+            or_dash(Some(definition.note).filter(|note| !note.is_empty())),
+            or_dash(definition.name),
+            or_dash(definition.expires_at.map(Timestamp::as_jiff).map(|end| {
+                match end <= jiff::Timestamp::now() {
+                    true => format!("{end} (ended)"),
+                    false => end.to_string(),
+                }
+            })),
+        ]);
+    }
+    table.or("no access rules: every user may call every tool")
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use clap::Parser;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        rule: RuleArgs,
+    }
+
+    #[test]
+    fn commas_separate_callers_and_servers() {
+        let line = [
+            "access",
+            "group:sales,user:ada",
+            "crm,shop",
+            "files",
+            "--tool",
+            "delete_*",
+        ];
+        let RuleArgs { callers, servers, .. } = Line::parse_from(line).rule;
+        assert_eq!(callers.0.len(), 2);
+        assert_eq!(servers, ["crm", "shop", "files"]);
+        assert!(Line::try_parse_from(["access", "group:sales,ada", "crm"]).is_err());
+    }
+}

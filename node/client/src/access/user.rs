@@ -1,0 +1,376 @@
+//! `troupe user …` and `troupe group …`
+
+use std::process::ExitCode;
+
+use clap::Subcommand;
+use serde_json::{Value, json};
+use troupe_protocol::{
+    access::{Group, KeyInfo, NewGroup, NewUser, Role, User, UserInvitation, UserKind, UserPatch},
+    api::{PAGE_ITEMS_MAX, Page},
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use super::key::{note_container, role};
+use crate::output::{Output, Table, ago, quoted};
+
+#[derive(Debug, Subcommand)]
+pub enum UserCommand {
+    /// Add a user: a person or a program.
+    Add {
+        /// Name of the user.
+        name: String,
+        /// Role of the user: user, operator or admin. The user's keys cannot have a higher role.
+        #[arg(long, default_value_t = Role::User, value_parser = role)]
+        role: Role,
+        /// Add the user to this group; can be repeated.
+        #[arg(long = "group", value_name = "GROUP")]
+        groups: Vec<String>,
+        /// Mark the user as a program, such as an agent or a script.
+        #[arg(long)]
+        program: bool,
+    },
+    /// List the users.
+    List,
+    /// Create a one-time link that signs the user in to the web UI. Earlier links of the user stop working.
+    Invite {
+        /// Name of the user.
+        name: String,
+    },
+    /// Change the role of a user.
+    Role {
+        /// Name of the user.
+        name: String,
+        /// Role of the user: user, operator or admin. The user's keys cannot have a higher role.
+        #[arg(value_parser = role)]
+        role: Role,
+    },
+    /// Deactivate a user. The user's keys, accounts and sessions stop working, and open connections are closed.
+    Deactivate {
+        /// Name of the user.
+        name: String,
+    },
+    /// Restore the access of a deactivated user.
+    Activate {
+        /// Name of the user.
+        name: String,
+    },
+    /// Link an account of your authorization server to a user.
+    ///
+    /// `troupe user list` shows an account without a link as a separate user. The link moves the keys, conversations
+    /// and documents of that separate user to NAME.
+    Link {
+        /// Name of the user.
+        name: String,
+        /// Name of the account; see `troupe user list`.
+        #[arg(long)]
+        account: String,
+    },
+    /// Unlink an account of your authorization server from a user. The account becomes a separate user again.
+    ///
+    /// The keys, conversations and documents that `troupe user link` moved belong to the separate user again. `troupe
+    /// user list` shows the separate user after the account sends its next request.
+    Unlink {
+        /// Name of the user.
+        name: String,
+        /// Name of the linked account; see `troupe user list`.
+        #[arg(long)]
+        account: String,
+    },
+    /// Remove a user, and the user's keys, sessions and accounts at servers.
+    Remove {
+        /// Name of the user.
+        name: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum GroupCommand {
+    /// Add a group, or change its single sign-on accounts (--claim), its servers (--owns) or --audits.
+    Add {
+        /// Name of the group.
+        name: String,
+        /// Include people whose access token has this value in its groups claim (oauth.group_claim in cluster.toml);
+        /// can be repeated. The given values replace the group's current values [default: keep the current values].
+        #[arg(long = "claim", value_name = "VALUE")]
+        claims: Vec<String>,
+        /// Remove all values of --claim from the group.
+        #[arg(long, conflicts_with = "claims")]
+        no_claims: bool,
+        /// Let the members manage the settings, access rules and approvals of this server; can be repeated. The given
+        /// servers replace the group's current servers [default: keep the current servers].
+        #[arg(long, value_name = "SERVER")]
+        owns: Vec<String>,
+        /// Remove all servers of --owns from the group.
+        #[arg(long, conflicts_with = "owns")]
+        no_owns: bool,
+        /// Let the members read the audit log, the call records and the access rules.
+        #[arg(long)]
+        audits: bool,
+        /// Take --audits back.
+        #[arg(long, conflicts_with = "audits")]
+        no_audits: bool,
+    },
+    /// List the groups and their members.
+    List,
+    /// Add users to a group.
+    Join {
+        /// Name of the group.
+        group: String,
+        /// Names of the users.
+        #[arg(required = true)]
+        users: Vec<String>,
+    },
+    /// Remove users from a group.
+    Leave {
+        /// Name of the group.
+        group: String,
+        /// Names of the users.
+        #[arg(required = true)]
+        users: Vec<String>,
+    },
+    /// Remove a group, but not the users in the group.
+    Remove {
+        /// Name of the group.
+        name: String,
+    },
+}
+
+pub async fn run(client: &Client, command: UserCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        UserCommand::Add {
+            name,
+            role,
+            groups,
+            program,
+        } => {
+            let new = NewUser {
+                kind: if program {
+                    UserKind::Program
+                } else {
+                    UserKind::Person
+                },
+                name,
+                role,
+                groups,
+            };
+            let made = client.post(&["users"], &new).await?;
+            output.show(made, |user: User| {
+                format!("created user {} (role: {})", user.name, user.role)
+            })?;
+            output.note(&format!(
+                "create a key with `troupe key add NAME --user {0}`, or a sign-in link with `troupe user invite {0}`",
+                quoted(&new.name)
+            ));
+        }
+        UserCommand::List => {
+            let users = client.get(&["users"], &[limit()]).await?;
+            output.show(users, |page: Page<User>| users_in_words(page.items))?;
+        }
+        UserCommand::Invite { name } => {
+            let invitation = client.post(&["users", &name, "invitation"], &json!({})).await?;
+            let url = invitation["url"].as_str().unwrap_or_default().to_owned();
+            output.show(invitation, |invitation: UserInvitation| {
+                format!(
+                    "{}\nThe link works once, until {}.",
+                    invitation.url, invitation.expires_at
+                )
+            })?;
+            note_container(&url, output);
+        }
+        UserCommand::Role { name, role } => {
+            let patch = UserPatch {
+                role: Some(role),
+                ..UserPatch::default()
+            };
+            let changed = client.patch(&["users", &name], &patch).await?;
+            output.show(changed, |user: User| {
+                format!("user {} has the role {}", user.name, user.role)
+            })?;
+        }
+        UserCommand::Deactivate { name } => set_deactivated(client, &name, true, output).await?,
+        UserCommand::Activate { name } => set_deactivated(client, &name, false, output).await?,
+        UserCommand::Link { name, account } => {
+            let body = json!({ "account": account });
+            let linked = client.post(&["users", &name, "accounts"], &body).await?;
+            output.show(linked, |user: User| format!("linked {account} to {}", user.name))?;
+        }
+        UserCommand::Unlink { name, account } => {
+            let unlinked = client.delete(&["users", &name, "accounts", &account]).await?;
+            output.show(unlinked, |user: User| {
+                format!("unlinked {account} from {}", user.name)
+            })?;
+        }
+        UserCommand::Remove { name } => {
+            let keys = client.get(&["keys"], &[limit()]).await.ok();
+            let keys: Option<Page<KeyInfo>> = keys.and_then(|keys| serde_json::from_value(keys).ok());
+            let answer = client.delete(&["users", &name]).await?;
+            let keys = keys.map(|keys| keys.items).unwrap_or_default();
+            output.show(answer, |_: Value| removed_in_words(&name, &keys))?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        GroupCommand::Add {
+            name,
+            claims,
+            no_claims,
+            owns,
+            no_owns,
+            audits,
+            no_audits,
+        } => {
+            let groups = read::<Page<Group>>(
+                client
+                    .get(&["groups"], &[limit(), ("search", name.clone())])
+                    .await?,
+            )?;
+            let known = groups.items.into_iter().find(|group| group.name == name);
+            let mut before = known.map(|group| group.claims).unwrap_or_default();
+            // Nodes of earlier releases erase claims that a request lacks.
+            let claims = if no_claims || !claims.is_empty() {
+                claims
+            } else {
+                before.clone()
+            };
+            before.retain(|claim| !claims.contains(claim));
+            let put = client
+                .post(
+                    &["groups"],
+                    &NewGroup {
+                        name,
+                        claims: Some(claims),
+                        owns: (no_owns || !owns.is_empty()).then_some(owns),
+                        audits: (audits || no_audits).then_some(audits),
+                    },
+                )
+                .await?;
+            output.show(put, |group: Group| format!("saved group {}", group.name))?;
+            if !before.is_empty() {
+                output.note(&format!(
+                    "the group no longer has these claims: {}",
+                    before.join(", ")
+                ));
+            }
+        }
+        GroupCommand::List => {
+            let groups = client.get(&["groups"], &[limit()]).await?;
+            let users = read::<Page<User>>(client.get(&["users"], &[limit()]).await?)?.items;
+            output.show(groups, |page: Page<Group>| groups_in_words(page.items, &users))?;
+        }
+        GroupCommand::Join { group, users } => {
+            for name in &users {
+                change_groups(client, name, |groups| {
+                    if !groups.contains(&group) {
+                        groups.push(group.clone());
+                    }
+                })
+                .await?;
+            }
+            output.show(json!({}), |_: Value| {
+                format!("{} joined {group}", users.join(", "))
+            })?;
+        }
+        GroupCommand::Leave { group, users } => {
+            for name in &users {
+                change_groups(client, name, |groups| groups.retain(|known| *known != group)).await?;
+            }
+            output.show(json!({}), |_: Value| format!("{} left {group}", users.join(", ")))?;
+        }
+        GroupCommand::Remove { name } => {
+            let answer = client.delete(&["groups", &name]).await?;
+            output.show(answer, |_: Value| format!("removed group {name}"))?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn removed_in_words(name: &str, keys: &[KeyInfo]) -> String {
+    let own = keys.iter().filter(|key| key.user.as_deref() == Some(name));
+    let own: Vec<&str> = own.map(|key| key.name.as_str()).collect();
+    match own.as_slice() {
+        [] => format!("removed user {name}"),
+        own => format!("removed user {name} and its keys: {}", own.join(", ")),
+    }
+}
+
+fn limit() -> (&'static str, String) {
+    ("limit", PAGE_ITEMS_MAX.to_string())
+}
+
+fn read<T: serde::de::DeserializeOwned>(answer: Value) -> Result<T, CliError> {
+    serde_json::from_value(answer).map_err(|error| CliError::unknown_format(&error))
+}
+
+async fn set_deactivated(
+    client: &Client,
+    name: &str,
+    is_deactivated: bool,
+    output: Output,
+) -> Result<(), CliError> {
+    let patch = UserPatch {
+        is_deactivated: Some(is_deactivated),
+        ..UserPatch::default()
+    };
+    let changed = client.patch(&["users", name], &patch).await?;
+    output.show(changed, |user: User| match user.is_deactivated {
+        true => format!("deactivated user {}", user.name),
+        false => format!("activated user {}", user.name),
+    })
+}
+
+async fn change_groups(
+    client: &Client,
+    name: &str,
+    change: impl FnOnce(&mut Vec<String>),
+) -> Result<(), CliError> {
+    let mut groups = read::<User>(client.get(&["users", name], &[]).await?)?.groups;
+    change(&mut groups);
+    let patch = UserPatch {
+        groups: Some(groups),
+        ..UserPatch::default()
+    };
+    client.patch(&["users", name], &patch).await.map(drop)
+}
+
+fn users_in_words(users: Vec<User>) -> String {
+    let mut table = Table::new(&["name", "kind", "role", "groups", "accounts", "state", "created"]);
+    for user in users {
+        let accounts: Vec<String> = user.accounts.into_iter().map(|account| account.name).collect();
+        let groups: Vec<String> = user.groups.into_iter().chain(user.claims).collect();
+        table.row([
+            user.name,
+            user.kind.to_string(),
+            user.role.to_string(),
+            groups.join(", "),
+            accounts.join(", "),
+            if user.is_deactivated {
+                "deactivated"
+            } else {
+                "active"
+            }
+            .to_owned(),
+            ago(user.created_at),
+        ]);
+    }
+    table.or("no users; create one with `troupe user add NAME`")
+}
+
+fn groups_in_words(groups: Vec<Group>, users: &[User]) -> String {
+    let mut table = Table::new(&["name", "members", "claims", "owns", "audits"]);
+    for group in groups {
+        let members = users.iter().filter(|user| user.groups.contains(&group.name));
+        let members: Vec<&str> = members.map(|user| user.name.as_str()).collect();
+        table.row([
+            group.name,
+            members.join(", "),
+            group.claims.join(", "),
+            group.delegation.owns.join(", "),
+            if group.delegation.audits { "yes" } else { "" }.to_owned(),
+        ]);
+    }
+    table.or("no groups; create one with `troupe group add NAME`")
+}

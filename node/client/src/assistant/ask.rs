@@ -1,0 +1,314 @@
+//! `troupe ask`
+
+mod forms;
+
+use std::{
+    fmt::Write,
+    fs,
+    io::{self, IsTerminal},
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
+
+use clap::Args;
+use serde_json::{Value, json};
+use troupe_protocol::{
+    conversation::{AskAnswer, ToolCall, ToolOffer, TurnStatus},
+    id::ConversationId,
+    language_model::ModelUsage,
+    routing::Route,
+};
+use troupe_machine::data_dir_default;
+
+use crate::Target;
+use crate::client::Client;
+use super::document;
+use crate::error::CliError;
+use super::offer::{self, Work};
+use crate::output::{Output, quoted};
+
+#[derive(Debug, Args)]
+pub struct AskArgs {
+    /// Your question. With --continue, the text can also answer a question from Troupe.
+    #[arg(required = true)]
+    text: Vec<String>,
+    /// Continue the last conversation with a reply or another question.
+    #[arg(long = "continue", short = 'c', conflicts_with = "conversation")]
+    continues: bool,
+    /// ID of the conversation to continue: `conversation_id` in the output of --json [default: start a new
+    /// conversation].
+    #[arg(long, value_name = "ID")]
+    conversation: Option<ConversationId>,
+    /// Attach a document or an image; can be repeated. The file stays in your documents until you remove it.
+    #[arg(long, visible_alias = "image", value_name = "FILE")]
+    document: Vec<PathBuf>,
+    /// Encoding of attached text files, such as utf-8, windows-1252 or cp850 [default: a guess].
+    #[arg(long, value_name = "NAME", requires = "document")]
+    encoding: Option<String>,
+    /// Language model that answers, also in the rest of the conversation; see `troupe llm list` [default: the default model].
+    #[arg(long, short, value_name = "NAME")]
+    model: Option<String>,
+    /// Approve all tool calls that may change data, except an unrequested replacement of a file's text [default: ask for each call].
+    #[arg(long, short)]
+    yes: bool,
+}
+
+/// Maximum number of follow-up questions that one command answers.
+const REPLIES_MAX: u32 = 16;
+/// File in the data folder with the last conversation of this command.
+const LAST_CONVERSATION_FILE: &str = "last_conversation";
+
+pub async fn run(
+    client: &Client,
+    target: &Target,
+    args: AskArgs,
+    output: Output,
+) -> Result<ExitCode, CliError> {
+    let last = LastConversation::new(target.data.as_deref());
+    let mut body = json!({ "text": args.text.join(" ") });
+    if args.continues {
+        body["conversation_id"] = json!(last.read()?);
+    }
+    if let Some(conversation) = args.conversation {
+        body["conversation_id"] = json!(conversation);
+    }
+    if let Some(model) = &args.model {
+        body["model"] = json!(model);
+    }
+    let mut has_unread_images = false;
+    if !args.document.is_empty() {
+        let mut attached = Vec::new();
+        let encoding = Vec::from_iter(args.encoding.map(|name| ("encoding", name)));
+        for file in &args.document {
+            attached.push(document::add(client, file, &encoding).await?.id);
+        }
+        // Reading a book takes longer than the timeout of an answer.
+        for id in &attached {
+            let read = document::read(client, *id, output).await?;
+            if let Some(problem) = &read.problem {
+                // The offer below tells those who can install the model how to do it.
+                let reason = match document::has_unread_images(&read) {
+                    true => "the model for images is not installed",
+                    false => &problem.detail,
+                };
+                output.note(&format!("{} cannot be read: {reason}", read.name));
+            }
+            document::print_notes(&read, output);
+            has_unread_images |= document::has_unread_images(&read);
+        }
+        body["attachments"] = json!(attached);
+    }
+    let mut answer = client.post(&["ask"], &body).await?;
+    let is_kept = last.write(&answer["conversation_id"]);
+    for _ in 0..REPLIES_MAX {
+        let Some(reply) = reply(&answer, args.yes, output)? else {
+            break;
+        };
+        let body = json!({ "text": reply, "conversation_id": answer["conversation_id"] });
+        answer = client.post(&["ask"], &body).await?;
+    }
+    let (failed, is_waiting) = (answer["status"] == "failed", asks_back(&answer));
+    let mut conversation = match (is_kept, answer["conversation_id"].as_str()) {
+        (false, Some(id)) => format!("--conversation {id}"),
+        _ => "--continue".to_owned(),
+    };
+    // Without these, the printed command would send an approval to another node.
+    if let Some(data) = &target.data {
+        conversation += &format!(" --data {}", quoted(&data.to_string_lossy()));
+    }
+    if let Some(node) = &target.node {
+        conversation += &format!(" --node {}", quoted(node));
+    }
+    let offers = offers(&answer);
+    let work = has_unread_images
+        .then_some(Work::Images)
+        .or(Work::of_answer(&answer));
+    output.show(answer, |answer: AskAnswer| in_words(&answer))?;
+    if let Some(work) = work {
+        offer::note(client, work, output).await;
+    }
+    if is_waiting {
+        output.note(&format!("Reply with: troupe ask {conversation} \"…\""));
+        let commands = offers.iter().map(|offer| forms::command(offer, &conversation));
+        let commands: Vec<String> = commands.collect();
+        if !commands.is_empty() {
+            output.note(&format!(
+                "Or fill in the empty values and run:\n{}",
+                commands.join("\n")
+            ));
+        }
+    }
+    Ok(if failed {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    })
+}
+
+/// Whether an answer asks for a reply: an argument, an approval, or which tool is meant.
+fn asks_back(answer: &Value) -> bool {
+    let offers_tools = matches!(
+        answer["route"]["decision"].as_str(),
+        Some("ask" | "offer_nearest")
+    );
+    match answer["status"].as_str() {
+        Some("approval_needed" | "argument_needed") => true,
+        Some("nothing_fits") => offers_tools,
+        _ => false,
+    }
+}
+
+/// The forms that an answer offers.
+fn offers(answer: &Value) -> Vec<ToolOffer> {
+    serde_json::from_value(answer["offers"].clone()).unwrap_or_default()
+}
+
+/// The reply of the person at the terminal; `None` without a terminal or a reply.
+fn reply(answer: &Value, approves: bool, output: Output) -> Result<Option<String>, CliError> {
+    let is_approval = answer["status"] == "approval_needed";
+    if is_approval && approves {
+        let mut calls = answer["approval"]["calls"].as_array().into_iter().flatten();
+        if !calls.any(|call| call["replaces"]["requested"] == false) {
+            return Ok(Some("yes".to_owned()));
+        }
+        output.note("--yes does not approve this call, because the request does not ask to replace or overwrite the file.");
+    }
+    if !asks_back(answer) || output.json || !io::stdin().is_terminal() {
+        return Ok(None);
+    }
+    output.note(answer["answer"].as_str().unwrap_or_default());
+    let line = line("> ")?;
+    if let Some(offer) = forms::selected(&line, &offers(answer)) {
+        output.note(&forms::known(offer));
+        return forms::filled(offer, |question| self::line(&format!("{question}: ")));
+    }
+    Ok(match line.trim() {
+        "" if is_approval => Some("no".to_owned()),
+        "" => None,
+        reply => Some(reply.to_owned()),
+    })
+}
+
+/// Reads a line after a prompt.
+pub(super) fn line(prompt: &str) -> Result<String, CliError> {
+    eprint!("{prompt}");
+    let mut line = String::new();
+    io::stdin()
+        .read_line(&mut line)
+        .map_err(|error| CliError::Failed(format!("cannot read your reply from standard input: {error}")))?;
+    Ok(line)
+}
+
+/// The conversation for `--continue`.
+struct LastConversation(Option<PathBuf>);
+
+impl LastConversation {
+    fn new(data: Option<&Path>) -> Self {
+        let folder = data.map(Path::to_path_buf).or_else(|| data_dir_default().ok());
+        Self(folder.map(|folder| folder.join(LAST_CONVERSATION_FILE)))
+    }
+
+    fn read(&self) -> Result<String, CliError> {
+        let text = self.0.as_ref().and_then(|file| fs::read_to_string(file).ok());
+        text.map(|text| text.trim().to_owned()).ok_or_else(|| {
+            CliError::Usage(
+                "there is no conversation to continue; first ask a question without --continue".to_owned(),
+            )
+        })
+    }
+
+    /// Whether it was written: the data folder may belong to another user.
+    fn write(&self, id: &Value) -> bool {
+        match (&self.0, id.as_str()) {
+            (Some(file), Some(id)) => {
+                file.parent()
+                    .is_some_and(|folder| fs::create_dir_all(folder).is_ok())
+                    && fs::write(file, id).is_ok()
+            }
+            _ => false,
+        }
+    }
+}
+
+/// The answer, and below it the server and the tool.
+fn in_words(answer: &AskAnswer) -> String {
+    let turn = &answer.turn;
+    let mut text = format!("{}\n\n", turn.answer.trim_end());
+    for route in turn.route.iter().chain(&turn.further_routes) {
+        let is_of_route = |call: &&ToolCall| call.server == route.server && call.tool == route.tool;
+        let is_refused = |call: &ToolCall| call.started_at.is_none() && call.problem.is_some();
+        let was_refused = turn.calls.iter().rfind(is_of_route).is_some_and(is_refused);
+        text.push_str(&choice(route, turn.status, was_refused));
+        text.push('\n');
+    }
+    if let Some(usage) = &turn.usage {
+        let _ = writeln!(text, "{}", usage_in_words(usage));
+    }
+    if let Some(ms) = turn.duration_ms {
+        let _ = write!(text, "{} {ms} ms; ", outcome(turn.status));
+    }
+    let _ = writeln!(text, "trace {}", turn.correlation_id);
+    text
+}
+
+/// The language model with its tokens and their cost.
+fn usage_in_words(usage: &ModelUsage) -> String {
+    let about = if usage.estimated { "about " } else { "" };
+    let mut text = format!("{}: {about}{} input tokens", usage.model, usage.input_tokens);
+    if usage.cached_input_tokens > 0 {
+        let _ = write!(text, " ({} cached)", usage.cached_input_tokens);
+    }
+    let _ = write!(text, ", {} output tokens", usage.output_tokens);
+    if usage.cost > 0.0 {
+        let _ = write!(text, ", cost {}", usage.cost);
+    }
+    text
+}
+
+/// The chosen tool with the reason or, if no tool fits, the closest one.
+fn choice(route: &Route, status: TurnStatus, was_refused: bool) -> String {
+    let tool = format!("{}/{}", route.server, route.tool);
+    let verb = match status {
+        TurnStatus::NothingFits if !route.by_search => {
+            let confidence = route.confidence * 100.0;
+            return format!("closest tool: {tool} (not called; confidence {confidence:.0} %)");
+        }
+        TurnStatus::Answered | TurnStatus::NothingFits if !was_refused => "called",
+        _ => "selected",
+    };
+    format!("{verb} {tool} {}\n  {}", route.arguments, route.why)
+}
+
+/// How a turn ended, before its duration.
+fn outcome(status: TurnStatus) -> &'static str {
+    match status {
+        TurnStatus::Answered => "answered in",
+        TurnStatus::NothingFits => "no answer after",
+        TurnStatus::ArgumentNeeded => "asked for an argument after",
+        TurnStatus::ApprovalNeeded => "asked for approval after",
+        TurnStatus::Failed => "failed after",
+        TurnStatus::Cancelled => "cancelled after",
+        TurnStatus::Routing | TurnStatus::Calling => "not finished after",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tool_that_does_not_fit_is_named_as_not_called() {
+        let route = json!({
+            "server": "troupe", "tool": "current_time", "arguments": {}, "confidence": 0.45, "decision": "offer_nearest",
+            "candidates": [], "planner": "rules", "sources": [], "why": "No tool matches."
+        });
+        let route: Route = serde_json::from_value(route).unwrap();
+        let closest = "closest tool: troupe/current_time (not called; confidence 45 %)";
+        assert_eq!(choice(&route, TurnStatus::NothingFits, false), closest);
+        assert_eq!(outcome(TurnStatus::NothingFits), "no answer after");
+        let called = "called troupe/current_time {}\n  No tool matches.";
+        assert_eq!(choice(&route, TurnStatus::Answered, false), called);
+        let refused = called.replace("called", "selected");
+        assert_eq!(choice(&route, TurnStatus::Answered, true), refused);
+    }
+}

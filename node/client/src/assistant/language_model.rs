@@ -1,0 +1,356 @@
+//! `troupe llm …`: the language models of all nodes.
+
+use std::{
+    io::{self, IsTerminal},
+    path::{Path, PathBuf},
+    process::ExitCode,
+    time::Duration,
+};
+
+use clap::{Args, Subcommand};
+use serde_json::{Map, Value};
+use troupe_protocol::{
+    api::Page,
+    language_model::{
+        ConnectLanguageModel, LanguageModel, LanguageModelPatch, LanguageModelStatus, LocalModelServer,
+        ModelApi, ModelChoice, ModelPrices,
+    },
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::Output;
+
+/// Interval at which the state of the model is polled.
+const LOADED_POLL: Duration = Duration::from_secs(2);
+
+#[derive(Debug, Subcommand)]
+pub enum LanguageModelCommand {
+    /// Connect all nodes to a language model, in place of the default model.
+    ///
+    /// Without a URL, Troupe looks for a model server on the node's machine.
+    Connect(ConnectModelArgs),
+    /// Connect a further language model, or replace the model of the same name.
+    Add(ConnectModelArgs),
+    /// Choose the default model, the fallback model, or the instructions for all conversations.
+    Set(SetModelsArgs),
+    /// List the names of the language models that you can choose.
+    List,
+    /// Show the connected language models with their settings. For administrators.
+    Show,
+    /// Find model servers on the node's machine: Ollama, LM Studio, llama.cpp and vLLM.
+    Find,
+    /// Disconnect one language model and delete its API key.
+    Remove {
+        /// Name of the model, as in `troupe llm list`.
+        name: String,
+    },
+    /// Disconnect all language models and delete their API keys. Built-in rules then answer questions.
+    Disconnect,
+}
+
+#[derive(Debug, Args)]
+pub struct ConnectModelArgs {
+    /// Provider, or base URL of an OpenAI-compatible endpoint, such as http://127.0.0.1:11434/v1. Providers: ollama,
+    /// lmstudio, llamacpp, vllm, openai, anthropic, google, mistral, groq, openrouter, deepseek, together, xai.
+    url: Option<String>,
+    /// Name of the model. Optional if the endpoint offers only one model.
+    #[arg(long, short)]
+    model: Option<String>,
+    /// File with the API key [default: a prompt, if the provider requires a key].
+    #[arg(long, value_name = "FILE")]
+    key_file: Option<PathBuf>,
+    /// Name by which people choose the model [default: the name in --model].
+    #[arg(long)]
+    name: Option<String>,
+    /// API of the endpoint: chat_completions, responses, anthropic or gemini [default: that of the provider].
+    #[arg(long, value_parser = api)]
+    api: Option<ModelApi>,
+    /// Members that are added to each request, such as '{"reasoning_effort": "low"}'; null removes a member.
+    #[arg(long, value_name = "JSON", value_parser = object)]
+    extra: Option<Map<String, Value>>,
+    /// Price of a million input tokens, in any currency.
+    #[arg(long, value_name = "PRICE", requires = "output_price", value_parser = price)]
+    input_price: Option<f64>,
+    /// Price of a million input tokens from the provider's prompt cache [default: --input-price].
+    #[arg(long, value_name = "PRICE", requires = "input_price", value_parser = price)]
+    cached_input_price: Option<f64>,
+    /// Price of a million output tokens.
+    #[arg(long, value_name = "PRICE", requires = "input_price", value_parser = price)]
+    output_price: Option<f64>,
+    /// Context length [default: the length that the endpoint reports].
+    #[arg(long, value_name = "TOKENS")]
+    context: Option<u32>,
+}
+
+#[derive(Debug, Args)]
+#[group(required = true, multiple = true)]
+pub struct SetModelsArgs {
+    /// Model that answers unless a person chooses another one.
+    #[arg(long, value_name = "NAME")]
+    default: Option<String>,
+    /// Model that answers when another model fails; '' for none.
+    #[arg(long, value_name = "NAME")]
+    fallback: Option<String>,
+    /// Instructions that the models follow in all conversations; '' removes the instructions.
+    #[arg(long, value_name = "TEXT", allow_hyphen_values = true)]
+    instructions: Option<String>,
+}
+
+fn api(text: &str) -> Result<ModelApi, &'static str> {
+    text.parse()
+        .map_err(|_| "expected chat_completions, responses, anthropic or gemini")
+}
+
+fn object(text: &str) -> Result<Map<String, Value>, String> {
+    serde_json::from_str(text).map_err(|error| format!("expected a JSON object ({error})"))
+}
+
+fn price(text: &str) -> Result<f64, &'static str> {
+    let price = text.parse().ok().filter(|price: &f64| price.is_finite());
+    price.ok_or("expected a number, such as 0.25")
+}
+
+pub async fn run(
+    client: &Client,
+    command: LanguageModelCommand,
+    output: Output,
+) -> Result<ExitCode, CliError> {
+    let show = |status: Value| output.show(status, |status: LanguageModelStatus| in_words(&status));
+    let is_added = matches!(command, LanguageModelCommand::Add(_));
+    match command {
+        LanguageModelCommand::Connect(args) | LanguageModelCommand::Add(args) => {
+            let wanted = wanted(client, args).await?;
+            output.note("testing the language model with a tool call …");
+            let answer = match is_added {
+                true => client.post(&["language-models"], &wanted).await?,
+                false => client.put(&["language-model"], &wanted).await?,
+            };
+            let connected = loaded(client, answer, output).await?;
+            output.note("the test has passed; the model is connected:");
+            show(connected)?;
+        }
+        LanguageModelCommand::Set(args) => {
+            let patch = LanguageModelPatch {
+                default: args.default,
+                fallback: args
+                    .fallback
+                    .map(|name| Some(name).filter(|name| !name.is_empty())),
+                instructions: args.instructions,
+            };
+            show(client.patch(&["language-model"], &patch).await?)?;
+        }
+        LanguageModelCommand::List => {
+            let models = client.get(&["language-models"], &[]).await?;
+            output.show(models, |page: Page<ModelChoice>| choices_in_words(&page.items))?;
+        }
+        LanguageModelCommand::Show => show(client.get(&["language-model"], &[]).await?)?,
+        LanguageModelCommand::Find => {
+            let found = client.get(&["language-model", "local"], &[]).await?;
+            output.show(found, |found: Vec<LocalModelServer>| found_in_words(&found))?;
+        }
+        LanguageModelCommand::Remove { name } => {
+            let answer = client.delete(&["language-models", &name]).await?;
+            output.show(answer, |_: Value| format!("removed {name}"))?;
+        }
+        LanguageModelCommand::Disconnect => {
+            let answer = client.delete(&["language-model"]).await?;
+            output.show(answer, |_: Value| {
+                "disconnected; built-in rules answer questions".to_owned()
+            })?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Waits for a model that takes longer to load than the node may take to respond.
+async fn loaded(client: &Client, mut answer: Value, output: Output) -> Result<Value, CliError> {
+    let mut is_told = false;
+    loop {
+        let status = serde_json::from_value::<LanguageModelStatus>(answer.clone());
+        let Some(trial) = status.ok().and_then(|status| status.trial) else {
+            return Ok(answer);
+        };
+        if let Some(problem) = trial.problem {
+            return Err(CliError::Problem(Box::new(problem)));
+        }
+        if !is_told {
+            output.note("the model is still loading; this may take minutes …");
+            is_told = true;
+        }
+        tokio::time::sleep(LOADED_POLL).await;
+        answer = client.get(&["language-model"], &[]).await?;
+    }
+}
+
+async fn wanted(client: &Client, args: ConnectModelArgs) -> Result<ConnectLanguageModel, CliError> {
+    let url = match args.url {
+        Some(url) => url,
+        None => local_url(client).await?,
+    };
+    Ok(ConnectLanguageModel {
+        name: args.name,
+        api: args.api,
+        extra: args.extra,
+        prices: args
+            .input_price
+            .zip(args.output_price)
+            .map(|(input, output)| ModelPrices {
+                input,
+                cached_input: args.cached_input_price,
+                output,
+            }),
+        context_override: args.context,
+        api_key: match &args.key_file {
+            Some(file) => Some(read_key(file)?),
+            None if needs_key(client, &url).await? && io::stdin().is_terminal() => Some(ask_key()?),
+            None => None,
+        },
+        url,
+        model: args.model,
+    })
+}
+
+/// The only model server on the node's machine.
+async fn local_url(client: &Client) -> Result<String, CliError> {
+    let found = client.get(&["language-model", "local"], &[]).await?;
+    let mut found: Vec<LocalModelServer> = serde_json::from_value(found).unwrap_or_default();
+    match found.len() {
+        1 => Ok(found.remove(0).url),
+        0 => Err(CliError::Failed(format!(
+            "{}. Add a URL or provider to the command; see `troupe llm connect --help`",
+            found_in_words(&found)
+        ))),
+        _ => Err(CliError::Usage(format!(
+            "found several model servers; add one of these URLs to the command:\n{}",
+            found_in_words(&found)
+        ))),
+    }
+}
+
+/// Services on the internet need a key, unless it is stored already.
+async fn needs_key(client: &Client, url: &str) -> Result<bool, CliError> {
+    let status = client.get(&["language-model"], &[]).await?;
+    let Ok(status) = serde_json::from_value::<LanguageModelStatus>(status) else {
+        return Ok(false);
+    };
+    let mut providers = status.providers.iter();
+    let provider = providers.find(|provider| provider.name.eq_ignore_ascii_case(url) || provider.url == url);
+    let has_key = |provider_url: &str| {
+        let mut connected = status.connected.iter().chain(&status.models);
+        connected.any(|model| model.has_key && model.url.trim_end_matches('/') == provider_url)
+    };
+    Ok(provider.is_some_and(|provider| !has_key(&provider.url)))
+}
+
+fn ask_key() -> Result<String, CliError> {
+    rpassword::prompt_password("API key (not shown): ")
+        .map_err(|error| CliError::Failed(format!("cannot read the API key: {error}")))
+}
+
+fn read_key(file: &Path) -> Result<String, CliError> {
+    let key = std::fs::read_to_string(file)
+        .map_err(|error| CliError::Failed(format!("cannot read {}: {error}", file.display())))?;
+    match key.trim() {
+        "" => Err(CliError::Usage(format!(
+            "{} (--key-file) is empty; write the API key to this file",
+            file.display()
+        ))),
+        key => Ok(key.to_owned()),
+    }
+}
+
+fn in_words(status: &LanguageModelStatus) -> String {
+    let mut lines = Vec::new();
+    match &status.connected {
+        None => lines.push(
+            "no language model; built-in rules answer questions. Connect a model with \"troupe llm connect\""
+                .to_owned(),
+        ),
+        // Nodes of release 0.2 have no list.
+        Some(default) => {
+            let default = LanguageModel {
+                problem: status.problem.clone(),
+                advice: status.advice.clone(),
+                ..default.clone()
+            };
+            lines.push(model_in_words(&default));
+            lines.extend(status.models.iter().skip(1).map(model_in_words));
+        }
+    }
+    if let [default, _, ..] = status.models.as_slice() {
+        lines.push(format!("default: {}", default.name));
+    }
+    lines.extend(status.fallback.iter().map(|name| format!("fallback: {name}")));
+    lines.extend(
+        status
+            .instructions
+            .iter()
+            .map(|text| format!("instructions: {text}")),
+    );
+    lines.join("\n")
+}
+
+fn model_in_words(model: &LanguageModel) -> String {
+    let mut text = format!("{} at {}", model.model, model.url);
+    if !model.name.is_empty() && model.name != model.model {
+        text = format!("{}: {text}", model.name);
+    }
+    let prices = model.prices.map(
+        |ModelPrices {
+             input,
+             cached_input,
+             output,
+         }| {
+            let cached = cached_input.unwrap_or(input);
+            format!(", a million tokens cost {input} (input), {cached} (cached), {output} (output)")
+        },
+    );
+    let details = [
+        model
+            .is_from_file
+            .then(|| " (set in the node's configuration file)".to_owned()),
+        model
+            .context_tokens
+            .map(|tokens| format!(", context {tokens} tokens")),
+        model.api.map(|api| format!(", API {api}")),
+        model
+            .extra
+            .clone()
+            .map(|extra| format!(", extra {}", Value::Object(extra))),
+        prices,
+        model
+            .problem
+            .as_ref()
+            .map(|problem| format!("\n  unavailable: {problem}")),
+        model.advice.as_ref().map(|advice| format!("\n  {advice}")),
+    ];
+    text.extend(details.into_iter().flatten());
+    text
+}
+
+fn choices_in_words(models: &[ModelChoice]) -> String {
+    let line = |model: &ModelChoice| match model.is_default {
+        true => format!("{} (default)", model.name),
+        false => model.name.clone(),
+    };
+    match models {
+        [] => "no language model; built-in rules answer questions".to_owned(),
+        models => models.iter().map(line).collect::<Vec<_>>().join("\n"),
+    }
+}
+
+fn found_in_words(found: &[LocalModelServer]) -> String {
+    if found.is_empty() {
+        return "no model server found at the default ports of Ollama, LM Studio, llama.cpp and vLLM"
+            .to_owned();
+    }
+    let line = |server: &LocalModelServer| {
+        let models = match server.models.as_slice() {
+            [] => "no model installed".to_owned(),
+            models => models.join(", "),
+        };
+        format!("{}  {}: {models}", server.url, server.program)
+    };
+    found.iter().map(line).collect::<Vec<_>>().join("\n")
+}

@@ -1,0 +1,568 @@
+//! Requests to a running node.
+
+use std::{
+    collections::BTreeSet,
+    error::Error as _,
+    fs,
+    io::{self, Write as _},
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use futures::StreamExt;
+use http::HeaderMap;
+use parking_lot::Mutex;
+use reqwest::{Method, RequestBuilder, StatusCode};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::io::AsyncWriteExt;
+use tokio_util::io::ReaderStream;
+use troupe_protocol::jsonrpc::edit::with_valid_escapes;
+use troupe_protocol::{
+    api::UNCONFIRMED_NODES_HEADER,
+    error::{Code, Problem},
+};
+use url::Url;
+use troupe_machine::data_dir_default;
+
+use super::{Target, error::CliError, output::Output};
+
+/// Timeout for connecting to a node.
+pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Longer than the node's default timeouts.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// Longer than any call that a node allows.
+const CALL_TIMEOUT: Duration = Duration::from_secs(25 * 3_600);
+
+/// Timeout of a backup transfer.
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3_600);
+
+/// File in the data folder of a running node with its addresses.
+pub const NODE_FILE: &str = "node.json";
+/// File in the data folder with the first administrator key.
+pub const ADMIN_KEY_FILE: &str = "admin.key";
+
+/// Data folder of the system service.
+const SERVICE_DATA: &str = "/var/lib/troupe";
+
+/// The content of [`NODE_FILE`].
+#[derive(Debug, Serialize, Deserialize)]
+pub struct NodeFile {
+    /// Where the node listens, such as `http://127.0.0.1:7500`.
+    pub url: String,
+    /// The ID of its process.
+    pub pid: u32,
+    /// The settings file with which it was started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings_file: Option<PathBuf>,
+    /// Where the node listens for people and clients, and where other nodes reach it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses: Vec<String>,
+}
+
+/// The data folder that the flags select: the user's default folder, or that of the system service.
+pub fn data_folder(target: &Target) -> Result<PathBuf, CliError> {
+    match &target.data {
+        Some(folder) => Ok(folder.clone()),
+        None => Ok(folder_with_node(data_dir_default()?, Path::new(SERVICE_DATA))),
+    }
+}
+
+/// A node and a key for it.
+pub struct Client {
+    base: Url,
+    key: Option<String>,
+    http: reqwest::Client,
+    /// Names of the nodes that have not confirmed a change of this client.
+    unconfirmed: Mutex<BTreeSet<String>>,
+}
+
+impl Client {
+    /// Finds the node from the flags, the environment or the data folder.
+    ///
+    /// # Errors
+    /// [`CliError::NoNode`] if no node runs on the data folder.
+    pub fn find(target: &Target) -> Result<Self, CliError> {
+        let folder = data_folder(target)?;
+        let base = match &target.node {
+            Some(url) => url.clone(),
+            None => node_of(&folder)?.url,
+        };
+        let base = Url::parse(&base)
+            .ok()
+            .filter(|url| !url.cannot_be_a_base())
+            .ok_or_else(|| {
+                CliError::Usage(format!(
+                    "invalid address {base} (--node); use a URL such as http://127.0.0.1:7500"
+                ))
+            })?;
+        let key = match &target.key {
+            Some(key) => Some(key.clone()),
+            // The key in the folder is valid only for the node of the folder.
+            None if target.node.is_none() || target.data.is_some() => key_of(&folder)?,
+            None => None,
+        };
+        let http = reqwest::Client::builder()
+            .no_gzip()
+            .connect_timeout(CONNECT_TIMEOUT)
+            .timeout(ANSWER_TIMEOUT)
+            .no_proxy()
+            .build()
+            .map_err(|error| CliError::Failed(format!("cannot create an HTTP client: {error}")))?;
+        Ok(Self {
+            base,
+            key,
+            http,
+            unconfirmed: Mutex::default(),
+        })
+    }
+
+    /// The node's address.
+    pub fn base(&self) -> &Url {
+        &self.base
+    }
+
+    /// Prints a warning if nodes have not confirmed the changes of this client. With `--json`, the warning is a line of JSON.
+    pub fn warn_of_unconfirmed_nodes(&self, output: Output) {
+        let nodes = Vec::from_iter(self.unconfirmed.lock().iter().cloned());
+        let subject = match nodes.as_slice() {
+            [] => return,
+            [node] => format!("node {node} has"),
+            nodes => format!("nodes {} have", nodes.join(", ")),
+        };
+        let warning = format!(
+            "{subject} not confirmed the change. A node that is cut off follows its earlier keys and rules until it \
+             reconnects, at most for cluster.isolation_ms_max; see `troupe status`"
+        );
+        if output.json {
+            let warning = json!({ "warning": warning, "unconfirmed_nodes": nodes });
+            let _ = writeln!(io::stderr(), "{warning}");
+        } else {
+            output.note(&format!("warning: {warning}"));
+        }
+    }
+
+    /// GET.
+    pub async fn get(&self, path: &[&str], query: &[(&str, String)]) -> Result<Value, CliError> {
+        self.send(Method::GET, path, query, None).await
+    }
+
+    /// POST with a body.
+    pub async fn post(&self, path: &[&str], body: &impl Serialize) -> Result<Value, CliError> {
+        self.send_body(Method::POST, path, body).await
+    }
+
+    /// POST with a body, for requests that take long.
+    pub async fn post_within(
+        &self,
+        path: &[&str],
+        body: &impl Serialize,
+        timeout: Duration,
+    ) -> Result<Value, CliError> {
+        self.send_within(Method::POST, path, &[], body, timeout).await
+    }
+
+    /// A request with a body that takes long.
+    pub async fn send_within(
+        &self,
+        method: Method,
+        path: &[&str],
+        query: &[(&str, String)],
+        body: &impl Serialize,
+        timeout: Duration,
+    ) -> Result<Value, CliError> {
+        let request = self.authorized(self.http.request(method, self.url(path, query)));
+        self.answer_to(request.json(body).timeout(timeout)).await
+    }
+
+    /// POST of a tool call, whose timeout the node determines.
+    pub async fn post_call(&self, path: &[&str], body: &impl Serialize) -> Result<Value, CliError> {
+        let body = serde_json::to_vec(body).map_err(|error| CliError::Failed(error.to_string()))?;
+        let request = self.authorized(self.http.post(self.url(path, &[])));
+        let request = request
+            .timeout(CALL_TIMEOUT)
+            .header("content-type", "application/json");
+        self.answer_to(request.body(body)).await
+    }
+
+    /// POST with a body and a query.
+    pub async fn post_with(
+        &self,
+        path: &[&str],
+        query: &[(&str, String)],
+        body: &impl Serialize,
+    ) -> Result<Value, CliError> {
+        let body = serde_json::to_vec(body).map_err(|error| CliError::Failed(error.to_string()))?;
+        self.send(Method::POST, path, query, Some(body)).await
+    }
+
+    /// PATCH.
+    pub async fn patch(&self, path: &[&str], body: &impl Serialize) -> Result<Value, CliError> {
+        self.send_body(Method::PATCH, path, body).await
+    }
+
+    /// PUT.
+    pub async fn put(&self, path: &[&str], body: &impl Serialize) -> Result<Value, CliError> {
+        self.send_body(Method::PUT, path, body).await
+    }
+
+    /// PUT with a query.
+    pub async fn put_with(
+        &self,
+        path: &[&str],
+        query: &[(&str, String)],
+        body: &impl Serialize,
+    ) -> Result<Value, CliError> {
+        let body = serde_json::to_vec(body).map_err(|error| CliError::Failed(error.to_string()))?;
+        self.send(Method::PUT, path, query, Some(body)).await
+    }
+
+    /// DELETE.
+    pub async fn delete(&self, path: &[&str]) -> Result<Value, CliError> {
+        self.send(Method::DELETE, path, &[], None).await
+    }
+
+    /// DELETE with a query.
+    pub async fn delete_with(&self, path: &[&str], query: &[(&str, String)]) -> Result<Value, CliError> {
+        self.send(Method::DELETE, path, query, None).await
+    }
+
+    /// Saves the response to a new file that only its owner may read; returns its size in bytes.
+    pub async fn download(
+        &self,
+        path: &[&str],
+        query: &[(&str, String)],
+        headers: HeaderMap,
+        file: &Path,
+    ) -> Result<u64, CliError> {
+        let failed = |error: io::Error| CliError::Failed(format!("cannot write {}: {error}", file.display()));
+        let request = self
+            .authorized(self.http.get(self.url(path, query)))
+            .headers(headers)
+            .timeout(TRANSFER_TIMEOUT);
+        let answer = request.send().await.map_err(|error| self.unreachable(&error))?;
+        if !answer.status().is_success() {
+            let (status, path) = (answer.status(), answer.url().path().to_owned());
+            let bytes = answer.bytes().await.map_err(|error| self.unreachable(&error))?;
+            return Err(self.refused(status, path, &bytes));
+        }
+        // The file gets its final name only when it is complete, so that no part is mistaken for a backup.
+        let mut unfinished = file.as_os_str().to_owned();
+        unfinished.push(".unfinished");
+        let mut target = new_private_file(Path::new(&unfinished)).await.map_err(failed)?;
+        let (mut chunks, mut size_bytes) = (answer.bytes_stream(), 0);
+        while let Some(chunk) = chunks.next().await {
+            let chunk = chunk.map_err(|error| self.broken_off(&error))?;
+            size_bytes += chunk.len() as u64;
+            target.write_all(&chunk).await.map_err(failed)?;
+        }
+        target.sync_all().await.map_err(failed)?;
+        tokio::fs::rename(&unfinished, file).await.map_err(failed)?;
+        Ok(size_bytes)
+    }
+
+    /// Uploads a file.
+    pub async fn upload(
+        &self,
+        path: &[&str],
+        query: &[(&str, String)],
+        file: &Path,
+    ) -> Result<Value, CliError> {
+        self.upload_with(path, query, HeaderMap::new(), file).await
+    }
+
+    /// As [`upload`](Self::upload), with headers.
+    pub async fn upload_with(
+        &self,
+        path: &[&str],
+        query: &[(&str, String)],
+        headers: HeaderMap,
+        file: &Path,
+    ) -> Result<Value, CliError> {
+        let failed = |error: io::Error| CliError::Failed(format!("cannot read {}: {error}", file.display()));
+        let source = tokio::fs::File::open(file).await.map_err(failed)?;
+        let request = self
+            .authorized(self.http.post(self.url(path, query)))
+            .timeout(TRANSFER_TIMEOUT)
+            .headers(headers)
+            .header("content-type", "application/octet-stream")
+            .body(reqwest::Body::wrap_stream(ReaderStream::new(source)));
+        self.answer_to(request).await
+    }
+
+    /// The URL of the node's MCP endpoint for all servers or for one server, and the key.
+    pub fn mcp_endpoint(&self, server: Option<&str>) -> (Url, Option<String>) {
+        let mut url = self.base.clone();
+        if let Ok(mut segments) = url.path_segments_mut() {
+            segments.pop_if_empty().push("mcp");
+            if let Some(server) = server {
+                segments.push("servers").push(server);
+            }
+        }
+        (url, self.key.clone())
+    }
+
+    fn authorized(&self, request: RequestBuilder) -> RequestBuilder {
+        match &self.key {
+            Some(key) => request.bearer_auth(key),
+            None => request,
+        }
+    }
+
+    async fn send_body(
+        &self,
+        method: Method,
+        path: &[&str],
+        body: &impl Serialize,
+    ) -> Result<Value, CliError> {
+        let body = serde_json::to_vec(body).map_err(|error| CliError::Failed(error.to_string()))?;
+        self.send(method, path, &[], Some(body)).await
+    }
+
+    async fn send(
+        &self,
+        method: Method,
+        path: &[&str],
+        query: &[(&str, String)],
+        body: Option<Vec<u8>>,
+    ) -> Result<Value, CliError> {
+        let mut request = self.authorized(self.http.request(method, self.url(path, query)));
+        if let Some(body) = body {
+            request = request.header("content-type", "application/json").body(body);
+        }
+        self.answer_to(request).await
+    }
+
+    async fn answer_to(&self, request: RequestBuilder) -> Result<Value, CliError> {
+        let answer = request.send().await.map_err(|error| self.unreachable(&error))?;
+        let (status, path) = (answer.status(), answer.url().path().to_owned());
+        let unconfirmed = answer.headers().get(UNCONFIRMED_NODES_HEADER);
+        if let Some(names) = unconfirmed.and_then(|names| names.to_str().ok()) {
+            let names = names.split(',').map(|name| name.trim().to_owned());
+            self.unconfirmed.lock().extend(names);
+        }
+        let bytes = answer.bytes().await.map_err(|error| self.unreachable(&error))?;
+        if status.is_success() {
+            return if bytes.is_empty() {
+                Ok(Value::Null)
+            } else {
+                read_json(&bytes)
+            };
+        }
+        Err(self.refused(status, path, &bytes))
+    }
+
+    fn url(&self, path: &[&str], query: &[(&str, String)]) -> Url {
+        let mut url = self.base.clone();
+        if let Ok(mut segments) = url.path_segments_mut() {
+            segments.pop_if_empty().extend(["api", "v1"]).extend(path);
+        }
+        if !query.is_empty() {
+            url.query_pairs_mut().extend_pairs(query);
+        }
+        url
+    }
+
+    fn unreachable(&self, error: &reqwest::Error) -> CliError {
+        if error.is_timeout() && !error.is_connect() {
+            return CliError::Failed(format!(
+                "the node at {} did not respond in time; see the log of the node",
+                self.base
+            ));
+        }
+        CliError::NoNode(NoConnection::of(&self.base, error).reason)
+    }
+
+    fn broken_off(&self, error: &reqwest::Error) -> CliError {
+        CliError::Failed(format!(
+            "the node at {} closed the connection before the response was complete ({error}); see the log of the node",
+            self.base
+        ))
+    }
+
+    /// The error in the response to a request for this path.
+    fn refused(&self, status: StatusCode, path: String, bytes: &[u8]) -> CliError {
+        let problem: Option<Problem> = serde_json::from_slice(bytes).ok();
+        match problem {
+            Some(_) if status == StatusCode::UNAUTHORIZED && self.key.is_none() => CliError::NoKey(format!(
+                "{}: no API key for {}; add --key KEY, or --data DIR with the data folder of the node",
+                Code::Unauthenticated,
+                self.base
+            )),
+            Some(mut problem) => {
+                problem.instance.get_or_insert(path);
+                CliError::Problem(Box::new(problem))
+            }
+            None => CliError::Failed(format!(
+                "{} returned status {status}; check that this is the address of a Troupe node",
+                self.base
+            )),
+        }
+    }
+}
+
+/// Why connecting to a node failed.
+pub struct NoConnection {
+    /// The reason as text.
+    pub reason: String,
+    /// Whether a retry would fail as well: the other side does not use TLS, or its certificate is invalid.
+    pub is_lasting: bool,
+}
+
+impl NoConnection {
+    /// Finds the cause of an error, which HTTP libraries wrap several times.
+    pub fn of(base: &Url, error: &reqwest::Error) -> Self {
+        let mut found = Self {
+            reason: format!("no node responds at {base}; start the node with `troupe up`"),
+            is_lasting: false,
+        };
+        let mut next = error.source();
+        while let Some(cause) = next {
+            if let Some(failure) = cause.downcast_ref::<io::Error>() {
+                found.note(base, failure);
+            }
+            next = cause.source();
+        }
+        found
+    }
+
+    /// An inner error explains more than the outer ones.
+    fn note(&mut self, base: &Url, failure: &io::Error) {
+        if failure.kind() == io::ErrorKind::ConnectionRefused {
+            return;
+        }
+        let tls = tls_error(failure);
+        self.is_lasting = tls.is_some();
+        self.reason = match tls {
+            Some(rustls::Error::InvalidMessage(_)) => {
+                format!("the node at {base} does not use TLS; use http:// instead of https://")
+            }
+            Some(tls) => {
+                format!("the TLS connection to {base} failed ({tls}); check the certificate of the node")
+            }
+            None => format!("cannot connect to {base}: {failure}"),
+        };
+    }
+}
+
+/// The TLS error in an I/O error, which may be wrapped in another one.
+fn tls_error(failure: &io::Error) -> Option<&rustls::Error> {
+    let inner = failure.get_ref()?;
+    match inner.downcast_ref::<rustls::Error>() {
+        Some(tls) => Some(tls),
+        None => tls_error(inner.downcast_ref::<io::Error>()?),
+    }
+}
+
+/// Creates a file that only its owner may read. An existing file is deleted first: it may be readable by others, or a link.
+async fn new_private_file(path: &Path) -> io::Result<tokio::fs::File> {
+    match tokio::fs::remove_file(path).await {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        _ => {}
+    }
+    let mut options = tokio::fs::OpenOptions::new();
+    options.write(true).create_new(true);
+    #[cfg(unix)]
+    options.mode(0o600);
+    options.open(path).await
+}
+
+fn read_json(bytes: &[u8]) -> Result<Value, CliError> {
+    serde_json::from_str(&with_valid_escapes(&String::from_utf8_lossy(bytes))).map_err(|error| {
+        CliError::Failed(format!(
+            "the node returned invalid JSON ({error}); check the address of the node"
+        ))
+    })
+}
+
+/// The user's data folder, or the service's if a node runs only there and the user may read the folder.
+fn folder_with_node(own: PathBuf, service: &Path) -> PathBuf {
+    let has_node = |folder: &Path| folder.join(NODE_FILE).exists();
+    if has_node(service) && !has_node(&own) {
+        service.to_owned()
+    } else {
+        own
+    }
+}
+
+/// The data folder whose `members.json` may be used. `None` if both the user and the service have one: without a running node, nothing
+/// says which cluster is meant.
+pub fn certain_folder(target: &Target) -> Option<PathBuf> {
+    if let Some(folder) = &target.data {
+        return Some(folder.clone());
+    }
+    let (own, service) = (data_dir_default().ok()?, PathBuf::from(SERVICE_DATA));
+    let is_used = |folder: &Path| folder.join(ADMIN_KEY_FILE).exists();
+    match (is_used(&own), is_used(&service)) {
+        (true, true) if own != service => None,
+        (false, true) => Some(service),
+        _ => Some(own),
+    }
+}
+
+/// The addresses of the node on a data folder.
+///
+/// # Errors
+/// [`CliError::NoNode`] if no node runs there.
+pub fn node_of(folder: &Path) -> Result<NodeFile, CliError> {
+    let path = folder.join(NODE_FILE);
+    let text = fs::read_to_string(&path).map_err(|_| {
+        CliError::NoNode(format!(
+            "no running node uses the data folder {}; start the node with `troupe up`, or choose another node with \
+             --data DIR or --node URL",
+            folder.display()
+        ))
+    })?;
+    serde_json::from_str(&text)
+        .map_err(|error| CliError::Failed(format!("cannot read {}: {error}", path.display())))
+}
+
+fn key_of(folder: &Path) -> Result<Option<String>, CliError> {
+    let path: PathBuf = folder.join(ADMIN_KEY_FILE);
+    match fs::read_to_string(&path) {
+        Ok(key) => Ok(Some(key.trim().to_owned())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(CliError::NoKey(format!(
+            "cannot read the key in {}: {error}. To use another key, add --key KEY",
+            path.display()
+        ))),
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::os::unix::fs::{PermissionsExt, symlink};
+
+    use super::*;
+
+    #[test]
+    fn commands_find_the_service_unless_the_user_runs_a_node() {
+        let (own, service) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let found = || folder_with_node(own.path().to_owned(), service.path());
+        assert_eq!(found(), own.path(), "no node runs");
+        fs::write(service.path().join(NODE_FILE), "{}").unwrap();
+        assert_eq!(found(), service.path());
+        fs::write(own.path().join(NODE_FILE), "{}").unwrap();
+        assert_eq!(found(), own.path());
+    }
+
+    #[tokio::test]
+    async fn a_private_file_is_new_whatever_was_there() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, foreign) = (folder.path().join("x.unfinished"), folder.path().join("foreign"));
+        fs::write(&foreign, "theirs").unwrap();
+        symlink(&foreign, &path).unwrap();
+        for _ in 0..2 {
+            let mut file = new_private_file(&path).await.unwrap();
+            file.write_all(b"ours").await.unwrap();
+            file.flush().await.unwrap();
+            let metadata = fs::symlink_metadata(&path).unwrap();
+            assert!(metadata.is_file());
+            assert_eq!(metadata.permissions().mode() & 0o777, 0o600);
+            fs::set_permissions(&path, fs::Permissions::from_mode(0o666)).unwrap();
+        }
+        assert_eq!(fs::read_to_string(&foreign).unwrap(), "theirs");
+    }
+}

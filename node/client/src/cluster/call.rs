@@ -1,0 +1,240 @@
+//! `troupe call …`
+
+use std::process::ExitCode;
+
+use clap::{Args, Subcommand};
+use serde::Deserialize;
+use troupe_protocol::{
+    call_record::{CallRecord, CallRecordOutcome, CallRecordPage},
+    id::NodeId,
+    time::Timestamp,
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use super::node::NodeNames;
+use crate::output::{Output, Table, duration};
+use crate::unknown_names::{self, SearchedNames};
+
+/// Records that an export reads at once.
+const EXPORT_PAGE: u32 = 500;
+
+#[derive(Debug, Subcommand)]
+pub enum CallCommand {
+    /// List recorded calls, newest first, with caller, tool, time and outcome.
+    List {
+        #[command(flatten)]
+        wanted: Wanted,
+        /// Maximum number of calls.
+        #[arg(long, default_value_t = 50)]
+        limit: u32,
+    },
+    /// Print recorded calls as JSON lines, newest first.
+    Export {
+        #[command(flatten)]
+        wanted: Wanted,
+    },
+}
+
+/// Filters for recorded calls.
+#[derive(Debug, Args)]
+pub struct Wanted {
+    /// Show only calls by this user, key or account; * stands for any characters.
+    #[arg(long, value_name = "NAME")]
+    caller: Option<String>,
+    /// Show only calls to this server; * stands for any characters.
+    #[arg(long)]
+    server: Option<String>,
+    /// Show only calls to this tool, such as delete_order, shop__delete_order or 'delete_*'; * stands for any characters.
+    #[arg(long)]
+    tool: Option<String>,
+    /// Show only calls with this outcome: answered, tool_error (the server returned an error), refused, cancelled or
+    /// lost (no response arrived).
+    #[arg(long, value_parser = outcome)]
+    outcome: Option<CallRecordOutcome>,
+    /// Show only calls since this time (2026-12-01T00:00:00Z) or within this period (such as 2w, 30d, 12h, 5m or 20s).
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    since: Option<Timestamp>,
+    /// Show only calls before this time, in the format of --since.
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    until: Option<Timestamp>,
+}
+
+impl Wanted {
+    /// The names that the search looks for.
+    fn names(&self) -> SearchedNames {
+        SearchedNames {
+            caller: self.caller.clone(),
+            server: self.server.clone(),
+            tool: self.tool.clone(),
+        }
+    }
+}
+
+fn outcome(text: &str) -> Result<CallRecordOutcome, String> {
+    text.parse()
+        .map_err(|_| "expected answered, tool_error, refused, cancelled or lost".to_owned())
+}
+
+/// A time, or how long ago it was.
+pub(super) fn moment(text: &str) -> Result<Timestamp, String> {
+    let now: Timestamp = jiff::Timestamp::now().into();
+    let ago = |unit: char, unit_ms: i64| {
+        let number: i64 = text.strip_suffix(unit)?.parse().ok()?;
+        Some(Timestamp::from_unix_ms(
+            now.unix_ms().saturating_sub(number.saturating_mul(unit_ms)),
+        ))
+    };
+    let ago = ago('w', 7 * 86_400_000)
+        .or_else(|| ago('d', 86_400_000))
+        .or_else(|| ago('h', 3_600_000))
+        .or_else(|| ago('m', 60_000))
+        .or_else(|| ago('s', 1_000));
+    match ago {
+        Some(moment) => Ok(moment),
+        None => text.parse().map_err(|_| {
+            "expected a time such as 2026-12-01T00:00:00Z, or a period such as 2w, 30d, 12h, 5m or 20s"
+                .to_owned()
+        }),
+    }
+}
+
+pub async fn run(client: &Client, command: CallCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        CallCommand::List { wanted, limit } => {
+            let names = wanted.names();
+            let answer = client.get(&["call-records"], &parameters(wanted, limit)).await?;
+            let page = CallRecordPage::deserialize(&answer).unwrap_or_default();
+            output.show(answer, in_words)?;
+            warn_of_missing(client, page.unanswered, output).await;
+            if page.items.is_empty() {
+                unknown_names::warn_of_search(client, &names, output).await;
+            }
+        }
+        CallCommand::Export { wanted } => export(client, wanted).await?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Warns that records may be missing, because nodes did not respond. JSON has the IDs of these nodes.
+async fn warn_of_missing(client: &Client, mut unanswered: Vec<NodeId>, output: Output) {
+    if unanswered.is_empty() || output.json {
+        return;
+    }
+    unanswered.sort_unstable();
+    unanswered.dedup();
+    let names = NodeNames::of(client, output).await.unwrap_or_default();
+    let missing = names.missing(&unanswered);
+    output.note(&format!(
+        "warning: some calls may be missing; {}",
+        missing.trim_end()
+    ));
+}
+
+async fn export(client: &Client, wanted: Wanted) -> Result<(), CliError> {
+    let lines = Output { json: true };
+    let mut query = parameters(wanted, EXPORT_PAGE);
+    let mut unanswered = Vec::new();
+    loop {
+        let page = client.get(&["call-records"], &query).await?;
+        let page: CallRecordPage =
+            serde_json::from_value(page).map_err(|error| CliError::unknown_format(&error))?;
+        for record in &page.items {
+            if lines.line(record, |_| String::new()).is_err() {
+                return Ok(()); // the reader has closed the pipe
+            }
+        }
+        unanswered.extend(page.unanswered);
+        let Some(cursor) = page.next_cursor else {
+            // The lines have no place for the warning.
+            warn_of_missing(client, unanswered, Output { json: false }).await;
+            return Ok(());
+        };
+        query.retain(|(name, _)| *name != "cursor");
+        query.push(("cursor", cursor.to_string()));
+    }
+}
+
+fn parameters(wanted: Wanted, limit: u32) -> Vec<(&'static str, String)> {
+    let given = [
+        ("caller", wanted.caller),
+        ("server", wanted.server),
+        ("tool", wanted.tool),
+        ("outcome", wanted.outcome.map(|outcome| outcome.to_string())),
+        ("since", wanted.since.map(|since| since.to_string())),
+        ("until", wanted.until.map(|until| until.to_string())),
+        ("limit", Some(limit.to_string())),
+    ];
+    given
+        .into_iter()
+        .filter_map(|(name, value)| Some((name, value?)))
+        .collect()
+}
+
+fn in_words(page: CallRecordPage) -> String {
+    let mut table = Table::new(&["time", "caller", "call", "outcome", "duration"]);
+    for record in page.items {
+        let caller = record.user.clone().unwrap_or_else(|| record.principal.clone());
+        let outcome = match record.code.as_ref().or(record.error.as_ref()) {
+            Some(cause) => format!("{} ({cause})", record.outcome),
+            None => record.outcome.to_string(),
+        };
+        let took = duration(record.duration_us / 1_000);
+        table.row([record.at.to_string(), caller, called(&record), outcome, took]);
+    }
+    table.or("no calls")
+}
+
+/// What was called: `shop__order`, or with its method if it is no tool.
+fn called(record: &CallRecord) -> String {
+    let name = record.name.as_deref().unwrap_or_default();
+    match record.method.as_str() {
+        "tools/call" => format!("{}__{name}", record.server),
+        method => format!("{} {method} {name}", record.server),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn times_may_be_relative() {
+        let day_ago = moment("1d").unwrap().unix_ms();
+        let now = jiff::Timestamp::now().as_millisecond();
+        assert!((86_400_000..86_460_000).contains(&(now - day_ago)));
+        assert_eq!(
+            moment("2026-12-01T00:00:00Z").unwrap().unix_ms(),
+            1_796_083_200_000
+        );
+        let recent = moment("20s").unwrap().unix_ms();
+        let age_ms = jiff::Timestamp::now().as_millisecond() - recent;
+        assert!((20_000..80_000).contains(&age_ms), "{age_ms}");
+        let week_ago = moment("1w").unwrap().unix_ms();
+        assert!(week_ago < day_ago - 5 * 86_400_000);
+        assert!(moment("yesterday").is_err());
+    }
+
+    #[test]
+    fn every_filter_is_a_parameter_of_the_api() {
+        let wanted = Wanted {
+            caller: Some("ana".to_owned()),
+            server: Some("shop".to_owned()),
+            tool: Some("order".to_owned()),
+            outcome: Some(CallRecordOutcome::Refused),
+            since: Some(Timestamp::from_unix_ms(0)),
+            until: Some(Timestamp::from_unix_ms(1)),
+        };
+        let query: serde_json::Map<_, _> = parameters(wanted, 5)
+            .into_iter()
+            .map(|(name, value)| match name {
+                "limit" => (name.to_owned(), 5.into()),
+                _ => (name.to_owned(), value.into()),
+            })
+            .collect();
+        let query: troupe_protocol::call_record::CallRecordQuery =
+            serde_json::from_value(query.into()).unwrap();
+        assert_eq!((query.limit, query.caller.as_deref()), (Some(5), Some("ana")));
+    }
+}

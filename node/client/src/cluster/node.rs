@@ -1,0 +1,502 @@
+//! `troupe node …`: the members of the cluster.
+
+use std::{
+    fmt::Write as _,
+    io::{self, IsTerminal, Write as _},
+    process::ExitCode,
+    time::Duration,
+};
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+use tokio::time::Instant;
+use troupe_protocol::{
+    api::Invitation,
+    cluster::{ClusterStatus, LinkState, LinkStatus, MemberStatus, Role, is_local_only},
+    id::NodeId,
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use super::event;
+use super::node_leave::{self, LeaveArgs};
+use crate::output::{Output, Table, or_dash};
+
+/// Timeout for the shutdown of a node with default settings, with a margin.
+const STOP_WITHIN: Duration = Duration::from_secs(25);
+const STOP_POLL: Duration = Duration::from_millis(100);
+/// Timeout of a drain. The node also copies its call records, which may have a gigabyte.
+const DRAIN_WITHIN: Duration = Duration::from_secs(3_700);
+
+#[derive(Debug, Subcommand)]
+pub enum NodeCommand {
+    /// Print a join string. With this string, one new node can join the cluster within an hour.
+    ///
+    /// On the new machine, run `troupe up --cluster-listen ADDRESS:7501 --join STRING`. ADDRESS is the address of the
+    /// new machine.
+    Invite,
+    /// List the nodes with state, role and latency.
+    List,
+    /// Move the work of a node to other nodes, for example before maintenance.
+    ///
+    /// The audit log and the call records of the node are copied to other nodes. The node accepts no new work until
+    /// `troupe node undrain` or a restart.
+    Drain(Which),
+    /// End the drain of a node, so that it accepts new work again.
+    Undrain(Which),
+    /// End a node as a crash would, and report the failover.
+    ///
+    /// The process of the node is killed, so its running calls may be lost. The drill is refused unless a majority of the
+    /// voters remains.
+    Drill {
+        #[command(flatten)]
+        which: Which,
+        /// The name of the node again, to confirm the drill.
+        #[arg(long, value_name = "NAME")]
+        confirm: String,
+    },
+    /// Make a node a voter, which takes part in leader elections and confirms writes.
+    Promote(Which),
+    /// Make a node a learner, which replicates data but does not vote.
+    Demote(Which),
+    /// Remove a node from the cluster permanently.
+    ///
+    /// The node can rejoin only with an empty data folder. Its old data folder still contains the keys of the cluster:
+    /// if the machine was stolen, create a new cluster.
+    Remove(RemoveArgs),
+    /// In a Kubernetes pod: remove the node from the cluster if the StatefulSet was scaled down.
+    ///
+    /// Use this command in the preStop hook of the pod. If the pod only restarts, the node stays in the cluster.
+    Leave(LeaveArgs),
+    /// Recover the cluster from one remaining node after most nodes are permanently lost.
+    ///
+    /// Stop the remaining node, then run this command on its machine. The node keeps its data, keys and secrets. Never
+    /// start a lost node again with its old data folder: the node would form a second cluster.
+    Recover(RecoverArgs),
+}
+
+/// The node to remove.
+#[derive(Debug, Args)]
+pub struct RemoveArgs {
+    #[command(flatten)]
+    which: Which,
+    /// Skip the confirmation prompt.
+    #[arg(long, short = 'y')]
+    yes: bool,
+}
+
+/// The node that a command changes.
+#[derive(Debug, Args)]
+pub struct Which {
+    /// Name or ID of the node; see `troupe node list`.
+    #[arg(id = "member", value_name = "NODE")] // not the id of the flag --node, which every command has
+    node: String,
+}
+
+pub async fn run(client: &Client, command: NodeCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        NodeCommand::Invite => {
+            let made = client.post(&["cluster", "invitations"], &json!({})).await?;
+            let status = client.get(&["cluster"], &[]).await?;
+            output.note(join_instructions(&status));
+            output.show(made, |made: Invitation| made.join)?;
+        }
+        NodeCommand::List => {
+            let status = client.get(&["cluster"], &[]).await?;
+            output.show(status, |status: ClusterStatus| members_in_words(&status))?;
+        }
+        NodeCommand::Drain(which) => command_member(client, &which, "drain", output).await?,
+        NodeCommand::Undrain(which) => command_member(client, &which, "undrain", output).await?,
+        NodeCommand::Drill { which, confirm } => {
+            let member = Member::find(client, &which.node).await?;
+            event::drill(client, &member.name, &confirm, member.is_self, output).await?;
+        }
+        NodeCommand::Promote(which) => command_member(client, &which, "promote", output).await?,
+        NodeCommand::Demote(which) => command_member(client, &which, "demote", output).await?,
+        NodeCommand::Remove(RemoveArgs {
+            which: Which { node },
+            yes,
+        }) => {
+            let member = Member::find(client, &node).await?;
+            if !yes && has_terminal() && !is_confirmed(&member.name)? {
+                return Err(CliError::Failed(format!(
+                    "node {} was not removed, because the removal was not confirmed",
+                    member.name
+                )));
+            }
+            if let Some(warning) = removal_warning(&member, yes || has_terminal()) {
+                output.note(&warning);
+            }
+            let Member {
+                name,
+                is_self,
+                is_down,
+            } = member;
+            // The removal drains the node, too, but with a shorter timeout.
+            let drained = match is_down {
+                true => Ok(Value::Null),
+                false => drain(client, &node, &name).await,
+            };
+            let keeps_key = !is_self && keeps_first_key(client, &name).await;
+            let query = [("confirm", name.clone())];
+            let answer = client.delete_with(&["cluster", "members", &node], &query).await?;
+            if let Err(error) = drained {
+                output.note(&format!("warning: {error}"));
+            }
+            if is_self {
+                wait_until_stopped(client).await;
+            }
+            output.show(answer, |_: Value| match is_self {
+                true => format!("removed {name}; this node has stopped"),
+                false => format!("removed {name}"),
+            })?;
+            if keeps_key {
+                output.note(&format!(
+                    "The administrator key of {name} stays valid. If other people can read the data folder of {name}, revoke the key: troupe key revoke admin"
+                ));
+            }
+        }
+        NodeCommand::Leave(args) => node_leave::run(client, &args, output).await?,
+        NodeCommand::Recover(_) => {} // needs no running node; handled by the caller
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Whether a node uses the key `admin`, which the first node of a cluster creates. Removing another node revokes its key, but
+/// this key also belongs to the administrator.
+async fn keeps_first_key(client: &Client, node: &str) -> bool {
+    let Ok(keys) = client.get(&["keys"], &[]).await else {
+        return false;
+    };
+    let names: Vec<&str> = keys["items"]
+        .as_array()
+        .map_or(&[][..], Vec::as_slice)
+        .iter()
+        .filter_map(|key| key["name"].as_str())
+        .collect();
+    names.contains(&"admin") && !names.contains(&format!("admin@{node}").as_str())
+}
+
+/// Whether a person can answer a prompt. Scripts need no confirmation.
+pub(crate) fn has_terminal() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks a person at a terminal, and fails unless the answer is yes.
+pub(crate) fn ask_yes(question: &str) -> Result<(), CliError> {
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    // An answer that cannot be read is no.
+    let _ = io::stdin().read_line(&mut answer);
+    match answer.trim().to_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => Err(CliError::Failed("nothing was changed".to_owned())),
+    }
+}
+
+/// A warning about what the removal of a node deletes, or that it was not confirmed.
+fn removal_warning(member: &Member, is_confirmed: bool) -> Option<String> {
+    let name = &member.name;
+    if member.is_down {
+        return Some(format!(
+            "warning: {name} is down, so its audit log is lost, and some of its call records may be lost, too"
+        ));
+    }
+    let what = match member.is_self {
+        true => ", which executes this command,",
+        false => "",
+    };
+    (!is_confirmed).then(|| {
+        format!(
+            "warning: the removal of {name}{what} is permanent; {name} can rejoin only with an empty data folder. To \
+             confirm the removal in scripts, add --yes"
+        )
+    })
+}
+
+/// Moves the work and the history of a node to other nodes.
+async fn drain(client: &Client, node: &str, name: &str) -> Result<Value, CliError> {
+    let path = ["cluster", "members", node, "drain"];
+    client
+        .post_within(&path, &json!({ "confirm": name }), DRAIN_WITHIN)
+        .await
+}
+
+fn is_confirmed(name: &str) -> Result<bool, CliError> {
+    let asked = write!(
+        io::stderr(),
+        "Remove {name} permanently? It can rejoin only with an empty data folder. [y/N] "
+    );
+    let mut answer = String::new();
+    let answered = asked.and_then(|()| io::stdin().read_line(&mut answer));
+    answered.map_err(|error| {
+        CliError::Failed(format!(
+            "cannot ask for confirmation: {error}. To confirm the removal, add --yes"
+        ))
+    })?;
+    Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
+}
+
+/// How to use a join string of this node.
+fn join_instructions(status: &Value) -> &'static str {
+    let members = status["members"].as_array().map_or(&[][..], Vec::as_slice);
+    let own = members.iter().find(|member| member["is_self"] == true);
+    let address = own.and_then(|own| own["cluster_address"].as_str());
+    if address.is_some_and(is_local_only) {
+        "Start the new node within one hour: troupe up --data DIR --listen 127.0.0.1:PORT --join STRING\n\
+         Only nodes on this machine can join. For other machines, restart this node with --cluster-listen ADDRESS:7501"
+    } else {
+        "On the new machine, within one hour: troupe up --cluster-listen ADDRESS:7501 --join STRING\n\
+         ADDRESS is an address of the new machine that this node can reach."
+    }
+}
+
+/// The API requires a confirmation; the command itself is one.
+async fn command_member(client: &Client, which: &Which, verb: &str, output: Output) -> Result<(), CliError> {
+    let Member { name, is_down, .. } = Member::find(client, &which.node).await?;
+    let path = ["cluster", "members", &which.node, verb];
+    let status = match verb {
+        "drain" => drain(client, &which.node, &name).await?,
+        _ => client.post(&path, &json!({ "confirm": name })).await?,
+    };
+    output.note(&match (verb, is_down) {
+        ("drain", true) => format!("{name} is down, so no work was moved"),
+        ("drain", false) => format!(
+            "drained {name}. Its work, audit log and call records are on other nodes; the machine can be switched off"
+        ),
+        _ if verb.ends_with('e') => format!("{verb}d {name}"),
+        _ => format!("{verb}ed {name}"),
+    });
+    output.show(status, |status: ClusterStatus| members_in_words(&status))
+}
+
+/// A node as the cluster status describes it.
+struct Member {
+    name: String,
+    /// Whether this node responds to the request.
+    is_self: bool,
+    is_down: bool,
+}
+
+impl Member {
+    /// Finds a node by name or ID. The API rejects unknown ones.
+    async fn find(client: &Client, node: &str) -> Result<Self, CliError> {
+        let status = client.get(&["cluster"], &[]).await?;
+        let members = status["members"].as_array().map_or(&[][..], Vec::as_slice);
+        let member = members
+            .iter()
+            .find(|member| member["id"] == node || member["name"] == node)
+            .unwrap_or(&Value::Null);
+        Ok(Self {
+            name: member["name"].as_str().unwrap_or(node).to_owned(),
+            is_self: member["is_self"] == true,
+            is_down: member["state"] == "down",
+        })
+    }
+}
+
+/// Waits until a node that was removed has stopped, for a bounded time.
+async fn wait_until_stopped(client: &Client) {
+    let deadline = Instant::now() + STOP_WITHIN;
+    while Instant::now() < deadline && !matches!(client.get(&["me"], &[]).await, Err(CliError::NoNode(_))) {
+        tokio::time::sleep(STOP_POLL).await;
+    }
+}
+
+/// The names of the nodes.
+#[derive(Default)]
+pub struct NodeNames(Vec<(NodeId, String)>);
+
+impl NodeNames {
+    /// Fetches the names. JSON output needs none, because it has ids.
+    pub async fn of(client: &Client, output: Output) -> Result<Self, CliError> {
+        if output.json {
+            return Ok(Self(Vec::new()));
+        }
+        let status = client.get(&["cluster"], &[]).await?;
+        let status: ClusterStatus =
+            serde_json::from_value(status).map_err(|error| CliError::unknown_format(&error))?;
+        let members = status.members.into_iter().map(|known| known.member);
+        Ok(Self(
+            members
+                .map(|member| (member.id, member.name.to_string()))
+                .collect(),
+        ))
+    }
+
+    /// The name of a node, if there are several.
+    pub fn name_among_several(&self, node: Option<NodeId>) -> Option<String> {
+        let node = node.filter(|_| self.0.len() > 1)?;
+        Some(self.name(node))
+    }
+
+    fn name(&self, node: NodeId) -> String {
+        let known = self.0.iter().find(|(id, _)| *id == node);
+        known.map_or_else(|| node.to_string(), |(_, name)| name.clone())
+    }
+
+    /// A line that names the nodes without a response.
+    pub fn missing(&self, unanswered: &[NodeId]) -> String {
+        if unanswered.is_empty() {
+            return String::new();
+        }
+        let names: Vec<String> = unanswered.iter().map(|node| self.name(*node)).collect();
+        format!("no response from {}\n", names.join(", "))
+    }
+}
+
+/// A line for each member.
+pub fn members_in_words(status: &ClusterStatus) -> String {
+    let mut table = Table::new(&[
+        "name",
+        "state",
+        "role",
+        "placed actors",
+        "link",
+        "round trip",
+        "cluster address",
+        "client address",
+        "version",
+    ]);
+    for member in &status.members {
+        let link = member.link.as_ref();
+        table.row([
+            name_in_words(member),
+            state_in_words(member),
+            role_in_words(member),
+            or_dash(member.placed),
+            link_in_words(member),
+            or_dash(link.and_then(|link| link.round_trip_us).map(micros)),
+            member.member.cluster_address.clone(),
+            member.member.edge_address.clone(),
+            member.member.version.clone(),
+        ]);
+    }
+    table.or("no members")
+}
+
+/// The state of the log and the epoch, in two lines.
+pub fn log_in_words(status: &ClusterStatus) -> String {
+    let leader = status.members.iter().find(|member| member.is_leader);
+    let leader = leader.map_or_else(
+        || "no leader".to_owned(),
+        |leader| format!("led by {}", leader.member.name),
+    );
+    let log = &status.log;
+    let mut text = format!(
+        "cluster  epoch {}, {leader}{}\n",
+        status.epoch,
+        if status.has_quorum {
+            ""
+        } else {
+            ", no quorum: writes are refused"
+        },
+    );
+    let _ = writeln!(
+        text,
+        "log      term {}, last entry {}, applied {}, snapshot at {}",
+        log.term, log.last, log.applied, log.snapshot
+    );
+    let _ = writeln!(text, "format   {}", format_in_words(status));
+    text
+}
+
+/// The format of the cluster, and the members that prevent a newer one.
+fn format_in_words(status: &ClusterStatus) -> String {
+    let outdated = status.outdated_members.iter();
+    let outdated: Vec<String> = outdated
+        .map(|member| format!("{} ({})", member.name, member.version))
+        .collect();
+    if outdated.is_empty() {
+        return status.format.to_string();
+    }
+    format!(
+        "{}; format {} after the upgrade of {}",
+        status.format,
+        status.format_newest,
+        outdated.join(", ")
+    )
+}
+
+fn name_in_words(member: &MemberStatus) -> String {
+    let mark = if member.is_self { " (this node)" } else { "" };
+    format!("{}{mark}", member.member.name)
+}
+
+fn state_in_words(member: &MemberStatus) -> String {
+    match member.is_drained {
+        true => "drained".to_owned(),
+        false => word(&member.member.state),
+    }
+}
+
+fn role_in_words(member: &MemberStatus) -> String {
+    match (member.is_leader, member.member.role) {
+        (true, _) => "leader".to_owned(),
+        (false, Role::Voter) => "voter".to_owned(),
+        (false, Role::Learner) => "learner".to_owned(),
+    }
+}
+
+fn link_in_words(member: &MemberStatus) -> String {
+    match &member.link {
+        None => "-".to_owned(),
+        Some(LinkStatus {
+            state: LinkState::Up, ..
+        }) => "up".to_owned(),
+        Some(link) => match &link.last_error {
+            Some(error) => format!("{} ({error})", word(&link.state)),
+            None => word(&link.state),
+        },
+    }
+}
+
+/// The serialised name of an enum without fields.
+fn word(value: &impl serde::Serialize) -> String {
+    match serde_json::to_value(value) {
+        Ok(Value::String(word)) => word,
+        _ => String::new(),
+    }
+}
+
+fn micros(us: u64) -> String {
+    format!("{:.1} ms", us as f64 / 1_000.0)
+}
+
+#[derive(Debug, Args)]
+pub struct RecoverArgs {
+    /// Confirm that the other nodes are permanently lost. Their machines can rejoin only with empty data folders.
+    #[arg(long)]
+    forget_other_nodes: bool,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn removals_that_lose_something_or_were_not_confirmed_have_a_warning() {
+        let member = |is_self, is_down| Member {
+            name: "beta".to_owned(),
+            is_self,
+            is_down,
+        };
+        assert_eq!(removal_warning(&member(false, false), true), None);
+        let warning = |member, is_confirmed| removal_warning(&member, is_confirmed).unwrap_or_default();
+        assert!(warning(member(false, true), true).contains("audit log is lost"));
+        assert!(warning(member(false, false), false).contains("--yes"));
+        assert!(warning(member(true, false), false).contains("executes this command"));
+    }
+
+    #[test]
+    fn join_instructions_depend_on_the_cluster_address() {
+        let at = |address: &str| {
+            let own = json!({ "is_self": true, "cluster_address": address });
+            let other = json!({ "is_self": false, "cluster_address": "127.0.0.1:7510" });
+            join_instructions(&json!({ "members": [other, own] }))
+        };
+        assert!(at("127.0.0.1:7501").contains("Only nodes on this machine can join."));
+        assert!(!at("192.0.2.7:7501").contains("Only nodes on this machine"));
+        assert!(at("192.0.2.7:7501").contains("--cluster-listen"));
+    }
+}

@@ -1,0 +1,213 @@
+//! `troupe status`
+
+use std::{collections::BTreeSet, fmt::Write, process::ExitCode};
+
+use serde_json::json;
+use troupe_protocol::{
+    api::{CertificateStatus, NodeStatus, Severity},
+    cluster::ClusterStatus,
+    console::Attention,
+    routing::{IndexProgress, ModelState, ModelStatus, PlannerKind},
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use crate::assistant::offer::{FETCH, commands_in};
+use super::node;
+use crate::output::{Output, counted, duration};
+
+pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> {
+    let mut status = client.get(&["status"], &[]).await?;
+    let cluster = client.get(&["cluster"], &[]).await?;
+    let warnings = match client.get(&["overview"], &[]).await {
+        Ok(mut overview) => overview["warnings"].take(),
+        Err(_) => status["warnings"].clone(), // a node of an earlier release
+    };
+    if output.json {
+        status["cluster_warnings"] = warnings;
+        status["cluster_status"] = cluster;
+        output.show(status, |_: serde_json::Value| String::new())?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    output.show(
+        json!([status, cluster, warnings]),
+        |(node, cluster, warnings): (NodeStatus, ClusterStatus, Vec<Attention>)| {
+            in_words(node, &cluster, &warnings)
+        },
+    )?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
+    let servers = status.servers;
+    let actors = status.actors;
+    let mut text = format!(
+        "node     {} {} ({}), version {}, up {}\n",
+        status.node_name,
+        status.node_id,
+        if status.ready { "ready" } else { "not ready" },
+        status.version,
+        duration(status.uptime_ms),
+    );
+    let _ = writeln!(
+        text,
+        "servers  {}: {} online, {} degraded, {} offline, {} testing, {} disabled",
+        servers.total, servers.online, servers.degraded, servers.offline, servers.testing, servers.disabled
+    );
+    let _ = writeln!(text, "calls    {} running", status.calls_in_flight);
+    let _ = writeln!(
+        text,
+        "actors   {}: {} busy, {} suspended, {} restarting; {}, {}",
+        actors.total,
+        actors.busy,
+        actors.suspended,
+        actors.restarting,
+        counted(actors.restarts.into(), "restart"),
+        counted(status.dead_letters, "dead letter")
+    );
+    let models = [
+        ("semantic search", &status.model),
+        ("speech recognition", &status.hearing),
+        ("speech output", &status.speaking),
+        ("text in images", &status.reading),
+    ];
+    for (purpose, model) in models {
+        let _ = match model.state {
+            ModelState::Missing => writeln!(text, "model    {purpose}: missing"),
+            state => writeln!(text, "model    {purpose}: {state} ({})", model.detail),
+        };
+    }
+    if let Some(certificate) = &status.certificate {
+        let _ = writeln!(text, "tls      {}", certificate_in_words(certificate));
+    }
+    let planner = match status.planner {
+        PlannerKind::Rules => "built-in rules",
+        PlannerKind::Endpoint => "connected language model",
+        PlannerKind::Embedded => "language model in the node",
+    };
+    let _ = writeln!(text, "answers  from the {planner}");
+    let _ = writeln!(text, "tools    {}", index_in_words(status.index));
+    text.push_str(&node::log_in_words(cluster));
+    if cluster.members.len() > 1 {
+        text.push_str(&node::members_in_words(cluster));
+    }
+    for record in &status.unreadable_records {
+        let _ = writeln!(
+            text,
+            "skipped  unreadable record {:?} in {}: {}; see `troupe record list`",
+            record.key, record.tree, record.reason
+        );
+    }
+    let is_model_missing = status.model.state == ModelState::Missing;
+    let is_shown = |found: &&Attention| !(is_model_missing && found.warning.code == "model_absent");
+    for Attention { warning, node, .. } in warnings.iter().filter(is_shown) {
+        let member = cluster
+            .members
+            .iter()
+            .find(|known| Some(known.member.id) == *node && cluster.members.len() > 1);
+        let place = member
+            .map(|known| format!("{}: ", known.member.name))
+            .unwrap_or_default();
+        let subject = if warning.text.starts_with(&warning.subject) {
+            String::new()
+        } else {
+            format!(" ({})", warning.subject)
+        };
+        let _ = writeln!(
+            text,
+            "{:<8} {place}{}{subject}",
+            warning.severity.to_string(),
+            warning.text
+        );
+    }
+    if status.servers_without_sandbox > 0 {
+        let servers = counted(status.servers_without_sandbox.into(), "server");
+        let advice = "can read the node's secrets; restrict each with `troupe server set NAME --sandbox`";
+        let _ = writeln!(
+            text,
+            "{:<8} {servers} without a sandbox {advice}",
+            Severity::Info.to_string()
+        );
+    }
+    if let Some(missing) = missing_models(&models.map(|(_, model)| model)) {
+        let _ = writeln!(text, "{:<8} {missing}", Severity::Info.to_string());
+    }
+    text
+}
+
+/// How to install missing models.
+fn missing_models(models: &[&ModelStatus]) -> Option<String> {
+    let missing: Vec<_> = models
+        .iter()
+        .filter(|model| model.state == ModelState::Missing)
+        .collect();
+    if missing.is_empty() {
+        return None;
+    }
+    let mut commands: BTreeSet<&str> = missing
+        .iter()
+        .flat_map(|model| commands_in(&model.detail))
+        .collect();
+    if commands.is_empty() {
+        commands.insert(FETCH);
+    }
+    let commands: Vec<String> = commands.iter().map(|command| format!("\"{command}\"")).collect();
+    Some(format!("models missing: run {}", commands.join(" and ")))
+}
+
+fn certificate_in_words(certificate: &CertificateStatus) -> String {
+    match certificate.expires_at {
+        Some(expires_at) => format!("{}: valid until {expires_at}", certificate.names.join(", ")),
+        None => "no certificate yet".to_owned(),
+    }
+}
+
+fn index_in_words(index: IndexProgress) -> String {
+    let mut text = format!(
+        "{} in the search index, from {}",
+        index.tools,
+        counted(index.servers.into(), "server")
+    );
+    if index.servers_unread > 0 {
+        let _ = write!(
+            text,
+            ", {} not indexed yet",
+            counted(index.servers_unread.into(), "server")
+        );
+    }
+    if index.tools_embedded < index.tools {
+        let _ = write!(text, ", semantic search ready for {}", index.tools_embedded);
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_models_are_one_line_with_the_command() {
+        let model = |state, detail: &str| ModelStatus {
+            state,
+            detail: detail.to_owned(),
+        };
+        let usual = model(
+            ModelState::Missing,
+            "x requires a/{b,c}. Run `troupe model fetch`, or set TROUPE_MODELS to the folder with these files",
+        );
+        let named = model(
+            ModelState::Missing,
+            "y requires e. Run `troupe model fetch kokoro`, or set TROUPE_MODELS to the folder with these files",
+        );
+        let ready = model(ModelState::Ready, "z: /d");
+        assert_eq!(missing_models(&[&ready]), None);
+        assert_eq!(
+            missing_models(&[&usual, &ready, &usual]).as_deref(),
+            Some("models missing: run \"troupe model fetch\"")
+        );
+        assert_eq!(
+            missing_models(&[&usual, &named]).as_deref(),
+            Some("models missing: run \"troupe model fetch\" and \"troupe model fetch kokoro\"")
+        );
+    }
+}

@@ -1,0 +1,29 @@
+//! The commands that use the HTTP API of a running node, so that both offer the same functions.
+//!
+//! This crate knows no actor, and compiles beside them. The few files that a command must read as a node does are read by the
+//! [`Readers`] of the program.
+//!
+//! # Layout
+//! - [`servers`], [`access`], [`cluster`], [`assistant`], [`mcp_clients`]: the commands, one file per family
+//! - `target`: the flags that select a node; [`client`]: finds the node and its key, and sends requests
+//! - [`error`]: error messages and exit codes; [`output`]: tables and text for people, JSON for programs
+//! - [`unknown_names`], `tool_details`: warnings about names and arguments that match nothing
+//! - [`program`], [`text_file`]: for commands that edit configuration files of other programs
+
+pub mod access;
+pub mod assistant;
+pub mod client;
+pub mod cluster;
+pub mod error;
+pub mod mcp_clients;
+pub mod output;
+pub mod program;
+mod readers;
+pub mod servers;
+mod target;
+pub mod text_file;
+mod tool_details;
+pub mod unknown_names;
+
+pub use readers::Readers;
+pub use target::Target;

@@ -1,0 +1,443 @@
+//! `troupe client`: connects MCP clients by editing their configuration files.
+//!
+//! # Layout
+//! - here: the commands; `catalogue`: clients, their files and formats
+//! - `command`: what a client starts; `entry`: how this looks in a file
+//! - `installed`: whether a client seems to be installed
+//! - `document`: edits one entry of a file; `json` and `toml` do so for each syntax
+
+mod catalogue;
+mod command;
+mod document;
+mod entry;
+mod installed;
+mod json;
+#[cfg(test)]
+mod tests;
+mod toml;
+
+use std::{
+    env,
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
+
+use clap::{Args, Subcommand, ValueEnum};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use troupe_protocol::error::Code;
+
+use self::{
+    catalogue::{Folders, McpClient, Profile},
+    document::Document,
+    entry::{Change, ConnectCommand, KEY_VARIABLE},
+    installed::is_installed,
+};
+use crate::Target;
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::{Output, Table};
+use crate::text_file::{Access, TextFile};
+
+const NAME_DEFAULT: &str = "troupe";
+const NEW_FILE_MODE: u32 = 0o600;
+
+#[derive(Debug, Subcommand)]
+pub enum ClientCommand {
+    /// Connect a client: add Troupe to the client's configuration file.
+    Add(AddArgs),
+    /// Disconnect a client: remove Troupe from the client's configuration file.
+    Remove(RemoveArgs),
+    /// List the supported clients with their configuration files, and show which are installed and connected.
+    List(ListArgs),
+}
+
+#[derive(Debug, Args)]
+pub struct AddArgs {
+    /// Client to connect.
+    #[arg(value_enum)]
+    client: McpClient,
+    /// Give the client only the tools of this server [default: all servers].
+    #[arg(long, value_name = "SERVER")]
+    server: Option<String>,
+    /// Name of Troupe's entry in the configuration file [default: troupe, or troupe-SERVER with --server].
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+    #[command(flatten)]
+    edit: EditArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct RemoveArgs {
+    /// Client to disconnect.
+    #[arg(value_enum)]
+    client: McpClient,
+    /// Name of Troupe's entry in the configuration file.
+    #[arg(long, value_name = "NAME", default_value = NAME_DEFAULT)]
+    name: String,
+    #[command(flatten)]
+    edit: EditArgs,
+}
+
+#[derive(Debug, Args)]
+struct EditArgs {
+    /// Edit the configuration file of the project in the working directory, such as .mcp.json [default: the client's
+    /// file in your home folder].
+    #[arg(long)]
+    project: bool,
+    /// Print the change without writing the file.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Args)]
+pub struct ListArgs {
+    /// Check the configuration files of the project in the working directory, such as .mcp.json [default: the clients'
+    /// files in your home folder].
+    #[arg(long)]
+    project: bool,
+}
+
+/// The result of a change.
+#[derive(Debug, Serialize, Deserialize)]
+struct Edited {
+    client: String,
+    file: PathBuf,
+    name: String,
+    change: Change,
+    dry_run: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Listed {
+    client: String,
+    is_installed: bool,
+    /// Names of the entries that start Troupe.
+    entries: Vec<String>,
+    file: PathBuf,
+    /// Why the client cannot use the file or an entry.
+    problem: Option<String>,
+}
+
+pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        ClientCommand::Add(args) => {
+            if args.server.is_some() || target.key.is_some() {
+                check(target, args.server.as_deref(), output).await?;
+            }
+            add(target, &args, output)
+        }
+        ClientCommand::Remove(args) => remove(&args, output),
+        ClientCommand::List(args) => list(&args, output),
+    }
+}
+
+/// Checks that the node accepts the key and has the server. Without a running node or a key, nothing is checked.
+async fn check(target: &Target, server: Option<&str>, output: Output) -> Result<(), CliError> {
+    let checked = async {
+        let client = Client::find(target)?;
+        match server {
+            Some(name) => client.get(&["servers", name], &[]).await,
+            None => client.get(&["me"], &[]).await,
+        }
+    };
+    match checked.await {
+        Ok(_) => Ok(()),
+        Err(CliError::NoNode(reason) | CliError::NoKey(reason)) => {
+            output.note(&format!("note: --server and --key were not checked ({reason})"));
+            Ok(())
+        }
+        Err(error) => {
+            let name = server.unwrap_or_default();
+            Err(error.with_detail(
+                Code::ServerNotFound,
+                format!("server {name} is not registered; `troupe server list` shows the names"),
+            ))
+        }
+    }
+}
+
+fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode, CliError> {
+    let profile = args.client.profile();
+    let name = entry_name(args)?;
+    let command = command::connect_command(target, args.server.as_deref())?;
+    if command.key.is_some() && args.edit.project {
+        return Err(CliError::Usage(format!(
+            "the configuration file of a project is shared and must not contain an API key; set {KEY_VARIABLE} in the \
+             environment of the client instead of --key"
+        )));
+    }
+    let mut file = ConfigFile::open(args.client, &args.edit)?;
+    let change = command
+        .write(&mut *file.document, [profile.servers, &name], profile.style)
+        .map_err(|what| file.refused(&what))?;
+    let edited = file.edited(&name, change);
+    if args.edit.dry_run {
+        return show_dry_run(&edited, output, preview(&command, profile, &name)?);
+    }
+    let is_installed = is_installed(args.client, &Folders::current()?); // before the command creates a folder for the client
+    if change != Change::Unchanged {
+        file.write(command.key.is_some())?;
+    }
+    output.show(to_json(&edited)?, |edited: Edited| {
+        let state = if change == Change::Unchanged {
+            "was already connected"
+        } else {
+            "is connected"
+        };
+        format!(
+            "{} {state}: entry {name:?} in {}\n{} to use the tools.",
+            profile.title,
+            edited.file.display(),
+            reload(profile)
+        )
+    })?;
+    let mut notes = command::notes(target, &command);
+    if !is_installed {
+        notes.push(format!("note: {} was not found on this machine", profile.title));
+    }
+    if args.edit.project {
+        notes.push("note: the entry contains a path of this machine; do not commit it".to_owned());
+    }
+    for note in notes {
+        output.note(&note);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn remove(args: &RemoveArgs, output: Output) -> Result<ExitCode, CliError> {
+    let profile = args.client.profile();
+    let mut file = ConfigFile::open(args.client, &args.edit)?;
+    let path = [profile.servers, args.name.as_str()];
+    let entry = file.document.get(&path).map_err(|what| file.refused(&what))?;
+    match &entry {
+        Some(entry) if entry::starts_troupe(entry) => {}
+        Some(_) => return Err(file.refused(&format!("the entry {:?} is for another program", args.name))),
+        None => return Err(file.no_entry(&args.name)),
+    }
+    file.document.remove(&path).map_err(|what| file.refused(&what))?;
+    let edited = file.edited(&args.name, Change::Removed);
+    if args.edit.dry_run {
+        return show_dry_run(&edited, output, format!("remove the entry {:?}", args.name));
+    }
+    file.write(false)?;
+    output.show(to_json(&edited)?, |edited: Edited| {
+        format!(
+            "{} is disconnected: removed entry {:?} from {}\n{} to apply the change.",
+            profile.title,
+            edited.name,
+            edited.file.display(),
+            reload(profile)
+        )
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn list(args: &ListArgs, output: Output) -> Result<ExitCode, CliError> {
+    let folders = Folders::current()?;
+    let project = if args.project {
+        Some(working_directory()?)
+    } else {
+        None
+    };
+    let mut listed = Vec::new();
+    for client in McpClient::value_variants() {
+        let file = match &project {
+            Some(project) => client.project_file(project),
+            None => Some(client.file(&folders)),
+        };
+        if let Some(file) = file {
+            listed.push(inspect(*client, file, &folders));
+        }
+    }
+    output.show(to_json(&listed)?, |clients: Vec<Listed>| {
+        let mut table = Table::new(&["client", "installed", "connected", "file"]);
+        let mut problems = String::new();
+        for client in clients {
+            let connected = match client.entries.as_slice() {
+                [] => "no".to_owned(),
+                entries => format!("as {}", entries.join(", ")),
+            };
+            if let Some(problem) = client.problem {
+                problems += &format!("\n{}: {problem}", client.client);
+            }
+            let installed = if client.is_installed { "yes" } else { "no" };
+            let file = client.file.display().to_string();
+            table.row([client.client, installed.to_owned(), connected, file]);
+        }
+        format!("{table}{problems}")
+    })?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn inspect(client: McpClient, file: PathBuf, folders: &Folders) -> Listed {
+    let profile = client.profile();
+    let entries = TextFile::read(&file)
+        .map_err(|error| error.to_string())
+        .and_then(|text| troupe_entries(&*document::parse(profile.syntax, text.text())?, profile));
+    let (entries, problem) = match entries {
+        Ok(entries) => {
+            let missing = entries
+                .iter()
+                .find_map(|(_, entry)| entry::missing_program(entry));
+            let problem = missing.map(|program| {
+                format!(
+                    "{program} does not exist; run `troupe client add {}` again",
+                    client.name()
+                )
+            });
+            (entries.into_iter().map(|(name, _)| name).collect(), problem)
+        }
+        Err(what) => (Vec::new(), Some(what)),
+    };
+    Listed {
+        client: client.name(),
+        is_installed: is_installed(client, folders),
+        entries,
+        file,
+        problem,
+    }
+}
+
+/// The file of a client while it is edited.
+struct ConfigFile {
+    client: McpClient,
+    path: PathBuf,
+    text: TextFile,
+    document: Box<dyn Document>,
+    is_dry_run: bool,
+}
+
+impl ConfigFile {
+    fn open(client: McpClient, args: &EditArgs) -> Result<Self, CliError> {
+        let path = if args.project {
+            client.project_file(&working_directory()?).ok_or_else(|| {
+                let title = client.profile().title;
+                CliError::Usage(format!(
+                    "{title} has no configuration file for projects; leave out --project"
+                ))
+            })?
+        } else {
+            client.file(&Folders::current()?)
+        };
+        let text = TextFile::read(&path)?;
+        let document =
+            document::parse(client.profile().syntax, text.text()).map_err(|what| refused(&path, &what))?;
+        Ok(Self {
+            client,
+            path,
+            text,
+            document,
+            is_dry_run: args.dry_run,
+        })
+    }
+
+    fn write(&self, has_key: bool) -> Result<(), CliError> {
+        let access = if has_key {
+            Access::Owner
+        } else {
+            Access::Keep { new: NEW_FILE_MODE }
+        };
+        self.text.replace(&self.document.to_string(), access)
+    }
+
+    fn edited(&self, name: &str, change: Change) -> Edited {
+        Edited {
+            client: self.client.name(),
+            file: self.path.clone(),
+            name: name.to_owned(),
+            change,
+            dry_run: self.is_dry_run,
+        }
+    }
+
+    fn refused(&self, what: &str) -> CliError {
+        refused(&self.path, what)
+    }
+
+    fn no_entry(&self, name: &str) -> CliError {
+        let profile = self.client.profile();
+        let names = match troupe_entries(&*self.document, profile) {
+            Ok(entries) => entries.into_iter().map(|(name, _)| name).collect::<Vec<_>>(),
+            Err(what) => return self.refused(&what),
+        };
+        let file = self.path.display();
+        CliError::Failed(if names.is_empty() {
+            format!("{} is not connected: {file} has no entry {name:?}", profile.title)
+        } else {
+            format!(
+                "{file} has no entry {name:?}; entries of Troupe: {}",
+                names.join(", ")
+            )
+        })
+    }
+}
+
+/// Entries of a file that start Troupe.
+fn troupe_entries(document: &dyn Document, profile: Profile) -> Result<Vec<(String, Value)>, String> {
+    let servers = document.get(&[profile.servers])?;
+    let entries = servers.as_ref().and_then(Value::as_object).into_iter().flatten();
+    let of_troupe = entries.filter(|(_, entry)| entry::starts_troupe(entry));
+    Ok(of_troupe
+        .map(|(name, entry)| (name.clone(), entry.clone()))
+        .collect())
+}
+
+fn entry_name(args: &AddArgs) -> Result<String, CliError> {
+    // Accepted by every client.
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
+    match (&args.name, &args.server) {
+        (Some(name), _) if name.is_empty() || !name.chars().all(is_allowed) => Err(CliError::Usage(format!(
+            "invalid name {name:?} (--name); use only letters, digits, - and _"
+        ))),
+        (Some(name), _) => Ok(name.clone()),
+        (None, Some(server)) => Ok(format!(
+            "{NAME_DEFAULT}-{}",
+            server.replace(|c: char| !is_allowed(c), "-")
+        )),
+        (None, None) => Ok(NAME_DEFAULT.to_owned()),
+    }
+}
+
+/// The entry as it looks in an empty file, without the key.
+fn preview(command: &ConnectCommand, profile: Profile, name: &str) -> Result<String, CliError> {
+    let command = ConnectCommand {
+        key: command.key.as_ref().map(|_| "…".to_owned()),
+        ..command.clone()
+    };
+    let mut document = document::parse(profile.syntax, "").map_err(CliError::Failed)?;
+    command
+        .write(&mut *document, [profile.servers, name], profile.style)
+        .map_err(CliError::Failed)?;
+    Ok(document.to_string())
+}
+
+fn show_dry_run(edited: &Edited, output: Output, preview: String) -> Result<ExitCode, CliError> {
+    output.show(to_json(edited)?, |_: Edited| preview)?;
+    output.note(&format!("not written to {} (--dry-run)", edited.file.display()));
+    Ok(ExitCode::SUCCESS)
+}
+
+fn reload(profile: Profile) -> String {
+    if profile.is_terminal {
+        format!("Start a new session of {}", profile.title)
+    } else {
+        format!("Restart {}", profile.title)
+    }
+}
+
+fn refused(path: &Path, what: &str) -> CliError {
+    CliError::Failed(format!(
+        "cannot edit {}: {what}. The file is unchanged",
+        path.display()
+    ))
+}
+
+fn working_directory() -> Result<PathBuf, CliError> {
+    env::current_dir()
+        .map_err(|error| CliError::Failed(format!("cannot find the working directory: {error}")))
+}
+
+fn to_json(value: &impl Serialize) -> Result<Value, CliError> {
+    serde_json::to_value(value).map_err(|error| CliError::Failed(error.to_string()))
+}

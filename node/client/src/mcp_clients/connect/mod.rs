@@ -1,0 +1,156 @@
+//! `troupe connect`: serves MCP over standard input and output for clients that start a command.
+//!
+//! Each line is sent to the node as a request, and the messages of the responses are printed as lines in the order of their
+//! arrival. Both eras work. A restart or change of the node is invisible to the client: the session is created again.
+//!
+//! # Layout
+//! - here: reading and writing lines; `line`: one line, pure
+//! - `bridge`: converts lines to requests, and responses to lines; `session`: the session of a legacy client
+//! - `members`: the addresses of the other nodes, for the time in which the client's own node is down
+
+mod bridge;
+mod line;
+pub mod members;
+mod session;
+
+use std::{collections::HashMap, process::ExitCode, sync::Arc, time::Duration};
+
+use clap::Args;
+use tokio::{
+    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
+    sync::mpsc,
+    task::{AbortHandle, JoinSet},
+};
+use troupe_protocol::jsonrpc::{Kind, MESSAGE_BYTES_MAX};
+
+use self::{bridge::Bridge, line::Line};
+use crate::Target;
+use crate::error::CliError;
+
+/// Maximum number of lines that wait to be written.
+const LINES_MAX: usize = 256;
+/// Time for running requests to finish after the client has closed its end.
+const FINISH_WITHIN: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Args)]
+pub struct ConnectArgs {
+    /// Offer the client only the tools of this server [default: the tools of all servers, named SERVER__TOOL].
+    server: Option<String>,
+}
+
+/// Runs until the client closes its end.
+pub async fn run(target: &Target, args: ConnectArgs) -> Result<ExitCode, CliError> {
+    let (out, lines) = mpsc::channel(LINES_MAX);
+    let bridge = Arc::new(Bridge::new(target.clone(), args.server, out)?);
+    let mut writing = JoinSet::new();
+    writing.spawn(write_lines(lines));
+    tokio::select! {
+        served = serve(Arc::clone(&bridge)) => served?,
+        _ = writing.join_next() => return Ok(ExitCode::SUCCESS), // the client reads no more
+    }
+    bridge.end().await;
+    drop(bridge); // the last that writes lines
+    while writing.join_next().await.is_some() {}
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Handles lines until the input ends, and finishes running requests.
+async fn serve(bridge: Arc<Bridge>) -> Result<(), CliError> {
+    let mut input = BufReader::new(tokio::io::stdin());
+    let mut requests = Requests::default();
+    let looking = Arc::clone(&bridge);
+    requests.tasks.spawn(async move { looking.look_for_node().await });
+    let mut bytes = Vec::new();
+    loop {
+        tokio::select! {
+            is_there = next_line(&mut input, &mut bytes) => {
+                if !is_there? {
+                    break;
+                }
+                take_line(&bridge, &mut requests, &bytes).await;
+                bytes.clear();
+            }
+            Some(_) = requests.tasks.join_next() => requests.forget_finished(),
+        }
+    }
+    let all_finished = async { while requests.tasks.join_next().await.is_some() {} };
+    let _ = tokio::time::timeout(FINISH_WITHIN, all_finished).await; // the rest ends with the session
+    Ok(())
+}
+
+async fn take_line(bridge: &Arc<Bridge>, requests: &mut Requests, bytes: &[u8]) {
+    if bytes.trim_ascii().is_empty() {
+        return;
+    }
+    let line = match Line::read(bytes) {
+        Ok(line) => line,
+        Err(answer) => return bridge.print(&answer).await,
+    };
+    // Later lines need the session.
+    if line.kind == Kind::Request && line.is_initialize() {
+        return bridge.ask(&line).await;
+    }
+    if line.kind == Kind::Request {
+        requests.start(Arc::clone(bridge), line);
+        return;
+    }
+    // Over HTTP, a modern client cancels a request by disconnecting.
+    if let Some(id) = &line.cancels
+        && requests.cancel_modern(id)
+    {
+        return;
+    }
+    // In order, and before all later messages.
+    bridge.notify(&line).await;
+}
+
+/// Running requests, by the ID that the client wrote.
+#[derive(Default)]
+struct Requests {
+    tasks: JoinSet<()>,
+    by_id: HashMap<String, InHand>,
+}
+
+struct InHand {
+    task: AbortHandle,
+    is_modern: bool,
+}
+
+impl Requests {
+    fn start(&mut self, bridge: Arc<Bridge>, line: Line) {
+        let id = line.id.clone().unwrap_or_default();
+        let is_modern = line.version.is_some();
+        let task = self.tasks.spawn(async move { bridge.ask(&line).await });
+        self.by_id.insert(id, InHand { task, is_modern });
+    }
+
+    /// Cancels a request of a modern client; returns whether it was running.
+    fn cancel_modern(&mut self, id: &str) -> bool {
+        let in_hand = self.by_id.get(id).filter(|in_hand| in_hand.is_modern);
+        in_hand.inspect(|in_hand| in_hand.task.abort()).is_some()
+    }
+
+    fn forget_finished(&mut self) {
+        self.by_id.retain(|_, in_hand| !in_hand.task.is_finished());
+    }
+}
+
+/// Reads a line into `bytes`, continuing a partial one. `false` at the end of the input. A line that is too long is cut at a
+/// length that the node certainly rejects, and its rest is rejected, too.
+async fn next_line(input: &mut BufReader<tokio::io::Stdin>, bytes: &mut Vec<u8>) -> Result<bool, CliError> {
+    let room = (MESSAGE_BYTES_MAX + 2).saturating_sub(bytes.len()) as u64;
+    let read = input.take(room).read_until(b'\n', bytes).await;
+    let read = read.map_err(|error| CliError::Failed(format!("cannot read standard input: {error}")))?;
+    Ok(read > 0 || !bytes.is_empty())
+}
+
+/// Writes lines until they end or the reader is gone.
+async fn write_lines(mut lines: mpsc::Receiver<Vec<u8>>) {
+    let mut output = tokio::io::stdout();
+    while let Some(line) = lines.recv().await {
+        let written = output.write_all(&line).await;
+        if written.is_err() || output.flush().await.is_err() {
+            return;
+        }
+    }
+}

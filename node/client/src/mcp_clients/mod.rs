@@ -1,0 +1,5 @@
+//! Commands for the MCP clients on this machine: their settings, and the bridge that they start.
+
+pub mod connect;
+pub mod client_config;
+

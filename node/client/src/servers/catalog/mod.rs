@@ -1,0 +1,233 @@
+//! `troupe catalog …`; `install` also has upgrades, and `words` prints the responses.
+
+mod install;
+mod words;
+
+use std::{io::Read, path::Path, process::ExitCode, time::Duration};
+
+use clap::{Args, Subcommand};
+use http::Method;
+use serde_json::{Value, json};
+use troupe_protocol::server::catalog::{Catalog, InstallRequest, NewCatalog, OFFICIAL_REGISTRY};
+
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::Output;
+use super::server::{decoded, header_value, read_input};
+
+/// Longer than the node takes to read a registry, or to install packages.
+const SLOW_WITHIN: Duration = Duration::from_secs(1_900);
+const ENTRIES: &str = "catalog-entries";
+const UNPACKED_BYTES_MAX: u64 = 256 * 1024 * 1024;
+
+const ADD_EXAMPLES: &str = "Examples:
+  troupe catalog add official
+  troupe catalog add company https://mcp.example.com --header 'Authorization=Bearer ${secret:registry}'
+  troupe catalog add approved servers.json";
+
+#[derive(Debug, Subcommand)]
+pub enum CatalogCommand {
+    /// Add or replace a catalogue. The cluster keeps a copy, and refreshes that of a URL once an hour.
+    #[command(after_help = ADD_EXAMPLES)]
+    Add {
+        /// Name of the catalogue.
+        name: String,
+        /// URL of an MCP registry, or a file with server.json documents as a list or as JSON lines; `-` reads standard
+        /// input.
+        #[arg(value_name = "URL|FILE", default_value = OFFICIAL_REGISTRY)]
+        source: String,
+        /// HTTP header for the URL, which must refer to a secret; can be repeated.
+        #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header_value)]
+        headers: Vec<(String, String)>,
+    },
+    /// List the catalogues.
+    List,
+    /// Read the changes of a catalogue now.
+    Refresh {
+        /// Name of the catalogue.
+        name: String,
+    },
+    /// Remove a catalogue. Installed servers stay.
+    Remove {
+        /// Name of the catalogue.
+        name: String,
+    },
+    /// Search the catalogues for servers, best match first.
+    Search {
+        /// Words in the name, description or tool names of a server [default: list all].
+        words: Vec<String>,
+        /// Maximum number of entries.
+        #[arg(long, default_value_t = 20)]
+        limit: u32,
+    },
+    /// Show an entry: what it runs, and the inputs that it asks for.
+    Show(VersionArgs),
+    /// Install an entry as a server, and approve the requests for it.
+    ///
+    /// The server is tested before it is saved. A process runs in a sandbox, and stops after ten minutes without calls.
+    /// At a terminal, the command asks for required inputs.
+    #[command(alias = "approve")]
+    Install(install::InstallArgs),
+    /// List installed servers that have a newer version, or whose version is deprecated or deleted.
+    Outdated,
+    /// Change the version of an installed server, and show what changes.
+    ///
+    /// The installed version runs until the new one has passed its test. At a terminal, the command asks before the change.
+    Upgrade(install::UpgradeArgs),
+    /// Ask the administrators to install an entry.
+    Request {
+        #[command(flatten)]
+        entry: EntryArgs,
+        /// Why you need the server.
+        #[arg(long, value_name = "TEXT")]
+        reason: Option<String>,
+    },
+    /// List your requests; for administrators, those of all users.
+    Requests,
+    /// Reject the pending requests for an entry.
+    Reject(EntryArgs),
+}
+
+#[derive(Debug, Args)]
+pub struct EntryArgs {
+    /// Name of the entry, such as io.github.user/weather, or its part after the slash.
+    entry: String,
+    /// Catalogue of the entry [default: the only one that has it].
+    #[arg(long, value_name = "NAME")]
+    catalog: Option<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct VersionArgs {
+    #[command(flatten)]
+    entry: EntryArgs,
+    /// Version of the entry [default: the latest].
+    #[arg(long)]
+    version: Option<String>,
+    /// Distribution of the server: remote, npm, pypi, mcpb, oci or nuget [default: the first of these that the entry has].
+    #[arg(long, value_name = "TYPE")]
+    via: Option<String>,
+}
+
+impl EntryArgs {
+    fn query(&self) -> Vec<(&str, String)> {
+        self.catalog
+            .iter()
+            .map(|name| ("catalog", name.clone()))
+            .collect()
+    }
+}
+
+impl VersionArgs {
+    fn query(&self) -> Vec<(&str, String)> {
+        let own = [("version", &self.version), ("via", &self.via)].into_iter();
+        own.filter_map(|(name, value)| Some((name, value.clone()?)))
+            .chain(self.entry.query())
+            .collect()
+    }
+
+    async fn detail(&self, client: &Client) -> Result<Value, CliError> {
+        client.get(&[ENTRIES, &self.entry.entry], &self.query()).await
+    }
+}
+
+pub async fn run(client: &Client, command: CatalogCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        CatalogCommand::Add {
+            name,
+            source,
+            headers,
+        } => {
+            let is_url = source.contains("://");
+            let new = NewCatalog {
+                content: (!is_url).then(|| read_file(Path::new(&source))).transpose()?,
+                url: is_url.then_some(source),
+                headers: headers
+                    .into_iter()
+                    .map(|(name, value)| (name, value.into()))
+                    .collect(),
+            };
+            output.note(&format!("reading {name} …"));
+            let added = client
+                .send_within(Method::PUT, &["catalogs", &name], &[], &new, SLOW_WITHIN)
+                .await?;
+            output.show(added, |catalog: Catalog| words::catalog(&catalog))?;
+        }
+        CatalogCommand::List => output.show(client.get(&["catalogs"], &[]).await?, words::catalogs)?,
+        CatalogCommand::Refresh { name } => {
+            let refreshed = client
+                .post_within(&["catalogs", &name, "refresh"], &json!({}), SLOW_WITHIN)
+                .await?;
+            output.show(refreshed, |catalog: Catalog| words::catalog(&catalog))?;
+        }
+        CatalogCommand::Remove { name } => {
+            output.show(client.delete(&["catalogs", &name]).await?, |_: Value| {
+                format!("removed {name}")
+            })?;
+        }
+        CatalogCommand::Search { words, limit } => {
+            let page = client
+                .get(
+                    &[ENTRIES],
+                    &[("search", words.join(" ")), ("limit", limit.to_string())],
+                )
+                .await?;
+            if page["total"] == 0 && client.get(&["catalogs"], &[]).await? == json!([]) {
+                output.note(words::NO_CATALOGS);
+            }
+            output.show(page, words::entries)?;
+        }
+        CatalogCommand::Show(args) => output.show(args.detail(client).await?, words::entry)?,
+        CatalogCommand::Install(args) => return install::install(client, args, output).await,
+        CatalogCommand::Outdated => {
+            output.show(client.get(&["catalog-upgrades"], &[]).await?, words::outdated)?
+        }
+        CatalogCommand::Upgrade(args) => install::upgrade(client, args, output).await?,
+        CatalogCommand::Request { entry, reason } => {
+            let body = json!({ "reason": reason.unwrap_or_default() });
+            let requested = client
+                .post_with(&[ENTRIES, &entry.entry, "requests"], &entry.query(), &body)
+                .await?;
+            output.show(requested, |request: InstallRequest| {
+                format!(
+                    "requested {}; `troupe catalog requests` shows the decision",
+                    request.entry
+                )
+            })?;
+        }
+        CatalogCommand::Requests => {
+            output.show(
+                client
+                    .get(&["catalog-requests"], &[("limit", "500".to_owned())])
+                    .await?,
+                words::requests,
+            )?;
+        }
+        CatalogCommand::Reject(entry) => {
+            let rejected = client
+                .delete_with(&[ENTRIES, &entry.entry, "requests"], &entry.query())
+                .await?;
+            output.show(rejected, |_: Value| {
+                format!("rejected the requests for {}", entry.entry)
+            })?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn read_file(file: &Path) -> Result<String, CliError> {
+    if file.extension().is_none_or(|extension| extension != "gz") {
+        return read_input(file);
+    }
+    let failed = |reason: String| CliError::Failed(format!("cannot read {}: {reason}", file.display()));
+    let mut bytes = Vec::new();
+    let unpack = |file| {
+        flate2::read::MultiGzDecoder::new(file)
+            .take(UNPACKED_BYTES_MAX)
+            .read_to_end(&mut bytes)
+    };
+    std::fs::File::open(file)
+        .and_then(unpack)
+        .map_err(|error| failed(error.to_string()))?;
+    decoded(&bytes).ok_or_else(|| failed("the content is not UTF-8 or UTF-16 text".to_owned()))
+}

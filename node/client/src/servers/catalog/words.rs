@@ -1,0 +1,232 @@
+//! Catalogues and their entries as text.
+
+use std::fmt::Write;
+
+use troupe_protocol::{
+    api::Page,
+    server::{
+        OfficialStatus, ServerName,
+        catalog::{
+            Catalog, CatalogEntry, CatalogEntryDetail, InstallRequest, OutdatedServer, SetupInput,
+            UpgradeReport,
+        },
+    },
+    text::escaped,
+};
+
+use crate::output::{Table, ago, counted, in_one_line, or_dash, shortened};
+
+pub const NO_CATALOGS: &str =
+    "no catalogues; an administrator adds the official MCP registry with `troupe catalog add official`";
+
+pub fn catalog(catalog: &Catalog) -> String {
+    let text = format!(
+        "{}: {}\n",
+        catalog.name,
+        counted(catalog.entries.into(), "server")
+    );
+    match &catalog.skipped_reason {
+        Some(reason) => format!(
+            "{text}left out {}, such as {}",
+            counted(catalog.skipped.into(), "invalid version"),
+            escaped(reason)
+        ),
+        None => text,
+    }
+}
+
+pub fn catalogs(catalogs: Vec<Catalog>) -> String {
+    let mut table = Table::new(&["name", "servers", "read", "source", "error"]);
+    for catalog in catalogs {
+        let (entries, read) = (catalog.entries.to_string(), ago(catalog.refreshed_at));
+        table.whole_row([
+            catalog.name.to_string(),
+            entries,
+            read,
+            or_dash(catalog.url),
+            or_dash(catalog.error),
+        ]);
+    }
+    table.or(NO_CATALOGS)
+}
+
+fn status(status: OfficialStatus) -> &'static str {
+    match status {
+        OfficialStatus::Active => "active",
+        OfficialStatus::Deprecated => "deprecated",
+        OfficialStatus::Deleted => "deleted",
+    }
+}
+
+fn installed_as(entry: &CatalogEntry) -> String {
+    entry
+        .installed_as
+        .iter()
+        .map(ServerName::as_str)
+        .collect::<Vec<_>>()
+        .join(", ")
+}
+
+pub fn entries(page: Page<CatalogEntry>) -> String {
+    let mut table = Table::new(&["entry", "version", "via", "installed as", "description"]);
+    let more = page.total.saturating_sub(page.items.len() as u64);
+    for entry in page.items {
+        let mark = if entry.status == OfficialStatus::Deprecated {
+            "(deprecated) "
+        } else {
+            ""
+        };
+        let description = shortened(&format!("{mark}{}", in_one_line(&entry.description)), 70);
+        let (via, servers) = (entry.distributions.join(","), installed_as(&entry));
+        let [via, servers] = [via, servers].map(|text| or_dash(Some(text).filter(|text| !text.is_empty())));
+        table.whole_row([
+            entry.name,
+            shortened(&entry.version, 20),
+            via,
+            servers,
+            description,
+        ]);
+    }
+    let text = table.or("no entries found");
+    match more {
+        0 => text,
+        more => format!("{text}… and {more} more; to list them, set a higher --limit"),
+    }
+}
+
+/// What a person should know to give a value.
+pub fn input(input: &SetupInput) -> String {
+    let traits = [
+        input.is_required.then(|| "required".to_owned()),
+        input.is_secret.then(|| "secret".to_owned()),
+        (input.format != "string").then(|| input.format.clone()),
+        (!input.choices.is_empty()).then(|| format!("one of {}", input.choices.join(", "))),
+        input
+            .default
+            .as_ref()
+            .map(|default| format!("default: {default}")),
+    ];
+    let traits: Vec<String> = traits.into_iter().flatten().collect();
+    let traits = if traits.is_empty() {
+        "optional".to_owned()
+    } else {
+        traits.join("; ")
+    };
+    in_one_line(&format!(
+        "{} ({traits})",
+        input.description.as_deref().unwrap_or_default()
+    ))
+}
+
+pub fn entry(detail: CatalogEntryDetail) -> String {
+    let entry = &detail.entry;
+    let mut text = format!(
+        "{} {}: {}\n",
+        entry.name,
+        escaped(&entry.version),
+        status(entry.status)
+    );
+    let mut line = |label: &str, value: &str| {
+        if !value.is_empty() {
+            let _ = writeln!(text, "  {label:<13} {}", escaped(value));
+        }
+    };
+    line("title", &entry.title);
+    line("description", &in_one_line(&entry.description));
+    line("catalogue", entry.catalog.as_str());
+    line(
+        "repository",
+        detail
+            .manifest
+            .repository
+            .as_ref()
+            .map_or("", |repository| &repository.url),
+    );
+    line("versions", &shortened(&detail.versions.join(", "), 100));
+    line("via", &entry.distributions.join(", "));
+    line(
+        "tools",
+        &shortened(&detail.manifest.advertised_tool_names().join(", "), 200),
+    );
+    line("installed as", &installed_as(entry));
+    line("problem", detail.problem.as_deref().unwrap_or_default());
+    if let Some(setup) = &detail.setup {
+        line(
+            if setup.via == "remote" {
+                "connects to"
+            } else {
+                "runs"
+            },
+            &setup.endpoint,
+        );
+        for known in &setup.inputs {
+            line("input", &format!("{}: {}", known.name, input(known)));
+        }
+    }
+    text
+}
+
+pub fn outdated(servers: Vec<OutdatedServer>) -> String {
+    let mut table = Table::new(&["server", "version", "status", "latest", "entry"]);
+    for server in servers {
+        table.row([
+            server.server.to_string(),
+            server.version,
+            status(server.status).to_owned(),
+            or_dash(server.latest),
+            server.entry,
+        ]);
+    }
+    table.or("all installed servers are up to date")
+}
+
+pub fn requests(page: Page<InstallRequest>) -> String {
+    let mut table = Table::new(&["entry", "user", "state", "requested", "reason"]);
+    for request in page.items {
+        table.whole_row([
+            request.entry,
+            request.requester,
+            request.state.to_string(),
+            ago(request.at),
+            in_one_line(&request.reason),
+        ]);
+    }
+    table.or("no requests")
+}
+
+/// One line for each change.
+pub fn changes(report: &UpgradeReport) -> String {
+    let mut text = String::new();
+    let parts = [
+        ("endpoint", &report.endpoint),
+        ("input", &report.inputs),
+        ("permission", &report.permissions),
+    ];
+    for (what, difference) in parts
+        .into_iter()
+        .chain(report.tools.iter().map(|tools| ("tool", tools)))
+    {
+        for (how, names) in [
+            ("removed", &difference.removed),
+            ("added", &difference.added),
+            ("changed", &difference.changed),
+        ] {
+            for name in names {
+                let _ = writeln!(text, "{how:<8} {what} {}", escaped(name));
+            }
+        }
+    }
+    for missing in &report.missing {
+        let _ = writeln!(
+            text,
+            "{:<8} input {}: {}",
+            "missing",
+            missing.name,
+            escaped(&input(missing))
+        );
+    }
+    for note in &report.notes {
+        let _ = writeln!(text, "{:<8} {}", "note", escaped(note));
+    }
+    text
+}

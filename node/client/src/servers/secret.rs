@@ -1,0 +1,227 @@
+//! `troupe secret …`. Values are read from standard input or a prompt. On the command line, other users of the machine could see
+//! them, and the shell would store them in its history.
+
+use std::{
+    io::{self, IsTerminal, Read},
+    process::ExitCode,
+};
+
+use clap::Subcommand;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use troupe_protocol::{
+    access::{SecretInfo, SecretSourceInfo, SecretSourceKind},
+    api::{PAGE_ITEMS_MAX, Page},
+    error::Code,
+    server::ServerName,
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::{Output, Table, ago, or_dash};
+
+#[derive(Debug, Subcommand)]
+pub enum SecretCommand {
+    /// Create a secret, or change its value.
+    ///
+    /// The command reads the value from standard input, without the last line break, or from a prompt. Servers that use
+    /// the secret restart or reconnect with the new value.
+    Set {
+        /// Name of the secret, such as github-token.
+        name: String,
+    },
+    /// List secrets (without values), the servers that use them, and external secret sources.
+    List,
+    /// Remove a secret. Servers that use the secret fail at their next start.
+    Remove {
+        /// Name of the secret.
+        name: String,
+    },
+}
+
+pub async fn run(client: &Client, command: SecretCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        SecretCommand::Set { name } => {
+            let value = read_value(&name)?;
+            let info = client
+                .put(&["secrets", &name], &json!({ "value": value }))
+                .await?;
+            output.show(info, |info: SecretInfo| set_in_words(&info))?;
+        }
+        SecretCommand::List => {
+            let mut secrets = client.get(&["secrets"], &[]).await?;
+            // A node of an earlier release has no sources.
+            if let Ok(sources) = client.get(&["secret-sources"], &[]).await
+                && let Some(list) = secrets.as_object_mut()
+            {
+                list.insert("sources".to_owned(), sources["items"].clone());
+            }
+            output.show(secrets, SecretList::in_words)?;
+        }
+        SecretCommand::Remove { name } => {
+            let servers = servers_with(client, &name).await;
+            let answer = client.delete(&["secrets", &name]).await.map_err(|error| {
+                error.with_detail(
+                    Code::SecretNotFound,
+                    format!("secret {name:?} does not exist; see `troupe secret list`"),
+                )
+            })?;
+            output.show(answer, |_: Value| removed_in_words(&name, &servers))?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn set_in_words(secret: &SecretInfo) -> String {
+    let name = &secret.name;
+    // A server's own secret is already referenced by the server.
+    let set = match name.as_str().starts_with("server/") {
+        true => format!("set {name}"),
+        false => format!("set {name}; refer to it as ${{secret:{name}}}"),
+    };
+    if secret.restarted.is_empty() {
+        return set;
+    }
+    let servers: Vec<&str> = secret.restarted.iter().map(ServerName::as_str).collect();
+    format!(
+        "{set}\nservers that restart with the new value: {}",
+        servers.join(", ")
+    )
+}
+
+/// The servers that refer to a secret. The secret is removed even if they are not known.
+async fn servers_with(client: &Client, name: &str) -> Vec<String> {
+    let query = [("search", name.to_owned()), ("limit", PAGE_ITEMS_MAX.to_string())];
+    let found = client.get(&["secrets"], &query).await.ok();
+    let page: Option<Page<SecretInfo>> = found.and_then(|found| serde_json::from_value(found).ok());
+    let mut secrets = page.into_iter().flat_map(|page| page.items);
+    let secret = secrets.find(|secret| secret.name.as_str() == name);
+    let used_by = secret.into_iter().flat_map(|secret| secret.used_by);
+    used_by
+        .filter_map(|user| user.strip_prefix("server/").map(str::to_owned))
+        .collect()
+}
+
+fn removed_in_words(name: &str, servers: &[String]) -> String {
+    if servers.is_empty() {
+        return format!("removed {name}");
+    }
+    format!(
+        "removed {name}\nthese servers still use {name} and will fail at their next start: {}",
+        servers.join(", ")
+    )
+}
+
+/// Reads a value from standard input or from a prompt.
+pub(super) fn read_value(name: &str) -> Result<String, CliError> {
+    let failed = |error: io::Error| CliError::Failed(format!("cannot read the value: {error}"));
+    let value = if io::stdin().is_terminal() {
+        rpassword::prompt_password(format!("value of {name} (not shown): ")).map_err(failed)?
+    } else {
+        let mut text = String::new();
+        io::stdin().read_to_string(&mut text).map_err(failed)?;
+        let without_newline = text.strip_suffix('\n').unwrap_or(&text);
+        without_newline
+            .strip_suffix('\r')
+            .unwrap_or(without_newline)
+            .to_owned()
+    };
+    if value.is_empty() {
+        return Err(CliError::Usage(format!(
+            "the value of {name} is empty; write the value to standard input"
+        )));
+    }
+    Ok(value)
+}
+
+/// The secrets in the vault, and the external sources of secrets.
+#[derive(Deserialize)]
+struct SecretList {
+    items: Vec<SecretInfo>,
+    #[serde(default)]
+    sources: Vec<SecretSourceInfo>,
+}
+
+impl SecretList {
+    fn in_words(self) -> String {
+        let secrets = list_in_words(self.items);
+        match self.sources.is_empty() {
+            true => secrets,
+            false => format!("{}\n\n{}", secrets.trim_end(), sources_in_words(self.sources)),
+        }
+    }
+}
+
+fn sources_in_words(sources: Vec<SecretSourceInfo>) -> String {
+    let mut table = Table::new(&["source", "place", "state", "used by"]);
+    for source in sources {
+        let place = match source.kind {
+            SecretSourceKind::Environment => "environment variables of the node".to_owned(),
+            SecretSourceKind::Vault | SecretSourceKind::Files => or_dash(source.location),
+        };
+        let state = match source.error {
+            None => "available".to_owned(),
+            Some(error) => format!("NOT AVAILABLE: {error}"),
+        };
+        table.whole_row([source.name, place, state, source.used_by.join(", ")]);
+    }
+    table.to_string()
+}
+
+fn list_in_words(secrets: Vec<SecretInfo>) -> String {
+    let mut table = Table::new(&["name", "changed", "last used", "used by"]);
+    for secret in secrets {
+        let used = or_dash(secret.last_used_at.map(ago));
+        table.row([
+            secret.name.to_string(),
+            ago(secret.updated_at),
+            used,
+            secret.used_by.join(", "),
+        ]);
+    }
+    table.or("no secrets; set one with `troupe secret set NAME`")
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn a_new_value_names_the_servers_that_restart() {
+        let mut secret: SecretInfo = serde_json::from_value(json!({
+            "name": "token", "created_at": "2026-01-01T00:00:00Z", "updated_at": "2026-01-01T00:00:00Z",
+        }))
+        .unwrap();
+        assert_eq!(set_in_words(&secret), "set token; refer to it as ${secret:token}");
+        secret.restarted = ["github", "jira"]
+            .map(|name| ServerName::new(name).unwrap())
+            .into();
+        assert!(set_in_words(&secret).ends_with("\nservers that restart with the new value: github, jira"));
+    }
+
+    #[test]
+    fn sources_are_listed_with_their_state() {
+        let sources = json!({ "items": [], "sources": [
+            { "name": "corp", "kind": "vault", "location": "https://vault.example.org/", "paths": ["*"],
+              "available": false, "error": "HTTP 503 (Vault is sealed)" },
+            { "name": "env", "kind": "environment", "paths": ["TOKEN"], "available": true, "used_by": ["server/github"] },
+        ] });
+        let list: SecretList = serde_json::from_value(sources).unwrap();
+        let shown = list.in_words();
+        assert!(
+            shown.contains("NOT AVAILABLE: HTTP 503 (Vault is sealed)"),
+            "{shown}"
+        );
+        assert!(shown.contains("server/github"), "{shown}");
+        let list: SecretList = serde_json::from_value(json!({ "items": [] })).unwrap();
+        assert!(list.in_words().starts_with("no secrets"));
+    }
+
+    #[test]
+    fn a_removal_names_the_servers_that_refer_to_the_secret() {
+        let servers = ["github", "jira"].map(str::to_owned);
+        assert_eq!(removed_in_words("token", &[]), "removed token");
+        assert!(removed_in_words("token", &servers).ends_with("at their next start: github, jira"));
+    }
+}

@@ -1,0 +1,518 @@
+//! `troupe server …`; `import`, `log`, `login` and `set` have files of their own, and so have the options of `grpc`.
+//!
+//! `start` waits for a server that is starting, `separator` corrects a forgotten `--`, `process` has the options of the sandbox, and
+//! `words` prints servers.
+
+pub mod grpc;
+mod import;
+mod local_files;
+pub(super) mod log;
+mod login;
+mod openapi_document;
+pub(super) mod process;
+mod set;
+pub(super) mod start;
+mod words;
+
+use std::{collections::BTreeMap, fmt::Write, io::Read, process::ExitCode, time::Duration};
+
+use clap::{Args, Subcommand};
+use serde_json::{Value, json};
+use troupe_protocol::{
+    health::{HealthReport, HealthStatus, TestReport},
+    server::{Accounts, NewServer, OpenApiSource, ServerDetail, Sharing, TransportKind},
+    text::escaped,
+};
+
+use start::{WaitArgs, status_in_words, wait_for_start, wait_for_test};
+use words::{detail_in_words, list_in_words};
+use crate::client::Client;
+use crate::error::CliError;
+use super::held_tools;
+use crate::output::{Output, counted, or_dash};
+use crate::{unknown_names, Readers};
+
+/// Timeout for the start of a registered server: an installation and the start timeout.
+const START_WITHIN: Duration = Duration::from_secs(660);
+/// Timeout for the test of an unregistered server: the longest start timeout, and some time for the response.
+const TEST_WITHIN: Duration = Duration::from_secs(3_660);
+
+const ADD_EXAMPLES: &str = "Examples:
+  troupe server add time -- uvx mcp-server-time
+  troupe server add crm --url https://crm.example.com/mcp --header 'Authorization=Bearer ${secret:crm}'
+  troupe server add shop --openapi https://shop.example.com/openapi.json
+  troupe server add stock --grpc https://stock.example.com";
+
+#[derive(Debug, Subcommand)]
+pub enum ServerCommand {
+    /// Add a server: an MCP server (command or URL), an OpenAPI document or a gRPC service.
+    #[command(after_help = ADD_EXAMPLES)]
+    Add(AddArgs),
+    /// List servers.
+    List(ListArgs),
+    /// Show details of a server.
+    Show {
+        /// Name of the server.
+        name: String,
+    },
+    /// Test the connection to a registered server, or to a new server without adding it.
+    ///
+    /// For a registered server, only the name is needed. For a new server, use the options of `troupe server add`.
+    Test(AddArgs),
+    /// Change a server. Options that you leave out keep their values.
+    Set(Box<set::SetArgs>),
+    /// Restart a server, or reconnect to it. Running calls finish first.
+    Restart {
+        /// Name of the server.
+        name: String,
+    },
+    /// Print the log of a server: standard error, log messages and connection state.
+    Log(log::LogArgs),
+    /// Remove a server, and delete the secrets that were stored for it.
+    Remove {
+        /// Name of the server.
+        name: String,
+    },
+    /// Enable a server, and wait until it is online.
+    Enable {
+        /// Name of the server.
+        name: String,
+        #[command(flatten)]
+        wait: WaitArgs,
+    },
+    /// Disable a server. Its tools cannot be called until you enable the server again.
+    Disable {
+        /// Name of the server.
+        name: String,
+    },
+    /// Log in to a server that uses OAuth. Troupe uses this account for all callers.
+    ///
+    /// To connect your personal account at a server, use `troupe account connect`.
+    Login(login::LoginArgs),
+    /// Import servers from the configuration file of an MCP client, or from an MCP registry.
+    Import(import::ImportArgs),
+}
+
+#[derive(Debug, Args)]
+pub struct AddArgs {
+    /// Name of the server: lower-case letters, digits, `.`, `_`, `-`.
+    name: String,
+    /// Display name of the server.
+    #[arg(long)]
+    title: Option<String>,
+    /// Description of the server.
+    #[arg(long, value_name = "TEXT")]
+    description: Option<String>,
+    /// URL of an MCP server, such as https://crm.example.com/mcp.
+    #[arg(long, conflicts_with = "command")]
+    url: Option<String>,
+    /// Connect to --url with server-sent events, the older HTTP transport of MCP [default: streamable HTTP, with
+    /// server-sent events as a fallback].
+    #[arg(long, requires = "url")]
+    sse: bool,
+    /// File or URL of an OpenAPI document. Each operation in the document becomes a tool.
+    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["command", "url"])]
+    openapi: Option<String>,
+    /// Base URL of the service, such as https://api.example.com/v1 [default: the URL in the OpenAPI document].
+    #[arg(long, value_name = "URL", requires = "openapi")]
+    base_url: Option<String>,
+    /// Credential for the service that the OpenAPI document describes, such as api_key=abc123; can be repeated. SCHEME
+    /// is the name of a security scheme in the document; VALUE is a key, a token or USER:PASSWORD. Troupe stores the
+    /// value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "secret", value_name = "SCHEME=VALUE", value_parser = key_value, requires = "openapi")]
+    secrets: Vec<(String, String)>,
+    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
+    /// can be repeated [default: all].
+    #[arg(long, value_name = "TAG|ID|PATH", requires = "openapi")]
+    operations: Vec<String>,
+    /// File with certificates in PEM format to trust for this server: that of its authority, or its own.
+    #[arg(long, value_name = "FILE", conflicts_with = "command")]
+    ca_file: Option<String>,
+    #[command(flatten)]
+    grpc: grpc::GrpcArgs,
+    /// HTTP header or gRPC metadata for requests to the server, such as X-Team=sales; can be repeated. Troupe stores
+    /// the value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header_value, conflicts_with = "command")]
+    headers: Vec<(String, String)>,
+    /// Environment variable for COMMAND, such as LOG_LEVEL=debug; can be repeated. Troupe stores the value encrypted.
+    /// To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
+    env: Vec<(String, String)>,
+    /// Working directory of COMMAND [default: the current directory if COMMAND has a relative path, otherwise the
+    /// node's].
+    #[arg(long, value_name = "DIR")]
+    cwd: Option<String>,
+    #[command(flatten)]
+    process: process::ProcessArgs,
+    /// Label to group servers, for example by team; can be repeated.
+    #[arg(long = "label", value_name = "WORD")]
+    labels: Vec<String>,
+    /// Timeout of tool calls in milliseconds [default: upstream.call_timeout_ms in cluster.toml].
+    #[arg(long, value_name = "MS")]
+    call_timeout_ms: Option<u64>,
+    /// Timeout in milliseconds for starting the server and installing its packages [default: upstream.start_timeout_ms
+    /// in cluster.toml].
+    #[arg(long, value_name = "MS")]
+    start_timeout_ms: Option<u64>,
+    /// Timeout of calls to one tool in milliseconds, such as search=600000; can be repeated [default:
+    /// --call-timeout-ms].
+    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout)]
+    tool_timeouts_ms: Vec<(String, u32)>,
+    /// Maximum number of concurrent calls per connection [default: upstream.calls_in_flight_max in cluster.toml].
+    #[arg(long, value_name = "N")]
+    calls_max: Option<u32>,
+    /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
+    /// the same user or key; per_session: calls in the same MCP session [default: shared].
+    #[arg(long, value_name = "MODE", value_parser = sharing)]
+    sharing: Option<Sharing>,
+    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
+    /// state [default: all clients use the same process].
+    #[arg(long, requires = "command")]
+    process_per_capabilities: bool,
+    /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account
+    /// with `troupe account connect` [default: personal if another option contains ${secret:mine/NAME}, otherwise
+    /// shared].
+    #[arg(long, value_name = "MODE", value_parser = accounts)]
+    accounts: Option<Accounts>,
+    /// Audience of the access tokens that the server accepts, such as https://notes.example.com. Troupe exchanges the
+    /// access token of each caller for a token with this audience (RFC 8693). To send the new token to the server, use
+    /// ${secret:mine/token} in a --header [default: no exchange].
+    #[arg(long, value_name = "AUDIENCE")]
+    token_audience: Option<String>,
+    /// Add the server without starting it or connecting to it. To start it later, use `troupe server enable`.
+    #[arg(long, conflicts_with = "require_online")]
+    disabled: bool,
+    #[command(flatten)]
+    wait: WaitArgs,
+    /// Command that starts an MCP server on the node's machine (stdio), with its arguments, such as uvx
+    /// mcp-server-time.
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct ListArgs {
+    /// List only servers with all of these words in name, title, description, labels or tool names. Put several words
+    /// in quotes.
+    search: Option<String>,
+    /// List only servers with this status: online, degraded, offline, testing or disabled.
+    #[arg(long)]
+    status: Option<String>,
+    /// Sort by name, title, status, latency, uptime, last_active or updated. A leading - reverses the order, such as
+    /// -latency [default: name; with SEARCH: best match].
+    #[arg(long, allow_hyphen_values = true)]
+    sort: Option<String>,
+    /// Maximum number of servers.
+    #[arg(long, default_value_t = 500)]
+    limit: u32,
+}
+
+fn sharing(text: &str) -> Result<Sharing, String> {
+    text.parse()
+        .map_err(|_| "expected shared, per_principal or per_session".to_owned())
+}
+
+fn accounts(text: &str) -> Result<Accounts, String> {
+    text.parse().map_err(|_| "expected shared or personal".to_owned())
+}
+
+pub(super) fn key_value(text: &str) -> Result<(String, String), String> {
+    match text.split_once('=') {
+        Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
+        _ => Err("expected NAME=VALUE".to_owned()),
+    }
+}
+
+/// `Name=value`, or `Name: value` as curl takes it.
+pub(super) fn header_value(text: &str) -> Result<(String, String), String> {
+    match text.split_once([':', '=']) {
+        Some((name, value)) if !name.is_empty() => {
+            let is_curl = text[name.len()..].starts_with(':');
+            let value = if is_curl { value.trim_start() } else { value };
+            Ok((name.to_owned(), value.to_owned()))
+        }
+        _ => Err("expected NAME=VALUE or \"NAME: VALUE\"".to_owned()),
+    }
+}
+
+fn tool_timeout(text: &str) -> Result<(String, u32), String> {
+    let (tool, ms) = text.rsplit_once('=').unwrap_or_default();
+    match ms.parse() {
+        Ok(ms) if !tool.is_empty() => Ok((tool.to_owned(), ms)),
+        _ => Err("expected TOOL=MILLISECONDS, such as search=600000".to_owned()),
+    }
+}
+
+pub async fn run(client: &Client, readers: &dyn Readers, command: ServerCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        ServerCommand::Add(args) => add(client, readers, args, output).await,
+        ServerCommand::Test(args) => test(client, readers, args, output).await,
+        ServerCommand::List(args) => list(client, args, output).await,
+        ServerCommand::Show { name } => {
+            output.show(client.get(&["servers", &name], &[]).await?, detail_in_words)?;
+            held_tools::note(client, Some(&name), output).await;
+            Ok(ExitCode::SUCCESS)
+        }
+        ServerCommand::Set(args) => set::run(client, readers, *args, output).await,
+        ServerCommand::Restart { name } => restart(client, &name, output).await,
+        ServerCommand::Log(args) => log::run(client, "servers", args, output).await,
+        ServerCommand::Remove { name } => {
+            let detail = client.get(&["servers", &name], &[]).await.ok();
+            let detail: Option<ServerDetail> = detail.and_then(|detail| serde_json::from_value(detail).ok());
+            let answer = client.delete(&["servers", &name]).await?;
+            output.show(answer, |_: Value| removed_in_words(&name, detail.as_ref()))?;
+            Ok(ExitCode::SUCCESS)
+        }
+        ServerCommand::Enable { name, wait } => {
+            let change = json!({ "enabled": true });
+            let detail = client.patch(&["servers", &name], &change).await?;
+            start::show_server(client, &name, "enabled", detail, wait, output).await
+        }
+        ServerCommand::Disable { name } => {
+            let change = json!({ "enabled": false });
+            let detail = client.patch(&["servers", &name], &change).await?;
+            output.show(detail, |_: Value| format!("disabled {name}"))?;
+            Ok(ExitCode::SUCCESS)
+        }
+        ServerCommand::Login(args) => login::run(client, args, output).await,
+        ServerCommand::Import(args) => import::run(client, &args, output).await,
+    }
+}
+
+impl AddArgs {
+    /// Whether the arguments name a command or an address.
+    fn has_source(&self) -> bool {
+        self.url.is_some() || self.openapi.is_some() || self.grpc.has_url() || !self.command.is_empty()
+    }
+
+    async fn into_server(mut self, client: &Client, readers: &dyn Readers, output: Output) -> Result<NewServer, CliError> {
+        if !self.has_source() {
+            return Err(CliError::Usage(format!(
+                "server {name} needs a command or URL; add `-- COMMAND ARGS…`, --url URL, --openapi FILE or \
+                 --grpc URL",
+                name = self.name
+            )));
+        }
+        let openapi = openapi_document::source(self.openapi.as_deref(), readers, output).await?;
+        local_files::resolve(client, &mut self.command, &mut self.env, &mut self.cwd, output);
+        let mut words = self.command.into_iter();
+        let templates = |pairs: Vec<(String, String)>| -> BTreeMap<_, _> {
+            pairs
+                .into_iter()
+                .map(|(key, value)| (key, value.into()))
+                .collect()
+        };
+        let credentials = self.secrets.into_iter();
+        let credentials = credentials.map(|(scheme, value)| (scheme, Some(value.into())));
+        Ok(NewServer {
+            name: Some(self.name),
+            title: self.title,
+            description: self.description,
+            url: self.url,
+            transport: self.sse.then_some(TransportKind::Sse),
+            openapi: openapi.map(|source| OpenApiSource {
+                base_url: self.base_url,
+                operations: Some(self.operations).filter(|chosen| !chosen.is_empty()),
+                security: credentials.collect(),
+                ..source
+            }),
+            grpc: self.grpc.source(readers)?,
+            headers: templates(self.headers),
+            command: words.next(),
+            args: words.collect(),
+            cwd: self.cwd,
+            env: templates(self.env),
+            enabled: Some(!self.disabled),
+            labels: self.labels,
+            call_timeout_ms: self.call_timeout_ms,
+            start_timeout_ms: self.start_timeout_ms,
+            tool_timeouts_ms: self.tool_timeouts_ms.into_iter().collect(),
+            calls_max: self.calls_max,
+            sharing: self.sharing,
+            process_per_capabilities: self.process_per_capabilities.then_some(true),
+            ca_certificate: local_files::certificates(self.ca_file.as_deref())?,
+            accounts: self.accounts,
+            token_audience: self.token_audience,
+            idle_stop_ms: self.process.idle_stop,
+            sandbox: self.process.sandbox.change(client),
+            ..NewServer::default()
+        })
+    }
+}
+
+async fn add(client: &Client, readers: &dyn Readers, args: AddArgs, output: Output) -> Result<ExitCode, CliError> {
+    let (name, wait) = (args.name.clone(), args.wait);
+    let server = args.into_server(client, readers, output).await?;
+    let detail = client.post(&["servers"], &server).await?;
+    let ended = start::show_server(client, &name, "registered", detail, wait, output).await;
+    let tools = server.tool_timeouts_ms.keys().cloned().collect();
+    unknown_names::warn_of_tools(client, &name, tools, output).await;
+    crate::access::note_closed(client, vec![name], output).await;
+    ended
+}
+
+fn probed_in_words(detail: &ServerDetail) -> String {
+    let server = &detail.summary;
+    let (name, status) = (&server.name, status_in_words(&detail.health));
+    match server.status {
+        HealthStatus::Online | HealthStatus::Degraded => format!(
+            "{name} is {status} ({}, {} ms)",
+            tools_in_words(server.tools_count),
+            or_dash(server.latency_ms.map(f64::round))
+        ),
+        HealthStatus::Offline | HealthStatus::Testing => {
+            format!("{name} is {status}\nfor details: troupe server log {name}")
+        }
+        HealthStatus::Disabled => format!("{name} is registered but disabled"),
+    }
+}
+
+/// The data that was removed with a server.
+fn removed_in_words(name: &str, detail: Option<&ServerDetail>) -> String {
+    let transport = detail.and_then(|detail| detail.operation.transport.as_ref());
+    let secrets = transport.map(|transport| transport.secrets()).unwrap_or_default();
+    let own = format!("server/{name}/");
+    let secrets = secrets.iter().filter(|secret| secret.as_str().starts_with(&own));
+    let endpoint = detail.and_then(|detail| detail.summary.endpoint.clone());
+    let parts = match (endpoint, secrets.count() as u64) {
+        (None, 0) => return format!("removed {name}"),
+        (Some(endpoint), 0) => endpoint,
+        (None, secrets) => counted(secrets, "encrypted value"),
+        (Some(endpoint), secrets) => format!("{endpoint}, {}", counted(secrets, "encrypted value")),
+    };
+    format!("removed {name} ({})", escaped(&parts))
+}
+
+fn tools_in_words(count: Option<u32>) -> String {
+    count.map_or_else(
+        || "tools unknown".to_owned(),
+        |count| counted(count.into(), "tool"),
+    )
+}
+
+fn status_name(status: HealthStatus) -> &'static str {
+    status.into()
+}
+
+async fn test(client: &Client, readers: &dyn Readers, args: AddArgs, output: Output) -> Result<ExitCode, CliError> {
+    let name = args.name.clone();
+    if !args.has_source() {
+        return probe(client, &name, output).await;
+    }
+    let server = args.into_server(client, readers, output).await?;
+    let testing = client.post_within(&["servers", "test"], &server, TEST_WITHIN);
+    let report = wait_for_test(&name, testing, output).await?;
+    let ok = report["ok"] == true;
+    output.show(report, |report: TestReport| test_in_words(&name, &report))?;
+    Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Checks a registered server.
+async fn probe(client: &Client, name: &str, output: Output) -> Result<ExitCode, CliError> {
+    let report = wait_for_start(client, name, START_WITHIN, output).await?;
+    show_report(name, report, output)
+}
+
+async fn restart(client: &Client, name: &str, output: Output) -> Result<ExitCode, CliError> {
+    output.note(&format!("restarting {name} …"));
+    let mut report = client.post(&["servers", name, "restart"], &json!({})).await?;
+    if report["status"] == "testing" {
+        report = wait_for_start(client, name, START_WITHIN, output).await?;
+    }
+    show_report(name, report, output)
+}
+
+/// Prints the result of a test; fails if the server did not respond.
+fn show_report(name: &str, report: Value, output: Output) -> Result<ExitCode, CliError> {
+    let ok = matches!(report["status"].as_str(), Some("online" | "degraded"));
+    output.show(report, |report: HealthReport| {
+        let status = status_in_words(&report);
+        match report.status {
+            HealthStatus::Online | HealthStatus::Degraded => {
+                format!(
+                    "{name} is {status} ({} ms)",
+                    or_dash(report.latency_ms.map(f64::round))
+                )
+            }
+            HealthStatus::Testing => format!("{name} is {status}; for details: troupe server log {name}"),
+            HealthStatus::Offline | HealthStatus::Disabled => format!("{name} is {status}"),
+        }
+    })?;
+    Ok(if ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+fn test_in_words(name: &str, report: &TestReport) -> String {
+    if report.ok {
+        return format!(
+            "{name}: ok, {}, MCP version {}, {}, {} ms",
+            or_dash(report.server_info.as_ref()),
+            or_dash(report.protocol_version.as_ref()),
+            tools_in_words(report.tools_count),
+            or_dash(report.latency_ms.map(f64::round))
+        );
+    }
+    let mut text = format!(
+        "the test of {name} failed: {}\n",
+        report.error.as_deref().unwrap_or("no answer")
+    );
+    for line in &report.log_tail {
+        let _ = writeln!(text, "  {line}");
+    }
+    text
+}
+
+async fn list(client: &Client, args: ListArgs, output: Output) -> Result<ExitCode, CliError> {
+    let mut query = vec![("limit", args.limit.to_string())];
+    query.extend(args.search.map(|search| ("search", search)));
+    query.extend(args.status.map(|status| ("status", status)));
+    query.extend(args.sort.map(|sort| ("sort", sort)));
+    let page = client.get(&["servers"], &query).await?;
+    output.show(page, list_in_words)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The text of a file, or of standard input (`-`).
+pub(super) fn read_input(file: &std::path::Path) -> Result<String, CliError> {
+    let failed = |reason: String| CliError::Failed(format!("cannot read {}: {reason}", file.display()));
+    let mut bytes = Vec::new();
+    let read = if file.as_os_str() == "-" {
+        std::io::stdin().read_to_end(&mut bytes)
+    } else {
+        std::fs::File::open(file).and_then(|mut file| file.read_to_end(&mut bytes))
+    };
+    read.map_err(|error| failed(error.to_string()))?;
+    decoded(&bytes)
+        .ok_or_else(|| failed("the file is not UTF-8 or UTF-16 text; save the file as UTF-8".to_owned()))
+}
+
+/// UTF-8 text, or UTF-16 text with a byte order mark, as Windows PowerShell writes it.
+pub(super) fn decoded(bytes: &[u8]) -> Option<String> {
+    let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
+    (!has_errors).then(|| text.into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn input_may_be_utf_16() {
+        let utf_16 = "\u{feff}{\"é\": 1}".encode_utf16().flat_map(u16::to_le_bytes);
+        assert_eq!(decoded(&utf_16.collect::<Vec<u8>>()).unwrap(), "{\"é\": 1}");
+        assert_eq!(decoded("é".as_bytes()).unwrap(), "é");
+        assert_eq!(decoded(b"caf\xe9"), None);
+    }
+
+    #[test]
+    fn headers_are_written_with_either_sign() {
+        for (text, name, value) in [
+            ("Authorization: Bearer a=b", "Authorization", "Bearer a=b"),
+            ("Authorization=Bearer a:b", "Authorization", "Bearer a:b"),
+            ("X-Empty=", "X-Empty", ""),
+        ] {
+            assert_eq!(header_value(text), Ok((name.to_owned(), value.to_owned())));
+        }
+        assert!(header_value("Authorization").is_err() && header_value(": x").is_err());
+    }
+}

@@ -1,0 +1,295 @@
+//! `troupe server import`
+
+mod fetch;
+
+use std::{
+    collections::BTreeSet,
+    fmt::Write,
+    path::{Path, PathBuf},
+    process::ExitCode,
+    time::Duration,
+};
+
+use clap::{Args, ValueEnum};
+use serde_json::Value;
+use troupe_protocol::{
+    address::is_on_this_machine,
+    server::{ImportFormat, ImportReport, ImportSource, ServerName},
+    text::escaped,
+};
+use url::Url;
+
+use super::{local_files, read_input, start};
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::Output;
+
+#[derive(Debug, Args)]
+pub struct ImportArgs {
+    /// File or URL to import, such as ~/.claude.json; `-` reads standard input.
+    file: PathBuf,
+    /// Format of the file [default: detected from its content].
+    #[arg(long)]
+    format: Option<Format>,
+    /// Print the changes without importing anything.
+    #[arg(long)]
+    dry_run: bool,
+    /// Name of a manually added server that the import may replace, including the credentials of the server; can be
+    /// repeated [default: keep manually added servers].
+    #[arg(long, value_name = "NAME")]
+    replace: Vec<String>,
+    /// Maximum time to wait until the imported servers are online, in milliseconds; 0 disables waiting.
+    #[arg(long, value_name = "MS", default_value_t = 10_000)]
+    wait_ms: u64,
+}
+
+/// Format of an import file.
+#[derive(Debug, Clone, Copy, ValueEnum)]
+#[value(rename_all = "snake_case")]
+pub enum Format {
+    /// Configuration file of an MCP client.
+    McpServers,
+    /// One or several `server.json` documents, or a page of the MCP registry.
+    ServerJson,
+    /// Seed file of the first version of the official MCP registry.
+    Seed,
+    /// JSON lines: one object per server.
+    Catalog,
+}
+
+impl From<Format> for ImportFormat {
+    fn from(format: Format) -> Self {
+        match format {
+            Format::McpServers => Self::McpServers,
+            Format::ServerJson => Self::ServerJson,
+            Format::Seed => Self::Seed,
+            Format::Catalog => Self::Catalog,
+        }
+    }
+}
+
+pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<ExitCode, CliError> {
+    if is_bundle(&args.file) {
+        let absolute = match url_of(&args.file) {
+            Some(_) => None,
+            None => std::path::absolute(&args.file).ok(),
+        };
+        let file = absolute.as_deref().unwrap_or(&args.file).display();
+        return Err(CliError::Usage(format!(
+            "{file} is an MCP bundle; to add it, run: troupe server add NAME -- mcpb {file}"
+        )));
+    }
+    let replace = args
+        .replace
+        .iter()
+        .map(|name| ServerName::new(name).map_err(|error| CliError::Usage(format!("{error} (--replace)"))));
+    let is_local = is_on_this_machine(client.base()) && url_of(&args.file).is_none();
+    let folder = is_local.then(|| local_files::project_of(&args.file));
+    let source = ImportSource {
+        replace: replace.collect::<Result<_, _>>()?,
+        format: args.format.map(ImportFormat::from),
+        content: match url_of(&args.file) {
+            Some(url) => fetch::content(url).await?,
+            None => read_input(&args.file)?,
+        },
+        dry_run: args.dry_run,
+        folder: folder.flatten().map(|folder| folder.display().to_string()),
+    };
+    let answer = client.post(&["servers", "import"], &source).await?;
+    let has_failed = has_failed(&answer);
+    if args.dry_run {
+        output.note("dry run, nothing is changed:");
+    }
+    let [names, disabled]: [Vec<String>; 2] = ["names", "disabled_names"]
+        .map(|member| serde_json::from_value(answer[member].clone()).unwrap_or_default());
+    output.show(answer, |report| import_in_words(report, args.dry_run))?;
+    if !args.dry_run && args.wait_ms > 0 {
+        let started = names.iter().filter(|name| !disabled.contains(name));
+        start::note_not_online(client, started, Duration::from_millis(args.wait_ms), output).await;
+    }
+    crate::access::note_closed(client, names, output).await;
+    Ok(if has_failed {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    })
+}
+
+/// Whether a file has the extension of MCP bundles, or the one that they had before.
+fn is_bundle(file: &Path) -> bool {
+    let extension = file.extension().unwrap_or_default();
+    extension.eq_ignore_ascii_case("mcpb") || extension.eq_ignore_ascii_case("dxt")
+}
+
+fn url_of(file: &Path) -> Option<Url> {
+    let url = Url::parse(file.to_str()?).ok()?;
+    matches!(url.scheme(), "http" | "https").then_some(url)
+}
+
+/// Whether no entry of the file is registered now.
+fn has_failed(report: &Value) -> bool {
+    report["imported"] == 0 && report["skipped_names"].as_array().is_none_or(Vec::is_empty)
+}
+
+fn import_in_words(report: ImportReport, is_dry_run: bool) -> String {
+    if report == ImportReport::default() {
+        return "the file contains no servers".to_owned();
+    }
+    let mut text = format!(
+        "{} {}, {} skipped, {} rejected\n",
+        report.imported,
+        if is_dry_run { "to import" } else { "imported" },
+        report.skipped,
+        report.rejected.len()
+    );
+    let names = |names: &[ServerName]| -> Vec<String> { names.iter().map(ServerName::to_string).collect() };
+    let is_new = |name: &&ServerName| !report.updated_names.contains(name);
+    let new: Vec<ServerName> = report.names.iter().filter(is_new).cloned().collect();
+    write_names(&mut text, "new", &names(&new));
+    write_names(&mut text, "changed", &names(&report.updated_names));
+    write_names(&mut text, "unchanged", &names(&report.skipped_names));
+    let rejected = report.rejected.iter();
+    write_some(
+        &mut text,
+        rejected.map(|entry| {
+            let (name, reason) = (escaped(&entry.name), escaped(&entry.reason));
+            // People count from 1.
+            format!("rejected entry {} {name}: {reason}", entry.index + 1)
+        }),
+    );
+    let notes = report.notes.iter();
+    write_some(
+        &mut text,
+        notes.map(|note| format!("{}: {}", note.name, escaped(&note.note))),
+    );
+    write_commands(&mut text, &report);
+    text
+}
+
+/// The commands that complete the servers.
+fn write_commands(text: &mut String, report: &ImportReport) {
+    let missing = &report.missing_secrets;
+    let waiting: BTreeSet<&ServerName> = missing.iter().flat_map(|missing| &missing.servers).collect();
+    let is_disabled = |name: &&&ServerName| report.disabled_names.contains(name);
+    let to_enable: Vec<&ServerName> = waiting.iter().filter(is_disabled).copied().collect();
+    if !missing.is_empty() {
+        text.push_str("set the missing values, then enable the servers:\n");
+        write_some(
+            text,
+            missing.iter().map(|missing| {
+                let description = missing.description.as_deref().unwrap_or_default();
+                format!("troupe secret set {}   # {}", missing.name, escaped(description))
+            }),
+        );
+        write_some(
+            text,
+            to_enable
+                .iter()
+                .map(|name| format!("troupe server enable {name}")),
+        );
+    }
+    let others = report
+        .disabled_names
+        .iter()
+        .filter(|name| !waiting.contains(name));
+    let others: Vec<String> = others.map(ServerName::to_string).collect();
+    write_names(text, "disabled (troupe server enable NAME)", &others);
+}
+
+fn write_names(text: &mut String, label: &str, names: &[String]) {
+    const NAMES_MAX: usize = 20;
+    if names.is_empty() {
+        return;
+    }
+    let more = match names.len().saturating_sub(NAMES_MAX) {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let shown: Vec<&str> = names.iter().take(NAMES_MAX).map(String::as_str).collect();
+    let _ = writeln!(text, "{label}: {}{more}", shown.join(", "));
+}
+
+/// Writes the first lines of a list, and how many more there are.
+fn write_some(text: &mut String, mut lines: impl ExactSizeIterator<Item = String>) {
+    const LINES_MAX: usize = 20;
+    for line in lines.by_ref().take(LINES_MAX) {
+        let _ = writeln!(text, "  {line}");
+    }
+    match lines.len() {
+        0 => {}
+        more => drop(writeln!(text, "  … and {more} more (--json shows all)")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn bundles_are_known_by_their_extension() {
+        assert!(
+            is_bundle(Path::new("files-1.0.MCPB")) && is_bundle(Path::new("https://example.com/old.dxt"))
+        );
+        assert!(!is_bundle(Path::new("mcp.json")) && !is_bundle(Path::new("-")));
+    }
+
+    fn report(members: Value) -> Value {
+        let mut report = serde_json::to_value(ImportReport::default()).unwrap();
+        let members = members.as_object().unwrap().clone();
+        report.as_object_mut().unwrap().extend(members);
+        report
+    }
+
+    fn said(members: Value) -> String {
+        import_in_words(serde_json::from_value(report(members)).unwrap(), false)
+    }
+
+    #[test]
+    fn what_is_missing_is_named_with_its_command() {
+        let said = said(json!({
+            "imported": 2, "names": ["clock", "tracker"], "disabled_names": ["tracker"],
+            "missing_secrets": [{"name": "server/tracker/env/KEY", "servers": ["tracker"], "description": "variable KEY"}],
+        }));
+        assert_eq!(
+            said,
+            "2 imported, 0 skipped, 0 rejected\n\
+             new: clock, tracker\n\
+             set the missing values, then enable the servers:\n  \
+             troupe secret set server/tracker/env/KEY   # variable KEY\n  \
+             troupe server enable tracker\n"
+        );
+    }
+
+    #[test]
+    fn rejected_entries_are_counted_from_1() {
+        let rejected = json!([{"index": 4, "name": "typo", "reason": "no command"}]);
+        assert!(said(json!({ "rejected": rejected })).contains("rejected entry 5 typo: no command"));
+        let planned = serde_json::from_value(report(json!({ "imported": 5 }))).unwrap();
+        assert!(import_in_words(planned, true).starts_with("5 to import,"));
+    }
+
+    #[test]
+    fn long_lists_are_cut() {
+        let names: Vec<String> = (0..21).map(|number| format!("server-{number}")).collect();
+        let said = said(json!({"skipped": 21, "skipped_names": names}));
+        assert!(
+            said.contains("server-19 and 1 more") && !said.contains("server-20"),
+            "{said}"
+        );
+    }
+
+    #[test]
+    fn an_import_fails_when_no_entry_is_registered() {
+        let rejected = json!([{"index": 0, "name": "x", "reason": "y"}]);
+        assert!(has_failed(&report(json!({"rejected": rejected}))));
+        assert!(has_failed(&report(json!({"skipped": 1}))));
+        assert!(!has_failed(&report(json!({"imported": 1, "rejected": rejected}))));
+        assert!(!has_failed(&report(
+            json!({"skipped": 1, "skipped_names": ["x"]})
+        )));
+        assert!(has_failed(&report(json!({}))));
+    }
+}

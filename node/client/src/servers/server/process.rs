@@ -1,0 +1,86 @@
+//! Options for servers that are processes: the sandbox, and the stop while idle.
+
+use clap::Args;
+use troupe_protocol::command_paths::with_home;
+use troupe_protocol::{address::is_on_this_machine, server::SandboxChange};
+
+use crate::client::Client;
+
+#[derive(Debug, Args)]
+pub struct ProcessArgs {
+    #[command(flatten)]
+    pub sandbox: SandboxArgs,
+    /// Stop the process after this time without calls, such as 30s, 10m or 2h; `never` keeps it running. Its tools stay
+    /// listed, and the next call starts it.
+    #[arg(long, value_name = "DURATION", value_parser = duration_ms)]
+    pub idle_stop: Option<u64>,
+}
+
+#[derive(Debug, Args)]
+pub struct SandboxArgs {
+    /// Run the process in a sandbox (Linux). It can then use system files, its own package, a private home folder, and
+    /// what the --allow options name. Each of these options turns the sandbox on, too.
+    #[arg(long)]
+    sandbox: bool,
+    /// Run the process without a sandbox, with all rights of the node's user.
+    #[arg(long, conflicts_with_all = ["sandbox", "allow_read", "allow_write", "allow_host"])]
+    no_sandbox: bool,
+    /// File or folder that the process can read; can be repeated.
+    #[arg(long, value_name = "PATH")]
+    allow_read: Vec<String>,
+    /// File or folder that the process can read and change; can be repeated.
+    #[arg(long, value_name = "PATH")]
+    allow_write: Vec<String>,
+    /// Host to which the process can connect; can be repeated. Without PORT: ports 80 and 443. '*.example.com' allows the
+    /// hosts of a domain, and '*' all public hosts.
+    #[arg(long, value_name = "HOST[:PORT]")]
+    allow_host: Vec<String>,
+}
+
+impl SandboxArgs {
+    /// The change that the options ask for. Paths mean what they mean in this shell, if the node is on this machine.
+    pub fn change(&self, client: &Client) -> Option<SandboxChange> {
+        self.change_without(client, &[])
+    }
+
+    /// As [`Self::change`], and removes these paths and hosts.
+    pub fn change_without(&self, client: &Client, disallow: &[String]) -> Option<SandboxChange> {
+        let absolute = |path: &String| {
+            let home = std::env::home_dir().filter(|_| is_on_this_machine(client.base()))?;
+            let path = std::path::PathBuf::from(with_home(path, home.to_str()?));
+            let absolute = if path.is_absolute() {
+                path
+            } else {
+                path.canonicalize().ok()?
+            };
+            absolute.into_os_string().into_string().ok()
+        };
+        let paths = |paths: &[String]| {
+            paths
+                .iter()
+                .map(|path| absolute(path).unwrap_or_else(|| path.clone()))
+                .collect()
+        };
+        let change = SandboxChange {
+            enabled: (self.sandbox || self.no_sandbox).then_some(self.sandbox),
+            allow_read: paths(&self.allow_read),
+            allow_write: paths(&self.allow_write),
+            allow_hosts: self.allow_host.clone(),
+            disallow: paths(disallow),
+        };
+        (change != SandboxChange::default()).then_some(change)
+    }
+}
+
+fn duration_ms(text: &str) -> Result<u64, String> {
+    if matches!(text, "never" | "0") {
+        return Ok(0);
+    }
+    let duration = text
+        .parse::<jiff::Span>()
+        .and_then(|span| span.to_duration(jiff::SpanRelativeTo::days_are_24_hours()));
+    let ms = duration
+        .ok()
+        .and_then(|duration| u64::try_from(duration.as_millis()).ok());
+    ms.ok_or_else(|| "expected a duration such as 30s, 10m or 2h, or `never`".to_owned())
+}

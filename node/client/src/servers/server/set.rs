@@ -1,0 +1,286 @@
+//! `troupe server set`
+
+use std::{collections::BTreeMap, process::ExitCode};
+
+use clap::Args;
+use troupe_protocol::server::{Accounts, ClearText, OpenApiSource, ServerPatch, Sharing, TransportKind};
+
+use super::{
+    accounts,
+    grpc::GrpcArgs,
+    header_value, key_value, local_files, openapi_document,
+    process::ProcessArgs,
+    sharing,
+    start::{WaitArgs, show_server},
+    tool_timeout,
+};
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::Output;
+use crate::{unknown_names, Readers};
+
+#[derive(Debug, Args)]
+pub struct SetArgs {
+    /// Name of the server.
+    name: String,
+    /// Display name of the server.
+    #[arg(long)]
+    title: Option<String>,
+    /// Description of the server.
+    #[arg(long, value_name = "TEXT")]
+    description: Option<String>,
+    /// URL of the MCP server.
+    #[arg(long, conflicts_with = "command")]
+    url: Option<String>,
+    /// Connect with server-sent events, the older HTTP transport of MCP. --sse=false switches back to streamable HTTP.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    sse: Option<bool>,
+    /// File or URL of an OpenAPI document, which replaces the earlier document.
+    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["command", "url"])]
+    openapi: Option<String>,
+    /// Base URL of the service that the OpenAPI document describes.
+    #[arg(long, value_name = "URL", conflicts_with_all = ["command", "url"])]
+    base_url: Option<String>,
+    /// Credential for the service that the OpenAPI document describes, such as api_key=abc123; can be repeated. SCHEME
+    /// is the name of a security scheme in the document; VALUE is a key, a token or USER:PASSWORD. Troupe stores the
+    /// value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "secret", value_name = "SCHEME=VALUE", value_parser = key_value, conflicts_with_all = ["command", "url"])]
+    secrets: Vec<(String, String)>,
+    /// Remove the credential that was set with --secret SCHEME=VALUE; can be repeated.
+    #[arg(long = "unset-secret", value_name = "SCHEME", conflicts_with_all = ["command", "url"])]
+    unset_secrets: Vec<String>,
+    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
+    /// can be repeated. Replaces the current choice; '' selects all operations.
+    #[arg(long, value_name = "TAG|ID|PATH", conflicts_with_all = ["command", "url"])]
+    operations: Vec<String>,
+    /// File with certificates in PEM format to trust for this server: that of its authority, or its own; '' removes
+    /// the certificates.
+    #[arg(long, value_name = "FILE", conflicts_with = "command")]
+    ca_file: Option<String>,
+    #[command(flatten)]
+    grpc: GrpcArgs,
+    /// HTTP header or gRPC metadata for requests to the server, such as X-Team=sales; can be repeated. Troupe stores
+    /// the value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header_value, conflicts_with = "command")]
+    headers: Vec<(String, String)>,
+    /// Remove an HTTP header or gRPC metadata; can be repeated.
+    #[arg(long = "unset-header", value_name = "NAME", conflicts_with = "command")]
+    unset_headers: Vec<String>,
+    /// Environment variable for COMMAND, such as LOG_LEVEL=debug; can be repeated. Troupe stores the value encrypted.
+    /// To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
+    env: Vec<(String, String)>,
+    /// Remove an environment variable; can be repeated.
+    #[arg(long = "unset-env", value_name = "NAME")]
+    unset_env: Vec<String>,
+    /// Working directory of COMMAND; '' selects the node's working directory.
+    #[arg(long, value_name = "DIR")]
+    cwd: Option<String>,
+    #[command(flatten)]
+    process: ProcessArgs,
+    /// Remove a permission of the sandbox: a path or a host; can be repeated.
+    #[arg(long, value_name = "PATH|HOST")]
+    disallow: Vec<String>,
+    /// Label to group servers, for example by team; can be repeated. The given labels replace the server's current
+    /// labels; '' removes all labels.
+    #[arg(long = "label", value_name = "WORD")]
+    labels: Vec<String>,
+    /// Person or team that is responsible for the server.
+    #[arg(long, value_name = "NAME")]
+    owner: Option<String>,
+    /// Timeout of tool calls in milliseconds; 0 selects upstream.call_timeout_ms in cluster.toml.
+    #[arg(long, value_name = "MS")]
+    call_timeout_ms: Option<u64>,
+    /// Timeout in milliseconds for starting the server and installing its packages; 0 selects upstream.start_timeout_ms
+    /// in cluster.toml.
+    #[arg(long, value_name = "MS")]
+    start_timeout_ms: Option<u64>,
+    /// Timeout of calls to one tool in milliseconds, such as search=600000; 0 selects the server's timeout
+    /// (--call-timeout-ms). Can be repeated.
+    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout)]
+    tool_timeouts_ms: Vec<(String, u32)>,
+    /// Maximum number of concurrent calls per connection; 0 selects upstream.calls_in_flight_max in cluster.toml.
+    #[arg(long, value_name = "N")]
+    calls_max: Option<u32>,
+    /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
+    /// the same user or key; per_session: calls in the same MCP session.
+    #[arg(long, value_name = "MODE", value_parser = sharing)]
+    sharing: Option<Sharing>,
+    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
+    /// state. --process-per-capabilities=false switches back to one process.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    process_per_capabilities: Option<bool>,
+    /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account
+    /// with `troupe account connect`.
+    #[arg(long, value_name = "MODE", value_parser = accounts)]
+    accounts: Option<Accounts>,
+    /// Audience of the access tokens that the server accepts, such as https://notes.example.com. Troupe exchanges the
+    /// access token of each caller for a token with this audience (RFC 8693). To send the new token to the server, use
+    /// ${secret:mine/token} in a --header. '' turns the exchange off.
+    #[arg(long, value_name = "AUDIENCE")]
+    token_audience: Option<String>,
+    #[command(flatten)]
+    wait: WaitArgs,
+    /// New command that starts the server (stdio), with all its arguments.
+    #[arg(last = true, value_name = "COMMAND")]
+    command: Vec<String>,
+}
+
+impl SetArgs {
+    fn into_patch(self, document: Option<OpenApiSource>) -> ServerPatch {
+        let is_of_openapi = self.openapi.is_some()
+            || self.base_url.is_some()
+            || !self.operations.is_empty()
+            || !(self.secrets.is_empty() && self.unset_secrets.is_empty());
+        let openapi = is_of_openapi.then(|| OpenApiSource {
+            base_url: self.base_url,
+            operations: replaced(self.operations),
+            security: changed(self.secrets, self.unset_secrets),
+            ..document.unwrap_or_default()
+        });
+        let mut words = self.command.into_iter();
+        let command = words.next();
+        ServerPatch {
+            title: self.title,
+            description: self.description,
+            url: self.url,
+            transport: self.sse.map(|is_sse| match is_sse {
+                true => TransportKind::Sse,
+                false => TransportKind::StreamableHttp,
+            }),
+            openapi,
+            headers: changed(self.headers, self.unset_headers),
+            args: command.is_some().then(|| words.collect()),
+            command,
+            cwd: self.cwd,
+            env: changed(self.env, self.unset_env),
+            labels: replaced(self.labels),
+            owner: self.owner,
+            call_timeout_ms: self.call_timeout_ms,
+            start_timeout_ms: self.start_timeout_ms,
+            tool_timeouts_ms: self.tool_timeouts_ms.into_iter().collect(),
+            calls_max: self.calls_max,
+            sharing: self.sharing,
+            process_per_capabilities: self.process_per_capabilities,
+            accounts: self.accounts,
+            token_audience: self.token_audience,
+            ..ServerPatch::default()
+        }
+    }
+}
+
+/// The list that replaces the current one, if the option is given; `''` gives an empty list.
+fn replaced(values: Vec<String>) -> Option<Vec<String>> {
+    (!values.is_empty()).then(|| values.into_iter().filter(|value| !value.is_empty()).collect())
+}
+
+/// Values to set, and `None` for those to remove.
+fn changed(set: Vec<(String, String)>, unset: Vec<String>) -> BTreeMap<String, Option<ClearText>> {
+    let set = set.into_iter().map(|(key, value)| (key, Some(value.into())));
+    unset.into_iter().map(|key| (key, None)).chain(set).collect()
+}
+
+pub async fn run(client: &Client, readers: &dyn Readers, mut args: SetArgs, output: Output) -> Result<ExitCode, CliError> {
+    let (name, wait) = (args.name.clone(), args.wait);
+    let document = openapi_document::source(args.openapi.as_deref(), readers, output).await?;
+    let grpc = args.grpc.source(readers)?;
+    if args.cwd.is_none() && !args.command.is_empty() {
+        // A new command keeps the folder that the server has.
+        let detail = client.get(&["servers", &name], &[]).await?;
+        args.cwd = detail["operation"]["transport"]["cwd"]
+            .as_str()
+            .filter(|cwd| cwd.starts_with(['/', '$']))
+            .map(str::to_owned);
+        if let Some(folder) = &args.cwd {
+            output.note(&format!(
+                "the server still runs in {folder}; --cwd sets another folder"
+            ));
+        }
+    }
+    local_files::resolve(client, &mut args.command, &mut args.env, &mut args.cwd, output);
+    let sandbox = args.process.sandbox.change_without(client, &args.disallow);
+    if sandbox
+        .as_ref()
+        .is_some_and(|change| change.enabled != Some(false))
+        && args.cwd.is_none()
+    {
+        let operation = client.get(&["servers", &args.name], &[]).await?["operation"].take();
+        if operation["sandbox"].is_null() && operation["transport"]["cwd"].is_null() {
+            output.note("in the sandbox, the server runs in its private home folder; to keep using files with relative paths, set --cwd and allow that folder");
+        }
+    }
+    let patch = ServerPatch {
+        grpc,
+        sandbox,
+        idle_stop_ms: args.process.idle_stop,
+        ca_certificate: local_files::certificates(args.ca_file.as_deref())?,
+        ..args.into_patch(document)
+    };
+    if patch == ServerPatch::default() {
+        let detail =
+            format!("nothing to change in server {name}; `troupe server set --help` lists the options");
+        return Err(CliError::Usage(detail));
+    }
+    let tools = patch.tool_timeouts_ms.keys().cloned().collect();
+    unknown_names::warn_of_tools(client, &name, tools, output).await;
+    let detail = client.patch(&["servers", &name], &patch).await?;
+    show_server(client, &name, "changed", detail, wait, output).await
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use clap::Parser;
+    use serde_json::json;
+
+    use super::*;
+
+    #[derive(Parser)]
+    struct Line {
+        #[command(flatten)]
+        args: SetArgs,
+    }
+
+    fn patch(line: &[&str]) -> serde_json::Value {
+        let line = ["set", "shop"].iter().chain(line);
+        let args = Line::try_parse_from(line).unwrap().args;
+        serde_json::to_value(args.into_patch(None)).unwrap()
+    }
+
+    #[test]
+    fn only_what_is_given_changes() {
+        assert_eq!(patch(&[]), json!({}));
+        assert_eq!(
+            patch(&[
+                "--env",
+                "A=1",
+                "--unset-env",
+                "B",
+                "--label",
+                "",
+                "--",
+                "uvx",
+                "shop"
+            ]),
+            json!({ "env": { "A": "1", "B": null }, "labels": [], "command": "uvx", "args": ["shop"] })
+        );
+        assert_eq!(
+            patch(&[
+                "--sse=false",
+                "--header",
+                "Authorization: Bearer a=b",
+                "--tool-timeout-ms",
+                "dig=5"
+            ]),
+            json!({
+                "transport": "streamable-http",
+                "headers": { "Authorization": "Bearer a=b" },
+                "tool_timeouts_ms": { "dig": 5 },
+            })
+        );
+        assert_eq!(
+            patch(&["--unset-secret", "key", "--base-url", "https://shop.example.com"]),
+            json!({ "openapi": { "base_url": "https://shop.example.com", "security": { "key": null } } })
+        );
+    }
+}

@@ -1,0 +1,262 @@
+//! Waiting for a server that is starting, for all commands that start one.
+
+use std::{process::ExitCode, time::Duration};
+
+use clap::Args;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep, sleep_until};
+use troupe_protocol::{
+    health::{HealthReport, HealthStatus},
+    server::ServerDetail,
+};
+
+use super::{openapi_document, probed_in_words, status_name};
+use crate::client::Client;
+use crate::error::CliError;
+use crate::servers::held_tools;
+use crate::output::Output;
+
+/// Interval at which the progress of a start is read.
+const PROGRESS_POLL: Duration = Duration::from_millis(500);
+/// Interval at which a step that has not changed is printed again.
+const REPEAT_AFTER: Duration = Duration::from_secs(10);
+/// Longest time until all nodes know a new server.
+const KNOWN_WITHIN: Duration = Duration::from_secs(5);
+/// Response time that makes a server slow.
+const SLOW_FROM_MS: f64 = 1_000.0;
+
+/// How long a command waits for a server that it starts.
+#[derive(Debug, Clone, Copy, Args)]
+pub struct WaitArgs {
+    /// Maximum time to wait until the server is online, in milliseconds; 0 disables waiting.
+    #[arg(long, value_name = "MS", default_value_t = 60_000)]
+    wait_ms: u64,
+    /// Exit with status 1 if the server is not online within --wait-ms. Without this option, an offline server is no
+    /// failure.
+    #[arg(long)]
+    require_online: bool,
+}
+
+/// Waits for a server that was registered, changed or enabled (`done`), and prints its status.
+pub async fn show_server(
+    client: &Client,
+    name: &str,
+    done: &str,
+    mut detail: Value,
+    wait: WaitArgs,
+    output: Output,
+) -> Result<ExitCode, CliError> {
+    if wait.wait_ms > 0 && detail["enabled"] == true {
+        output.note(&format!("{done} {name}; connecting …"));
+        let timeout = Duration::from_millis(wait.wait_ms);
+        let report = wait_for_new_server(client, name, timeout, output).await;
+        detail = client.get(&["servers", name], &[]).await?;
+        if let Ok(report) = report
+            && report["status"] != "testing"
+            && detail["status"] == "testing"
+        {
+            // The node that checks the server knows its status before the other nodes.
+            detail["status"] = report["status"].clone();
+            detail["health"] = report;
+        }
+    }
+    let is_online = matches!(detail["status"].as_str(), Some("online" | "degraded"));
+    output.show(detail, |detail: ServerDetail| {
+        openapi_document::with_notes(probed_in_words(&detail), &detail)
+    })?;
+    held_tools::note(client, Some(name), output).await;
+    Ok(match wait.require_online && !is_online {
+        true => ExitCode::FAILURE,
+        false => ExitCode::SUCCESS,
+    })
+}
+
+/// Waits for servers that start side by side, and names those that are not online.
+pub async fn note_not_online(
+    client: &Client,
+    names: impl Iterator<Item = &String>,
+    timeout: Duration,
+    output: Output,
+) {
+    let deadline = Instant::now() + timeout;
+    for name in names {
+        let report = wait_for_new_server(
+            client,
+            name,
+            deadline.saturating_duration_since(Instant::now()),
+            output,
+        )
+        .await;
+        let report = report
+            .ok()
+            .and_then(|report| serde_json::from_value::<HealthReport>(report).ok());
+        if let Some(report) = report.filter(|report| report.status != HealthStatus::Online) {
+            output.note(&format!("{name} is {}", status_in_words(&report)));
+        }
+    }
+}
+
+/// As [`wait_for_start`], for a server that not every node knows yet.
+async fn wait_for_new_server(
+    client: &Client,
+    name: &str,
+    timeout: Duration,
+    output: Output,
+) -> Result<Value, CliError> {
+    let began = Instant::now();
+    loop {
+        match wait_for_start(client, name, timeout.saturating_sub(began.elapsed()), output).await {
+            Err(CliError::Problem(_)) if began.elapsed() < KNOWN_WITHIN.min(timeout) => {
+                sleep(PROGRESS_POLL).await
+            }
+            outcome => return outcome,
+        }
+    }
+}
+
+/// Waits until a server has answered a health check or failed, and prints its progress to standard error. After `timeout`, the
+/// report says that it is still starting.
+pub async fn wait_for_start(
+    client: &Client,
+    name: &str,
+    timeout: Duration,
+    output: Output,
+) -> Result<Value, CliError> {
+    let deadline = Instant::now() + timeout;
+    let mut printer = ProgressPrinter::new(name, output);
+    loop {
+        let (path, body) = (["servers", name, "probe"], json!({}));
+        let checking = client.post(&path, &body);
+        tokio::pin!(checking);
+        let report = loop {
+            tokio::select! {
+                biased;
+                report = &mut checking => break report?,
+                () = sleep_until(deadline) => return report_of(client, name).await,
+                () = sleep(PROGRESS_POLL) => printer.print(&report_of(client, name).await?),
+            }
+        };
+        if report["status"] != "testing" || Instant::now() >= deadline {
+            return Ok(report);
+        }
+        printer.print(&report);
+        sleep(PROGRESS_POLL).await;
+    }
+}
+
+/// Waits for a connection test, and prints from time to time how long it takes.
+pub async fn wait_for_test<T>(name: &str, test: impl Future<Output = T>, output: Output) -> T {
+    let began = Instant::now();
+    tokio::pin!(test);
+    loop {
+        tokio::select! {
+            biased;
+            outcome = &mut test => return outcome,
+            () = sleep(REPEAT_AFTER) => output.note(&format!("{name}: connecting, {} s", began.elapsed().as_secs())),
+        }
+    }
+}
+
+async fn report_of(client: &Client, name: &str) -> Result<Value, CliError> {
+    Ok(client.get(&["servers", name], &[]).await?["health"].take())
+}
+
+/// Prints each step of a start, and from time to time how long it takes.
+struct ProgressPrinter<'a> {
+    name: &'a str,
+    output: Output,
+    began: Instant,
+    last_step: Value,
+    printed_at: Instant,
+}
+
+impl<'a> ProgressPrinter<'a> {
+    fn new(name: &'a str, output: Output) -> Self {
+        let now = Instant::now();
+        Self {
+            name,
+            output,
+            began: now,
+            last_step: Value::Null,
+            printed_at: now,
+        }
+    }
+
+    fn print(&mut self, report: &Value) {
+        let starting = &report["starting"];
+        let is_new = !starting["step"].is_null() && starting["step"] != self.last_step;
+        if !is_new && self.printed_at.elapsed() < REPEAT_AFTER {
+            return;
+        }
+        let text = starting["text"].as_str().map_or_else(
+            || format!("starting, {} s", self.began.elapsed().as_secs()),
+            str::to_owned,
+        );
+        self.output.note(&format!("{}: {text}", self.name));
+        self.last_step = starting["step"].clone();
+        self.printed_at = Instant::now();
+    }
+}
+
+/// A server's status, with the reason if it is not online.
+pub fn status_in_words(report: &HealthReport) -> String {
+    if report.status == HealthStatus::Testing {
+        let progress = report
+            .starting
+            .as_ref()
+            .and_then(|progress| progress.text.as_ref());
+        return progress.map_or_else(|| "still starting".to_owned(), |text| format!("starting: {text}"));
+    }
+    let status = status_name(report.status);
+    let is_slow = report.latency_ms.is_some_and(|ms| ms >= SLOW_FROM_MS);
+    let reason = match (report.status, &report.last_error) {
+        (HealthStatus::Offline, error) => Some(error.clone().unwrap_or_else(|| "no response".to_owned())),
+        (HealthStatus::Degraded, Some(error)) if report.failures_in_a_row > 0 => Some(error.clone()),
+        (HealthStatus::Degraded, ..) if is_slow => Some("slow responses".to_owned()),
+        (HealthStatus::Degraded, Some(error)) => Some(format!("recovering; last error: {error}")),
+        (HealthStatus::Degraded, None) => Some("some health checks failed".to_owned()),
+        (HealthStatus::Online | HealthStatus::Testing | HealthStatus::Disabled, _) => None,
+    };
+    match reason {
+        Some(reason) => format!("{status}: {reason}"),
+        None => status.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_status_but_online_has_a_reason() {
+        let report = |status, failures_in_a_row, latency_ms, error: Option<&str>| HealthReport {
+            status,
+            failures_in_a_row,
+            latency_ms,
+            last_error: error.map(str::to_owned),
+            ..HealthReport::default()
+        };
+        for (report, text) in [
+            (report(HealthStatus::Online, 0, Some(2.0), Some("old")), "online"),
+            (
+                report(HealthStatus::Offline, 1, None, Some("gone")),
+                "offline: gone",
+            ),
+            (
+                report(HealthStatus::Degraded, 1, None, Some("gone")),
+                "degraded: gone",
+            ),
+            (
+                report(HealthStatus::Degraded, 0, Some(2_500.0), Some("old")),
+                "degraded: slow responses",
+            ),
+            (
+                report(HealthStatus::Degraded, 0, Some(2.0), Some("gone")),
+                "degraded: recovering; last error: gone",
+            ),
+            (report(HealthStatus::Testing, 0, None, None), "still starting"),
+        ] {
+            assert_eq!(status_in_words(&report), text);
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Servers as text: the list, and the details of one.
+
+use std::fmt::Write;
+
+use troupe_protocol::{
+    mcp::Era,
+    server::{ServerDetail, ServerPage, ServerSummary, Transport},
+    text::escaped,
+};
+
+use super::status_name;
+use crate::output::{Table, ago, duration, in_one_line, or_dash, shortened};
+
+fn status_of(server: &ServerSummary) -> String {
+    let progress = server
+        .starting
+        .as_ref()
+        .and_then(|progress| progress.text.as_deref());
+    match progress.or(server.idle.then_some("idle")) {
+        Some(detail) => format!("{} ({detail})", status_name(server.status)),
+        None => status_name(server.status).to_owned(),
+    }
+}
+
+pub fn list_in_words(page: ServerPage) -> String {
+    let mut table = Table::new(&["name", "status", "transport", "tools", "latency", "endpoint"]);
+    let shown = page.items.len();
+    for server in page.items {
+        table.row([
+            server.name.to_string(),
+            status_of(&server),
+            or_dash(server.transport),
+            or_dash(server.tools_count),
+            server
+                .latency_ms
+                .map_or_else(|| "-".to_owned(), |ms| format!("{ms:.0} ms")),
+            shortened(&server.endpoint.unwrap_or_else(|| "-".to_owned()), 60),
+        ]);
+    }
+    let text = table.or("no servers; add one with `troupe server add NAME -- COMMAND`");
+    let more = page.total as usize - shown.min(page.total as usize);
+    if more == 0 {
+        text
+    } else {
+        format!("{text}… and {more} more; to list them, set a higher --limit")
+    }
+}
+
+pub fn detail_in_words(detail: ServerDetail) -> String {
+    let server = &detail.summary;
+    let mut text = format!("{}: {}\n", server.name, status_name(server.status));
+    let mut line = |label: &str, value: String| {
+        if value != "-" && !value.is_empty() {
+            let _ = writeln!(text, "  {label:<13} {}", escaped(&value));
+        }
+    };
+    line("title", server.title.clone());
+    line("description", in_one_line(&server.description));
+    line("transport", or_dash(server.transport.as_ref()));
+    line("endpoint", or_dash(server.endpoint.as_ref()));
+    if let Some(Transport::Stdio { cwd, .. }) = &detail.operation.transport {
+        line("folder", or_dash(cwd.as_ref()));
+    }
+    let operation = &detail.operation;
+    if operation.is_process() {
+        let permissions = operation.sandbox.as_ref().map(|sandbox| sandbox.options());
+        let off = || {
+            format!(
+                "off; to restrict the process, run `troupe server set {} --sandbox`",
+                server.name
+            )
+        };
+        line(
+            "sandbox",
+            permissions.as_ref().map_or_else(off, |_| "on".to_owned()),
+        );
+        permissions
+            .into_iter()
+            .flatten()
+            .for_each(|option| line("  permission", option));
+    }
+    for restriction in &detail.restrictions {
+        let label = if restriction.holds {
+            "  holds"
+        } else {
+            "  NOT HELD"
+        };
+        line(label, format!("{}: {}", restriction.name, restriction.detail));
+    }
+    let state = if server.idle {
+        "; the process starts at the next call"
+    } else {
+        ""
+    };
+    line(
+        "idle stop",
+        or_dash(
+            operation
+                .idle_stop_ms
+                .map(|ms| format!("after {}{state}", duration(ms))),
+        ),
+    );
+    line(
+        "catalogue",
+        or_dash(operation.origin.as_ref().map(|origin| &origin.catalog)),
+    );
+    line("manifest", format!("{} {}", detail.manifest.name, server.version));
+    line(
+        "MCP versions",
+        or_dash(server.era.map(|era| match era {
+            Era::Legacy => "up to 2025-11-25 (legacy)",
+            Era::Modern => "from 2026-07-28 (modern)",
+        })),
+    );
+    line("capabilities", server.capabilities.join(", "));
+    line("tools", or_dash(server.tools_count));
+    line(
+        "latency",
+        server
+            .latency_ms
+            .map_or_else(|| "-".to_owned(), |ms| format!("{ms:.1} ms")),
+    );
+    line(
+        "uptime 24 h",
+        server
+            .uptime_24h
+            .map_or_else(|| "-".to_owned(), |part| format!("{:.1} %", part * 100.0)),
+    );
+    line("last active", or_dash(server.last_active.map(ago)));
+    let progress = server
+        .starting
+        .as_ref()
+        .and_then(|progress| progress.text.as_ref());
+    line("progress", or_dash(progress));
+    line("last error", or_dash(server.last_error.as_ref()));
+    line("labels", server.labels.join(", "));
+    line("owner", server.owner.clone());
+    text
+}

@@ -1,0 +1,246 @@
+//! `troupe tool …`
+
+use std::process::ExitCode;
+
+use clap::Subcommand;
+use serde_json::{Value, json};
+use troupe_protocol::{
+    api::{CallToolResponse, Page},
+    routing::{ToolMatch, ToolOutcomes},
+};
+
+use crate::client::Client;
+use crate::error::CliError;
+use super::held_tools;
+use crate::assistant::offer::{self, Work};
+use crate::output::{Output, Table, ago, in_one_line, shortened};
+
+mod arguments;
+
+const CALL_EXAMPLES: &str = "Examples:
+  troupe tool call time get_current_time timezone=Asia/Tokyo
+  troupe tool call time__get_current_time '{\"timezone\": \"Asia/Tokyo\"}'";
+
+const DESCRIPTION_CHARS_MAX: usize = 80;
+
+#[derive(Debug, Subcommand)]
+pub enum ToolCommand {
+    /// List the tools of all online servers.
+    List {
+        /// List only tools with all of these words in server, name, title or description. Put several words in quotes.
+        search: Option<String>,
+        /// Show only the tools of this server.
+        #[arg(long)]
+        server: Option<String>,
+        /// Maximum number of tools.
+        #[arg(long, default_value_t = 200)]
+        limit: u32,
+    },
+    /// Find the tools that fit a task best.
+    Find {
+        /// Task in your own words, such as "close an issue".
+        query: String,
+        /// Maximum number of tools.
+        #[arg(long, default_value_t = 5)]
+        limit: u32,
+    },
+    /// Show success rates of tools that Troupe selected. Between similar tools, Troupe prefers the more successful one.
+    Outcomes {
+        /// Show only the tools of this server.
+        #[arg(long)]
+        server: Option<String>,
+    },
+    /// Reset the success rates of a tool, of a server, or of all servers.
+    Forget {
+        /// Name of the server; not needed with --all.
+        #[arg(required_unless_present = "all")]
+        server: Option<String>,
+        /// Name of the tool [default: all tools of the server].
+        tool: Option<String>,
+        /// Reset the success rates of all servers.
+        #[arg(long, conflicts_with = "server")]
+        all: bool,
+    },
+    /// Call a tool and print its result.
+    #[command(
+        override_usage = "troupe tool call <SERVER> <TOOL> [ARGUMENTS]...\n       troupe tool call <SERVER>__<TOOL> [ARGUMENTS]...",
+        after_help = CALL_EXAMPLES
+    )]
+    Call {
+        /// Name of the server, or server and tool as SERVER__TOOL.
+        server: String,
+        /// Name of the tool (not needed after SERVER__TOOL), then the arguments: NAME=VALUE pairs or one JSON object.
+        #[arg(value_name = "ARGUMENTS")]
+        rest: Vec<String>,
+    },
+}
+
+pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Result<ExitCode, CliError> {
+    match command {
+        ToolCommand::List {
+            search,
+            server,
+            limit,
+        } => {
+            let mut query = vec![("limit", limit.to_string())];
+            query.extend(search.map(|search| ("search", search)));
+            query.extend(server.clone().map(|server| ("server", server)));
+            let page = client.get(&["tools"], &query).await?;
+            let (is_cut, total) = (page["next_cursor"].is_string(), page["total"].clone());
+            output.show(page, |page: Page<Value>| list_in_words(&page))?;
+            if is_cut {
+                output.note(&format!(
+                    "not all {total} tools are shown; raise --limit, or use --server"
+                ));
+            }
+            held_tools::note(client, server.as_deref(), output).await;
+        }
+        ToolCommand::Find { query, limit } => {
+            let query = [("q", query), ("limit", limit.to_string())];
+            let found = client.get(&["tools", "search"], &query).await?;
+            output.show(found, |found: Page<ToolMatch>| found_in_words(&found.items))?;
+            offer::note(client, Work::ToolSearch, output).await;
+        }
+        ToolCommand::Outcomes { server } => {
+            let query: Vec<_> = server.map(|server| ("server", server)).into_iter().collect();
+            let outcomes = client.get(&["tools", "outcomes"], &query).await?;
+            output.show(outcomes, |page: Page<ToolOutcomes>| outcomes_in_words(page.items))?;
+        }
+        ToolCommand::Forget { server, tool, .. } => {
+            let named = [("server", server), ("tool", tool)];
+            let query: Vec<_> = named
+                .into_iter()
+                .filter_map(|(name, value)| Some((name, value?)))
+                .collect();
+            let answer = client.delete_with(&["tools", "outcomes"], &query).await?;
+            output.show(answer, |_: Value| "reset the success rates".to_owned())?;
+        }
+        ToolCommand::Call { server, rest } => return call(client, &server, &rest, output).await,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn list_in_words(page: &Page<Value>) -> String {
+    let mut table = Table::new(&["server", "tool", "description"]);
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    for tool in &page.items {
+        let description = shortened(
+            &in_one_line(tool["description"].as_str().unwrap_or_default()),
+            DESCRIPTION_CHARS_MAX,
+        );
+        let name = if tool["tool"].is_string() {
+            &tool["tool"]
+        } else {
+            &tool["name"]
+        };
+        table.row([text(&tool["server"]), text(name), description]);
+    }
+    table.or("no tools")
+}
+
+fn found_in_words(found: &[ToolMatch]) -> String {
+    let mut table = Table::new(&["score", "server", "tool", "description"]);
+    for tool in found {
+        table.row([
+            format!("{:.2}", tool.score),
+            tool.server.clone(),
+            tool.tool.clone(),
+            shortened(&tool.description, DESCRIPTION_CHARS_MAX),
+        ]);
+    }
+    table.or("no matching tool")
+}
+
+fn outcomes_in_words(outcomes: Vec<ToolOutcomes>) -> String {
+    let mut table = Table::new(&[
+        "server",
+        "tool",
+        "succeeded",
+        "failed",
+        "corrected",
+        "score",
+        "last call",
+    ]);
+    for tool in outcomes {
+        table.row([
+            tool.server,
+            tool.tool,
+            format!("{:.1}", tool.succeeded),
+            format!("{:.1}", tool.failed),
+            format!("{:.1}", tool.corrected),
+            format!("{:+.2}", tool.standing),
+            ago(tool.last_at),
+        ]);
+    }
+    table.or("no calls yet")
+}
+
+async fn call(client: &Client, server: &str, rest: &[String], output: Output) -> Result<ExitCode, CliError> {
+    let (server, tool, words) = match (server.split_once("__"), rest) {
+        (Some((server, tool)), words) => (server, tool, words),
+        (None, [tool, words @ ..]) => (server, tool.as_str(), words),
+        (None, []) => {
+            return Err(CliError::Usage(
+                "no tool given; use `troupe tool call SERVER TOOL ARGUMENTS`".to_owned(),
+            ));
+        }
+    };
+    let input_schema = match arguments::are_json(words) || words.is_empty() {
+        true => Value::Null,
+        false => input_schema(client, server, tool).await?,
+    };
+    let body = json!({ "arguments": arguments::read(words, &input_schema)? });
+    let answer = client
+        .post_call(&["servers", server, "tools", tool, "call"], &body)
+        .await?;
+    let failed = answer["result"]["isError"] == true;
+    output.show(answer, |answer: CallToolResponse| {
+        result_in_words(&serde_json::from_str(answer.result.get()).unwrap_or_default())
+    })?;
+    Ok(if failed {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    })
+}
+
+/// The tool's input schema; `null` if the server does not list the tool, which the call itself reports.
+async fn input_schema(client: &Client, server: &str, tool: &str) -> Result<Value, CliError> {
+    let mut listed = client.get(&["servers", server, "tools"], &[]).await?;
+    let mut tools = listed["items"].as_array_mut().into_iter().flatten();
+    let found = tools.find(|listed| listed["name"] == tool);
+    Ok(found.map_or(Value::Null, |found| found["inputSchema"].take()))
+}
+
+/// The texts of a `CallToolResult`, else its data. Other content is named by its type.
+fn result_in_words(result: &Value) -> String {
+    let content = result["content"].as_array().map_or(&[][..], Vec::as_slice);
+    let parts = content.iter().map(|part| match part["text"].as_str() {
+        Some(text) => text.to_owned(),
+        None => format!("[{}]", part["type"].as_str().unwrap_or("unknown")),
+    });
+    let text = parts.collect::<Vec<_>>().join("\n");
+    match result.get("structuredContent") {
+        Some(data) if text.trim().is_empty() => format!("{data:#}"),
+        None if content.is_empty() => format!("{result:#}"),
+        _ => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_result_without_text_shows_its_data() {
+        let data = json!({ "total": 3 });
+        let both = json!({ "content": [{ "type": "text", "text": "three" }], "structuredContent": data });
+        assert_eq!(result_in_words(&both), "three");
+        for content in [json!([]), Value::Null, json!([{ "type": "text", "text": "" }])] {
+            let result = json!({ "content": content, "structuredContent": data });
+            assert_eq!(result_in_words(&result), format!("{data:#}"));
+        }
+        let picture = json!({ "content": [{ "type": "image", "data": "" }] });
+        assert_eq!(result_in_words(&picture), "[image]");
+    }
+}

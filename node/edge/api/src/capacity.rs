@@ -1,0 +1,97 @@
+//! How much of each limit is used.
+
+use troupe_protocol::api::{Severity, Warning};
+
+use crate::state::ApiState;
+
+/// The alert `TroupeCapacityAlmostUsed` has the same threshold.
+const WARNING_PERCENT: usize = 80;
+
+/// A limit and its use.
+pub struct Usage {
+    /// For a limit of `[capacity]`, the name of the setting without `_max`.
+    pub resource: &'static str,
+    pub used: usize,
+    pub limit: usize,
+    /// The name of the server, if the limit applies to each.
+    server: String,
+}
+
+/// The use of each limit that applies to the whole cluster or to this node.
+pub fn usage(state: &ApiState) -> Vec<Usage> {
+    let config = &state.config;
+    let (limits, access) = (config.capacity.limits(), state.access.counts());
+    let (tools, sessions) = (state.router.status().progress.tools, state.sessions.open_count());
+    let active = state.conversations.active_count();
+    let connections = state
+        .upstreams
+        .connection_usage()
+        .map(|(server, used, limit)| Usage {
+            resource: "server_connections",
+            used,
+            limit,
+            server: server.to_string(),
+        });
+    [
+        ("users", access.users, limits.users_max),
+        ("groups", access.groups, limits.groups_max),
+        ("keys", access.keys, limits.keys_max),
+        ("browser_sessions", access.sessions, limits.browser_sessions_max),
+        ("secrets", state.vault.count(), limits.secrets_max),
+        ("access_rules", access.rules, limits.access_rules_max),
+        ("servers", state.registry.view().len(), limits.servers_max),
+        ("tools", tools as usize, limits.tools_max),
+        ("documents", state.documents.count(), limits.documents_max),
+        (
+            "active_conversations",
+            active,
+            config.conversation.active_max.count(),
+        ),
+        ("mcp_sessions", sessions, config.mcp.sessions_max.count()),
+    ]
+    .into_iter()
+    .map(|(resource, used, limit)| Usage {
+        resource,
+        used,
+        limit,
+        server: String::new(),
+    })
+    .chain(connections)
+    .collect()
+}
+
+impl Usage {
+    pub fn warning(self) -> Option<Warning> {
+        let Self {
+            resource,
+            used,
+            limit,
+            server,
+        } = self;
+        let text = || match resource {
+            "active_conversations" => format!(
+                "this node has {used} of at most {limit} active conversations, and refuses more at the limit; raise \
+                 conversation.active_max, or add a node"
+            ),
+            "mcp_sessions" => format!(
+                "this node has {used} of at most {limit} MCP sessions, and ends some at the limit; raise \
+                 mcp.sessions_max, or add a node"
+            ),
+            "server_connections" => format!(
+                "this node has {used} of at most {limit} connections to server {server}, and closes idle ones \
+                 or refuses calls at the limit; raise upstream.connections_per_server_max"
+            ),
+            _ => format!(
+                "the cluster has {used} of at most {limit} {}, and takes no more at the limit; raise \
+                 capacity.{resource}_max on all nodes",
+                resource.replace('_', " ")
+            ),
+        };
+        (used * 100 >= limit * WARNING_PERCENT).then(|| Warning {
+            code: Warning::CAPACITY_ALMOST_USED.to_owned(),
+            severity: Severity::Warning,
+            text: text(),
+            subject: String::new(),
+        })
+    }
+}

@@ -1,0 +1,79 @@
+//! What owners of servers may change, and which rules owners and auditors may read.
+
+use troupe_protocol::access::{Principal, Role, Delegation, NewAccessRule};
+use troupe_protocol::error::Code;
+use troupe_protocol::server::ServerPatch;
+use troupe_edge::{ApiError, ApiResult};
+
+use crate::state::ApiState;
+
+/// The settings of a server that decide neither what runs, nor where calls and credentials go, nor who shares them.
+const SETTINGS_OF_OWNERS: [&str; 10] = [
+    "title",
+    "description",
+    "enabled",
+    "labels",
+    "owner",
+    "call_timeout_ms",
+    "start_timeout_ms",
+    "tool_timeouts_ms",
+    "calls_max",
+    "idle_stop_ms",
+];
+
+/// Refuses settings that only administrators change.
+pub fn check_settings(principal: &Principal, patch: &ServerPatch) -> ApiResult<()> {
+    if principal.may(Role::Admin) {
+        return Ok(());
+    }
+    let fields = |patch: &ServerPatch| {
+        serde_json::to_value(patch).map_err(|error| ApiError::new(Code::Internal, error.to_string()))
+    };
+    let (given, unchanged) = (fields(patch)?, fields(&ServerPatch::default())?);
+    let mut changed = given
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(name, value)| unchanged[name.as_str()] != **value);
+    match changed.find(|(name, _)| !SETTINGS_OF_OWNERS.contains(&name.as_str())) {
+        Some((name, _)) => {
+            let detail = format!(
+                "only administrators change `{name}`; owners change {}",
+                SETTINGS_OF_OWNERS.join(", ")
+            );
+            Err(ApiError::new(Code::Forbidden, detail))
+        }
+        None => Ok(()),
+    }
+}
+
+impl ApiState {
+    /// The servers to which the principal's view of the access rules is restricted; `None` if the principal reads all rules.
+    pub(crate) fn readable_servers(&self, principal: &Principal) -> Option<Delegation> {
+        Some(self.delegation(principal)).filter(|own| !own.audits && !principal.may(Role::Admin))
+    }
+
+    /// Refuses a change of a rule that reaches beyond the servers of an owner.
+    pub(crate) fn check_manages(&self, principal: &Principal, rule: &NewAccessRule) -> ApiResult<()> {
+        if principal.may(Role::Admin) {
+            return Ok(());
+        }
+        let own = self.delegation(principal);
+        let mut virtual_servers = rule
+            .servers
+            .iter()
+            .filter_map(|name| self.virtual_servers.get(name));
+        let detail = match virtual_servers.next() {
+            _ if !own.covers(&rule.servers) => format!(
+                "owners manage only rules that name nothing but their servers ({}); ask an administrator",
+                own.owns.join(", ")
+            ),
+            Some(namesake) => format!(
+                "the rule would also apply to the virtual server {}; ask an administrator",
+                namesake.name
+            ),
+            None => return Ok(()),
+        };
+        Err(ApiError::new(Code::Forbidden, detail))
+    }
+}

@@ -1,0 +1,101 @@
+//! The routes for administration and observation, and the UI.
+//!
+//! # Layout
+//! - [`rest`]: `/api/v1`, with its OpenAPI document; [`live`], `live_channels`: its WebSocket; `official`: `/v0.1`, the official
+//!   registry API
+//! - [`status`]: the status and the warnings of the node; `capacity`, `disk`: what it has left; [`metrics`], `probes`: monitoring
+//! - `everywhere`: merged responses of all nodes
+//! - `viewer`: what a caller may see of events, logs, lists and names; `delegation`: what owners may change; `owners`: users of
+//!   documents
+//! - `assets`, `errors_page`, `html`: the web UI, the error reference, short pages
+//! - `state`: the handles of the handlers
+
+#![recursion_limit = "256"]
+
+mod viewer;
+pub mod status;
+pub mod rest;
+mod probes;
+mod owners;
+mod official;
+pub mod metrics;
+mod live_channels;
+pub mod live;
+mod html;
+mod everywhere;
+mod errors_page;
+mod disk;
+mod delegation;
+mod capacity;
+mod assets;
+mod state;
+
+use axum::{
+    Router,
+    extract::{MatchedPath, Request, State},
+    middleware::{self, Next},
+    response::{IntoResponse, Response},
+    routing::get,
+};
+use tower_http::compression::{CompressionLayer, DefaultPredicate, Predicate, predicate::SizeAbove};
+use troupe_edge::{ApiError, resource, rules::MEMBERS_PATH, withdrawals};
+use troupe_protocol::error::Code;
+
+pub use live_channels::LiveChannels;
+pub use state::{ApiContext, ApiState};
+
+/// Smaller responses are not compressed.
+const COMPRESSED_BYTES_MIN: u64 = 8 * 1024;
+
+/// The routes of the API and the UI. The UI answers all paths that no route has.
+pub fn routes(state: ApiState) -> Router {
+    let timed = Router::new()
+        .merge(rest::routes())
+        .merge(official::routes())
+        .route_layer(middleware::from_fn(withdrawals::name_unconfirmed))
+        .route_layer(middleware::from_fn_with_state(state.clone(), everywhere::direct))
+        .route_layer(middleware::from_fn_with_state(state.clone(), limit_time));
+    Router::new()
+        .merge(timed)
+        .route("/healthz", get(probes::healthz))
+        .route("/readyz", get(probes::readyz))
+        .route("/metrics", get(metrics::metrics))
+        .route("/errors", get(errors_page::error_reference))
+        .route("/errors/{code}", get(errors_page::error_page))
+        .merge(resource::routes().with_state(state.edge.clone()))
+        .fallback(assets::serve)
+        .layer(CompressionLayer::new().compress_when(worth_compressing()))
+        .with_state(state)
+}
+
+/// Compressing a small response, such as that of most calls, costs more than sending it.
+fn worth_compressing() -> impl Predicate {
+    DefaultPredicate::new().and(SizeAbove::new(COMPRESSED_BYTES_MIN))
+}
+
+async fn limit_time(State(state): State<ApiState>, request: Request, next: Next) -> Response {
+    let route = request.extensions().get::<MatchedPath>();
+    // These requests have timeouts of their own.
+    let unbounded = [rest::backup::RESTORE_PATH, rest::documents::UPLOAD_PATH];
+    let is_unbounded = |route: &str| {
+        unbounded.contains(&route)
+            || rest::servers::offers::CALL_PATHS.contains(&route)
+            || rest::servers::catalogs::SLOW_PATHS.contains(&route)
+            || route == rest::setup::PATH
+            || route.starts_with(MEMBERS_PATH)
+    };
+    if route.is_some_and(|route| is_unbounded(route.as_str())) {
+        return next.run(request).await;
+    }
+    let limit = state.config.edge.request_timeout_ms.millis();
+    match tokio::time::timeout(limit, next.run(request)).await {
+        Ok(response) => response,
+        Err(_) => {
+            let detail = format!(
+                "the node did not respond within {} ms (edge.request_timeout_ms)",
+                limit.as_millis()
+            );
+            ApiError::new(Code::DeadlineExceeded, detail).into_response()
+        }
+    }
+}

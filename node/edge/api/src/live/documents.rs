@@ -1,0 +1,75 @@
+//! The topic `documents`: changes of documents that the client may see.
+
+use std::{
+    collections::{HashMap, VecDeque},
+    time::Duration,
+};
+
+use futures::{Stream, stream};
+use tokio::sync::watch;
+use troupe_protocol::{
+    access::Principal,
+    document::{Document, DocumentId},
+    live::LiveEvent,
+};
+
+use crate::live_channels::Text;
+use super::text_of;
+use crate::state::ApiState;
+use crate::owners;
+
+/// Minimum interval between two events, which show the current state.
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+
+struct Follower {
+    state: ApiState,
+    principal: Principal,
+    changes: watch::Receiver<()>,
+    seen: HashMap<DocumentId, Document>,
+    to_tell: VecDeque<Text>,
+}
+
+/// Events from now on.
+pub fn events(state: &ApiState, principal: &Principal) -> impl Stream<Item = Text> + Send + use<> {
+    let changes = state.documents.changes();
+    let follower = Follower {
+        seen: listed(state, principal),
+        state: state.clone(),
+        principal: principal.clone(),
+        changes,
+        to_tell: VecDeque::new(),
+    };
+    stream::unfold(follower, |mut follower| async move {
+        loop {
+            if let Some(text) = follower.to_tell.pop_front() {
+                return Some((text, follower));
+            }
+            follower.changes.changed().await.ok()?;
+            tokio::time::sleep(LOOK_EVERY).await;
+            follower.changes.mark_unchanged();
+            follower.look();
+        }
+    })
+}
+
+impl Follower {
+    fn look(&mut self) {
+        let now = listed(&self.state, &self.principal);
+        let removed = self.seen.keys().filter(|id| !now.contains_key(id));
+        let removed = removed.map(|id| LiveEvent::DocumentRemoved { id: *id });
+        let is_new = |document: &&Document| self.seen.get(&document.id) != Some(*document);
+        let changed = now.values().filter(is_new).map(|document| LiveEvent::Document {
+            document: Box::new(document.clone()),
+        });
+        self.to_tell
+            .extend(removed.chain(changed).filter_map(|event| text_of(&event)));
+        self.seen = now;
+    }
+}
+
+fn listed(state: &ApiState, principal: &Principal) -> HashMap<DocumentId, Document> {
+    let mut documents = state.documents.list(None, principal);
+    owners::name_users(state, &mut documents);
+    let documents = documents.into_iter();
+    documents.map(|document| (document.id, document)).collect()
+}

@@ -1,0 +1,50 @@
+//! Calls of tools, resources and prompts that clients made through this node.
+
+use troupe_policy::CallFigures;
+use troupe_protocol::metric::MetricKind;
+
+use super::Figures;
+
+pub fn add(figures: &mut Figures, calls: &CallFigures) {
+    let by_tool = figures.family(
+        MetricKind::Counter,
+        "troupe_calls",
+        "Calls by server, tool and outcome; requests for resources and prompts have an empty tool",
+    );
+    for tool in &calls.tools {
+        for (outcome, count) in tool.outcomes {
+            let labels = vec![
+                ("server", tool.server.to_string()),
+                ("tool", tool.tool.to_string()),
+                ("outcome", outcome.to_string()),
+            ];
+            by_tool.add(labels, count);
+        }
+    }
+    let by_client = figures.family(
+        MetricKind::Counter,
+        "troupe_client_calls",
+        "Calls by API key or account, and outcome",
+    );
+    for client in &calls.clients {
+        for (outcome, count) in client.outcomes {
+            let labels = vec![
+                ("client", client.client.to_string()),
+                ("outcome", outcome.to_string()),
+            ];
+            by_client.add(labels, count);
+        }
+    }
+    let durations = figures.family(
+        MetricKind::Histogram,
+        "troupe_call_duration_seconds",
+        "Duration of calls by server and MCP method",
+    );
+    for of_server in &calls.durations {
+        let labels = vec![
+            ("server", of_server.server.to_string()),
+            ("method", of_server.method.to_owned()),
+        ];
+        durations.add(labels, of_server.durations.clone());
+    }
+}

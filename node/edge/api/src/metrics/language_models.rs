@@ -1,0 +1,52 @@
+//! Requests of this node to each language model, since the model was connected or changed.
+
+use troupe_assistant::chat::models::LanguageModels;
+use troupe_models::endpoint::usage::EndpointTotals;
+use troupe_protocol::metric::{MetricKind, MetricValue};
+
+use super::{Figures, label};
+
+pub fn add(figures: &mut Figures, models: &LanguageModels) {
+    if models.all.is_empty() {
+        return;
+    }
+    type Figure = fn(EndpointTotals) -> MetricValue;
+    let counters: [(&str, &str, Figure); 6] = [
+        (
+            "troupe_model_requests_answered",
+            "Successful requests to a language model",
+            |totals| totals.answered.into(),
+        ),
+        (
+            "troupe_model_requests_failed",
+            "Failed requests to a language model",
+            |totals| totals.failed.into(),
+        ),
+        (
+            "troupe_model_input_tokens",
+            "Tokens sent to a language model, including cached tokens",
+            |totals| totals.input_tokens.into(),
+        ),
+        (
+            "troupe_model_cached_input_tokens",
+            "Input tokens that the provider read from its prompt cache",
+            |totals| totals.cached_input_tokens.into(),
+        ),
+        (
+            "troupe_model_output_tokens",
+            "Tokens that a language model wrote",
+            |totals| totals.output_tokens.into(),
+        ),
+        (
+            "troupe_model_cost",
+            "Cost of requests to a language model at its prices",
+            |totals| totals.cost.into(),
+        ),
+    ];
+    for (name, help, figure) in counters {
+        let family = figures.family(MetricKind::Counter, name, help);
+        for model in &models.all {
+            family.add(label("model", model.name()), figure(model.totals()));
+        }
+    }
+}

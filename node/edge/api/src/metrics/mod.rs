@@ -1,0 +1,283 @@
+//! `/metrics`: metrics for Prometheus, read from existing counters on request. The exporter of
+//! [telemetry](troupe_telemetry) sends the same metrics.
+//!
+//! # Layout
+//! - here: the node, its servers and endpoints
+//! - `calls`, `cluster`, `actors`, `language_models`, `process`, `storage`: the metrics of these parts
+//! - `text`: the formats
+
+mod actors;
+mod calls;
+mod cluster;
+mod language_models;
+pub(crate) mod process;
+mod storage;
+mod text;
+
+use axum::{
+    extract::State,
+    response::{IntoResponse, Response},
+};
+use http::{HeaderMap, header};
+use troupe_policy::call_records::CallRecordsHandle;
+use troupe_models::endpoint::usage::EndpointTotals;
+use troupe_protocol::{
+    api::NodeStatus,
+    health::HealthStatus,
+    metric::{MetricFamily, MetricKind, MetricLabels, MetricValue},
+    time::Timestamp,
+};
+use troupe_edge::certificates::CertificateStore;
+
+use crate::status;
+use crate::state::ApiState;
+use text::Format;
+
+pub async fn metrics(State(state): State<ApiState>, headers: HeaderMap) -> Response {
+    let format = Format::wanted(&headers);
+    let text = text::write(&gather(&state).await, format);
+    ([(header::CONTENT_TYPE, format.content_type())], text).into_response()
+}
+
+/// Metrics as they are gathered.
+#[derive(Default)]
+struct Figures(Vec<MetricFamily>);
+
+impl Figures {
+    fn gauge(&mut self, name: &'static str, help: &'static str, value: impl Into<MetricValue>) {
+        self.family(MetricKind::Gauge, name, help).add(Vec::new(), value);
+    }
+
+    fn counter(&mut self, name: &'static str, help: &'static str, value: impl Into<MetricValue>) {
+        self.family(MetricKind::Counter, name, help)
+            .add(Vec::new(), value);
+    }
+
+    /// A metric whose series are added by the caller.
+    fn family(&mut self, kind: MetricKind, name: &'static str, help: &'static str) -> &mut MetricFamily {
+        let place = self.0.len();
+        self.0.push(MetricFamily::new(kind, name, help));
+        &mut self.0[place]
+    }
+}
+
+/// One label.
+fn label(name: &'static str, value: impl ToString) -> MetricLabels {
+    vec![(name, value.to_string())]
+}
+
+fn unix_seconds(time: Timestamp) -> u64 {
+    u64::try_from(time.unix_ms() / 1_000).unwrap_or_default()
+}
+
+/// All metrics of the node.
+pub async fn gather(state: &ApiState) -> Vec<MetricFamily> {
+    let cluster = state.cluster.status().await;
+    let mut figures = Figures::default();
+    let status = status::status_within(state, &cluster);
+    node(&mut figures, state, &status);
+    storage::add(&mut figures, state, &status);
+    capacity(&mut figures, state);
+    servers(&mut figures, state);
+    calls::add(&mut figures, &state.upstreams.gate().meter().figures());
+    endpoints(&mut figures, state);
+    language_models::add(&mut figures, &state.router.language_models().all());
+    certificate(&mut figures, state);
+    cluster::add(&mut figures, &cluster, state.cluster.lost_leases());
+    let directory = state.system.directory();
+    actors::add(&mut figures, &directory.reports(), &directory.totals());
+    process::add(&mut figures, state.started.elapsed());
+    figures.0
+}
+
+fn capacity(figures: &mut Figures, state: &ApiState) {
+    let usage = crate::capacity::usage(state);
+    let used = figures.family(
+        MetricKind::Gauge,
+        "troupe_capacity_used",
+        "What the cluster or this node uses of each limited resource",
+    );
+    for usage in &usage {
+        used.add(label("resource", usage.resource), usage.used as u64);
+    }
+    let limit = figures.family(
+        MetricKind::Gauge,
+        "troupe_capacity_limit",
+        "The limit of each resource on this node",
+    );
+    for usage in &usage {
+        limit.add(label("resource", usage.resource), usage.limit as u64);
+    }
+}
+
+fn node(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
+    let build = figures.family(
+        MetricKind::Gauge,
+        "troupe_build_info",
+        "Always 1; the labels say which version runs",
+    );
+    let version = ("version", env!("CARGO_PKG_VERSION").to_owned());
+    build.add(vec![version, ("node", state.node_name.to_string())], true);
+    figures.gauge(
+        "troupe_uptime_milliseconds",
+        "Deprecated: use process_start_time_seconds",
+        status.uptime_ms,
+    );
+    figures.gauge("troupe_ready", "Whether the node is ready", status.ready);
+    figures.gauge(
+        "troupe_calls_in_flight",
+        "Running calls to MCP servers",
+        status.calls_in_flight,
+    );
+    figures.gauge(
+        "troupe_connections_open",
+        "Open client connections",
+        state.connections.open() as u64,
+    );
+    figures.gauge(
+        "troupe_sessions_open",
+        "Open sessions of legacy MCP clients",
+        state.sessions.open_count() as u64,
+    );
+    figures.counter(
+        "troupe_sessions_evicted",
+        "Sessions of legacy MCP clients that ended to make room for new ones",
+        state.sessions.evicted_count(),
+    );
+    figures.gauge(
+        "troupe_tools",
+        "Tools in the index",
+        u64::from(state.router.status().progress.tools),
+    );
+    figures.counter(
+        "troupe_connections_refused",
+        "Connections rejected because the limit was reached",
+        state.connections.refused() as u64,
+    );
+    figures.counter(
+        "troupe_dead_letters",
+        "Messages that could not be delivered",
+        status.dead_letters,
+    );
+    figures.counter(
+        "troupe_audit_events_lost",
+        "Audit events that could not be stored",
+        state.audit_log.lost(),
+    );
+    figures.counter(
+        "troupe_call_records_lost",
+        "Calls that could not be recorded",
+        state.call_records.as_ref().map_or(0, CallRecordsHandle::lost),
+    );
+    let by_status = figures.family(
+        MetricKind::Gauge,
+        "troupe_servers",
+        "Registered servers by status",
+    );
+    let counts = &status.servers;
+    for (status, count) in [
+        ("online", counts.online),
+        ("degraded", counts.degraded),
+        ("offline", counts.offline),
+        ("testing", counts.testing),
+        ("disabled", counts.disabled),
+    ] {
+        by_status.add(label("status", status), u64::from(count));
+    }
+}
+
+/// Which servers respond to health checks. All nodes know the same.
+fn servers(figures: &mut Figures, state: &ApiState) {
+    let up = figures.family(
+        MetricKind::Gauge,
+        "troupe_server_up",
+        "Whether a server responds to health checks",
+    );
+    let health = state.health.view();
+    for server in state.registry.view().enabled() {
+        match health.get(&server.name).map(|report| report.status) {
+            Some(HealthStatus::Online | HealthStatus::Degraded) => {
+                up.add(label("server", &server.name), true)
+            }
+            Some(HealthStatus::Offline) => up.add(label("server", &server.name), false),
+            Some(HealthStatus::Testing | HealthStatus::Disabled) | None => {}
+        }
+    }
+}
+
+/// Requests to the configured endpoints, by purpose.
+fn endpoints(figures: &mut Figures, state: &ApiState) {
+    let asked: Vec<(&str, EndpointTotals)> = [
+        ("planner", state.language_model.totals()),
+        ("embedding", state.router.embedder().endpoint_totals()),
+        ("speech", state.speech.endpoint_totals()),
+        ("vision", state.vision.endpoint_totals()),
+    ]
+    .into_iter()
+    .filter_map(|(name, totals)| Some((name, totals?)))
+    .collect();
+    if asked.is_empty() {
+        return;
+    }
+    type Figure = fn(&EndpointTotals) -> u64;
+    let counters: [(&str, &str, Figure); 5] = [
+        (
+            "troupe_endpoint_requests_answered",
+            "Successful requests to model endpoints",
+            |totals| totals.answered,
+        ),
+        (
+            "troupe_endpoint_requests_failed",
+            "Failed requests to model endpoints",
+            |totals| totals.failed,
+        ),
+        (
+            "troupe_endpoint_retries",
+            "Retries of requests to model endpoints",
+            |totals| totals.retries,
+        ),
+        (
+            "troupe_endpoint_input_tokens",
+            "Tokens sent to model endpoints",
+            |totals| totals.input_tokens,
+        ),
+        (
+            "troupe_endpoint_output_tokens",
+            "Tokens received from model endpoints",
+            |totals| totals.output_tokens,
+        ),
+    ];
+    for (name, help, figure) in counters {
+        let family = figures.family(MetricKind::Counter, name, help);
+        for (endpoint, totals) in &asked {
+            family.add(label("endpoint", endpoint), figure(totals));
+        }
+    }
+    let costs = figures.family(
+        MetricKind::Counter,
+        "troupe_endpoint_cost",
+        "Cost of requests to model endpoints at the configured prices",
+    );
+    for (endpoint, totals) in &asked {
+        costs.add(label("endpoint", endpoint), totals.cost);
+    }
+}
+
+/// The TLS certificate, if the port has one.
+fn certificate(figures: &mut Figures, state: &ApiState) {
+    let Some(status) = state.certificates.as_ref().map(CertificateStore::status) else {
+        return;
+    };
+    if let Some(expires_at) = status.expires_at {
+        figures.gauge(
+            "troupe_certificate_expires_timestamp_seconds",
+            "Expiry time of the TLS certificate, in seconds since 1970",
+            unix_seconds(expires_at),
+        );
+    }
+    figures.gauge(
+        "troupe_certificate_failed",
+        "Whether the latest attempt to replace the TLS certificate failed",
+        status.failure.is_some(),
+    );
+}

@@ -1,0 +1,66 @@
+//! Where the node keeps and finds its data: disk, backups and secret sources.
+
+use troupe_protocol::{api::NodeStatus, metric::MetricKind};
+
+use super::{Figures, label, unix_seconds};
+use crate::state::ApiState;
+use crate::disk::DiskSpace;
+
+pub fn add(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
+    if let Some(space) = DiskSpace::of(state.store.folder()) {
+        figures.gauge(
+            "troupe_disk_free_bytes",
+            "Free space on the disk of the data folder",
+            space.free_bytes,
+        );
+        figures.gauge(
+            "troupe_disk_size_bytes",
+            "Size of the disk of the data folder",
+            space.size_bytes,
+        );
+    }
+    figures.gauge(
+        "troupe_unreadable_records",
+        "Stored records that the node skips because it cannot read them",
+        u64::from(status.unreadable_records_total),
+    );
+    backups(figures, state);
+    secret_sources(figures, state);
+}
+
+fn backups(figures: &mut Figures, state: &ApiState) {
+    if state.config.backup.folder.is_empty() {
+        return;
+    }
+    let last = state.backups.last();
+    figures.gauge(
+        "troupe_backup_last_success_timestamp_seconds",
+        "Time of the latest verified scheduled backup, in seconds since 1970; 0 without one",
+        last.written_at.map_or(0, unix_seconds),
+    );
+    figures.gauge(
+        "troupe_backup_interval_seconds",
+        "Time between scheduled backups",
+        state.config.backup.interval_ms.millis().as_secs(),
+    );
+    figures.gauge(
+        "troupe_backup_failed",
+        "Whether the latest scheduled backup failed",
+        last.failure.is_some(),
+    );
+}
+
+fn secret_sources(figures: &mut Figures, state: &ApiState) {
+    let sources = state.vault.sources();
+    if sources.is_empty() {
+        return;
+    }
+    let up = figures.family(
+        MetricKind::Gauge,
+        "troupe_secret_source_up",
+        "Whether a secret source answered the latest request",
+    );
+    for (name, outage) in sources.outages() {
+        up.add(label("source", name), outage.is_none());
+    }
+}

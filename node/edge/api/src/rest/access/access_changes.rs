@@ -1,0 +1,239 @@
+//! The preview of changes to access rules, and the default for new servers.
+
+use std::sync::Arc;
+
+use axum::{Json, extract::State};
+use serde::Deserialize;
+use troupe_identity::access::AccessError;
+use troupe_policy::{Known, Policy, compares_paths_as_text, impact_of};
+use troupe_protocol::pattern::matches;
+use troupe_protocol::{
+    access::{
+        AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRule, NewAccessDefault, NewAccessRule,
+        Principal, Role, RuleEffect,
+    },
+    error::Code,
+    known_fields::KnownFields,
+    server::name::BUILTIN_SERVER,
+    virtual_server::VirtualKind,
+};
+use utoipa::IntoParams;
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, };
+
+use crate::state::ApiState;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(preview_access))
+        .routes(routes!(show_access_matrix))
+        .routes(routes!(show_access_default, set_access_default))
+}
+
+/// Returns who would gain and who would lose access by a change of the access rules. Nothing is changed.
+#[utoipa::path(
+    post, path = "/api/v1/access/preview", tag = "access", request_body = AccessChange,
+    responses((status = 200, body = AccessImpact))
+)]
+async fn preview_access(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiJson(KnownFields(change)): ApiJson<KnownFields<AccessChange>>,
+) -> ApiResult<Json<AccessImpact>> {
+    let before = state.access.policy().load_full();
+    let mut records = before.records();
+    let (mut warnings, mut existing_rule, mut named) = (Vec::new(), None, Vec::new());
+    match change {
+        AccessChange::Add(new) => {
+            state.check_manages(&caller.principal, &new)?;
+            let opens = virtual_names(&state, &new);
+            let rule = state.access.add_rule(new, opens, true, &caller.principal).await?;
+            (warnings, named) = (warnings_of(&state, &rule), rule.definition.servers.clone());
+            existing_rule = before.rule(rule.id).map(|known| known.id);
+            records.rules.retain(|known| known.id != rule.id);
+            records.rules.push(rule);
+        }
+        AccessChange::Remove(id) => {
+            let rule = before.rule(id).ok_or(AccessError::RuleNotFound { id })?;
+            state.check_manages(&caller.principal, &rule.definition)?;
+            named.clone_from(&rule.definition.servers);
+            records.rules.retain(|known| known.id != id);
+        }
+        AccessChange::Default(_) if !caller.principal.may(Role::Admin) => {
+            return Err(ApiError::new(
+                Code::Forbidden,
+                "only administrators change the default for new servers",
+            ));
+        }
+        AccessChange::Default(new) => records.default = default_after(&state, &before, new),
+    }
+    let known = known(&state, &caller.principal, &before, named);
+    let compared = tokio::task::spawn_blocking(move || impact_of(&before, &Policy::new(records), &known));
+    let mut impact = compared
+        .await
+        .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
+    impact.warnings.extend(warnings);
+    Ok(Json(AccessImpact {
+        existing_rule,
+        ..impact
+    }))
+}
+
+/// The rows of a matrix.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct MatrixQuery {
+    /// Name of a user or key; `user:NAME` or `key:NAME` if both exist. Default: a member of each group.
+    caller: Option<String>,
+}
+
+/// Returns who may use which server: for each group, or for one user or key.
+#[utoipa::path(
+    get, path = "/api/v1/access/matrix", tag = "access", params(MatrixQuery), responses((status = 200, body = AccessMatrix))
+)]
+async fn show_access_matrix(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<MatrixQuery>,
+) -> ApiResult<Json<AccessMatrix>> {
+    let only = query
+        .caller
+        .map(|name| super::access_explanation::named(&state, &name))
+        .transpose()?;
+    let policy = state.access.policy().load_full();
+    let known = known(&state, &caller.principal, &policy, Vec::new());
+    let matrix = tokio::task::spawn_blocking(move || policy.matrix(known, only)).await;
+    Ok(Json(matrix.map_err(|error| {
+        ApiError::new(Code::Internal, error.to_string())
+    })?))
+}
+
+/// The callers and servers that exist, and the servers that a rule names before they are added. Owners get their servers only.
+fn known(state: &ApiState, reader: &Principal, policy: &Policy, mut named: Vec<String>) -> Known {
+    let (registry, virtual_servers) = (state.registry.view(), state.virtual_servers.view());
+    named.retain(|name| !name.contains('*') && !virtual_servers.keys().any(|known| known.as_str() == name));
+    let enabled = registry.enabled().map(|entry| entry.name.to_string());
+    let virtual_servers = virtual_servers.values();
+    if let Some(own) = state.readable_servers(reader) {
+        return Known {
+            principals: policy.principals(),
+            servers: own.owns.into_iter().collect(),
+            ..Known::default()
+        };
+    }
+    Known {
+        principals: policy.principals(),
+        servers: enabled.chain(named).chain([BUILTIN_SERVER.to_owned()]).collect(),
+        virtual_servers: virtual_servers
+            .map(|server| (Arc::clone(server), registry.entry(server.name.as_str()).is_some()))
+            .collect(),
+        ..Known::default()
+    }
+}
+
+/// Those servers of a new rule that can only mean virtual servers, because they match no registered server.
+pub fn virtual_names(state: &ApiState, rule: &NewAccessRule) -> Vec<String> {
+    let registry = state.registry.view();
+    let servers = || {
+        registry
+            .entries()
+            .map(|entry| entry.name.as_str())
+            .chain([BUILTIN_SERVER])
+    };
+    let mut names = rule.servers.clone();
+    names.retain(|pattern| !servers().any(|server| matches(pattern, server)));
+    names
+}
+
+/// Probable mistakes in a new rule.
+fn warnings_of(state: &ApiState, rule: &AccessRule) -> Vec<String> {
+    let (rule, mut warnings) = (&rule.definition, Vec::new());
+    if rule.condition.as_deref().is_some_and(compares_paths_as_text) {
+        let warning = "`startsWith` compares text, so \"/shared/../private\" starts with \"/shared/\"; to compare paths, use \
+                       arguments.path.isWithin(\"/shared\")";
+        warnings.push(warning.to_owned());
+    }
+    if let Some(approvers) = state.access.policy().load().lost_approvers(rule, None) {
+        warnings.push(format!(
+            "no active user or valid key can approve for {approvers}; administrators decide until one can"
+        ));
+    }
+    let allowed = rule.servers.iter().filter(|_| rule.effect == RuleEffect::Allow);
+    for server in allowed.filter_map(|name| state.virtual_servers.get(name)) {
+        let name = &server.name;
+        if state.registry.load().entry(name.as_str()).is_some() {
+            warnings.push(format!(
+                "a server and a virtual server are named {name}; the rule allows calls to the server"
+            ));
+            continue;
+        }
+        let is_hidden =
+            |tool: &String| rule.tools.contains(tool) && server.find(VirtualKind::Tool, tool).is_none();
+        for item in server
+            .definition
+            .items
+            .iter()
+            .filter(|item| is_hidden(&item.name))
+        {
+            warnings.push(format!(
+                "the tool {} is named {} at {name}; an allow rule needs this name",
+                item.name,
+                item.exposed_name()
+            ));
+        }
+    }
+    warnings
+}
+
+/// Returns whether new servers are closed until an allow rule opens them.
+#[utoipa::path(
+    get, path = "/api/v1/access/default", tag = "access", responses((status = 200, body = AccessDefault))
+)]
+async fn show_access_default(State(state): State<ApiState>, caller: Caller) -> Json<AccessDefault> {
+    let mut default = state.access.policy().load().access_default().clone();
+    if let Some(own) = state.readable_servers(&caller.principal) {
+        default.open_servers.retain(|server| own.owns.contains(server));
+    }
+    Json(default)
+}
+
+/// Closes or opens new servers by default, on all nodes. Closing changes nothing for the servers that exist.
+#[utoipa::path(
+    put, path = "/api/v1/access/default", tag = "access", request_body = NewAccessDefault,
+    responses((status = 200, body = AccessDefault))
+)]
+async fn set_access_default(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiJson(new): ApiJson<NewAccessDefault>,
+) -> ApiResult<Json<AccessDefault>> {
+    let default = default_after(&state, &state.access.policy().load(), new)?;
+    let audited = state.auditing(
+        &caller,
+        "access.default",
+        if new.closed { "closed" } else { "open" },
+    );
+    let set = state.access.set_default(default).await;
+    audited.ended(&set);
+    Ok(Json(set?))
+}
+
+fn default_after(state: &ApiState, policy: &Policy, new: NewAccessDefault) -> AccessDefault {
+    if !new.closed {
+        return AccessDefault::default();
+    }
+    let registry = state.registry.view();
+    // An entry of a catalogue is not a server yet.
+    let servers = registry
+        .entries()
+        .filter(|entry| entry.operation.transport.is_some());
+    let open = servers.map(|entry| entry.name.to_string());
+    match policy.access_default() {
+        current if current.closed => current.clone(),
+        _ => AccessDefault {
+            closed: true,
+            open_servers: open.filter(|name| !policy.is_closed(name)).collect(),
+        },
+    }
+}

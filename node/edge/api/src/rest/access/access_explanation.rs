@@ -1,0 +1,318 @@
+//! Explanations of access decisions, for administrators.
+
+use std::time::Duration;
+
+use axum::{Json, extract::State};
+use serde_json::{Value, value::to_raw_value};
+use troupe_policy::{Action, Arguments, Reason, arguments_read_by};
+use troupe_protocol::condition::may_have_argument;
+use troupe_registry::VirtualServer;
+use troupe_runtime::Deadline;
+use troupe_protocol::text::nearest;
+use troupe_protocol::{
+    access::{AccessExplanation, AccessQuestion, Principal, RuleCaller, RuleEffect, ToolAnnotations, Via},
+    error::Code,
+    jsonrpc::edit,
+    server::{ServerName, name::BUILTIN_SERVER},
+    virtual_server::{VirtualItem, VirtualKind},
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiResult, };
+
+use crate::rest::servers::reachable;
+use crate::state::ApiState;
+
+/// Timeout for the tool list of the server. Without the list, the explanation ignores tool annotations.
+const TOOLS_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new().routes(routes!(explain))
+}
+
+/// Returns whether a user or key may call a tool, and which rule decides. If `tool` is absent, the response is about
+/// the resources and prompts of the server, and lists the rules for its tools. If `arguments` is absent, the response
+/// says whether the decision depends on the arguments of the call.
+#[utoipa::path(
+    post, path = "/api/v1/access/explain", tag = "access", request_body = AccessQuestion,
+    responses((status = 200, body = AccessExplanation))
+)]
+async fn explain(
+    State(state): State<ApiState>,
+    ApiJson(question): ApiJson<AccessQuestion>,
+) -> ApiResult<Json<AccessExplanation>> {
+    let principal = named(&state, &question.caller)?;
+    let name = question.server.as_str();
+    let is_server = name == BUILTIN_SERVER || state.registry.load().entry(name).is_some();
+    let virtual_server = state.virtual_servers.get(name.trim_start_matches("virtual/"));
+    if let Some(server) = virtual_server.filter(|_| !is_server) {
+        return Ok(Json(
+            through_virtual(&state, &principal, &server, question).await?,
+        ));
+    }
+    let server = reachable(&state, name).await?;
+    Ok(Json(explained(&state, &principal, &server, question).await?))
+}
+
+/// The explanation for the tool of a virtual server, or for the first item that the caller may use.
+async fn through_virtual(
+    state: &ApiState,
+    principal: &Principal,
+    server: &VirtualServer,
+    mut question: AccessQuestion,
+) -> ApiResult<AccessExplanation> {
+    let (name, items) = (&server.name, &server.definition.items);
+    let shares_name = state.registry.load().entry(name.as_str()).is_some();
+    let through = |item: &VirtualItem| principal.through(Via::new(name, shares_name, [item]));
+    let is_usable = |item: &&VirtualItem| {
+        state
+            .upstreams
+            .gate()
+            .allows(&through(item), item.server.as_str(), &Action::Anything)
+    };
+    let item = match &question.tool {
+        Some(tool) => server.find(VirtualKind::Tool, tool),
+        None => items.iter().find(is_usable).or(items.first()),
+    };
+    let Some(item) = item else {
+        let tool = question.tool.unwrap_or_default();
+        let detail = format!("virtual server {name} has no tool {tool:?}; see `troupe virtual show {name}`");
+        return Err(ApiError::new(Code::ToolNotFound, detail));
+    };
+    question.tool = question.tool.map(|_| item.name.clone());
+    if let Some(Value::Object(arguments)) = &mut question.arguments {
+        arguments.extend(item.fixed.clone());
+    }
+    explained(state, &through(item), &item.server, question).await
+}
+
+async fn explained(
+    state: &ApiState,
+    principal: &Principal,
+    server: &ServerName,
+    question: AccessQuestion,
+) -> ApiResult<AccessExplanation> {
+    let arguments = question.arguments.as_ref().map(to_raw_value).transpose();
+    let arguments = arguments.map_err(|error| ApiError::new(Code::InvalidField, error.to_string()))?;
+    let listed = match &question.tool {
+        Some(tool) => ListedTool::find(state, server, tool).await,
+        None => ListedTool::default(),
+    };
+    let action = match &question.tool {
+        Some(name) => Action::Tool {
+            name,
+            annotations: listed.annotations,
+            arguments: arguments
+                .as_deref()
+                .map_or(Arguments::Any, |arguments| Arguments::Given(Some(arguments))),
+        },
+        None if principal.via.is_some() => Action::Anything,
+        None => Action::Read,
+    };
+    let policy = state.access.policy().load();
+    let caller = policy.caller(principal);
+    let decision = policy.decide(&caller, server.as_str(), &action);
+    let (mut rule, mut reason) = (decision.rule, decision.reason.to_string());
+    let conditional = match decision.allowed {
+        true => policy.rule_on_arguments(&caller, server.as_str(), &action),
+        false => None,
+    };
+    if let Some((effect, id)) = conditional {
+        rule = Some(id);
+        reason = format!("depends on the arguments: {}", on_condition(effect));
+    }
+    if question.tool.is_none()
+        && let Some(rules) = policy.rules_for_tools(&caller, server.as_str())
+    {
+        let is_unrestricted = decision.allowed && rule.is_none();
+        reason = match caller.via() {
+            Some(_) => format!("{reason}. Rules for single tools: {rules}"),
+            None => about_the_server(&reason, is_unrestricted, &rules),
+        };
+    }
+    let mut closed_by = Vec::new();
+    match decision.reason {
+        Reason::Asks => {
+            let asking = policy
+                .asking_rules(&caller, server.as_str(), &action)
+                .map(|rule| {
+                    let approvers =
+                        policy.approvers_of(&rule.definition, &caller.identity(), server.as_str());
+                    let approvers: Vec<String> = approvers.iter().map(ToString::to_string).collect();
+                    format!("{} (rule {})", approvers.join(" or "), rule.id)
+                });
+            let asking: Vec<String> = asking.collect();
+            if asking.len() > 1 {
+                reason = format!("{reason}. All of these must approve: {}", asking.join(", and "));
+            }
+        }
+        Reason::NotAllowed => {
+            closed_by = policy.closing_rules(caller.via(), server.as_str());
+            let ids: Vec<String> = closed_by.iter().map(|rule| rule.id.to_string()).collect();
+            reason = format!(
+                "{reason}. These allow rules close the server to all other calls: {}",
+                ids.join(", ")
+            );
+        }
+        Reason::ClosedByDefault => {
+            let name = principal.virtual_server().unwrap_or(server);
+            reason = format!(
+                "{reason} (`troupe access default`). To open the server, run `troupe access allow CALLERS {name}`"
+            );
+        }
+        _ => {}
+    }
+    let address = principal.virtual_server().map(ServerName::as_str);
+    let is_admitted = state.access.policy().admits_at(principal, address);
+    if !is_admitted {
+        reason.push_str(". The API key works only at the addresses of certain virtual servers");
+    }
+    let conditions = policy.conditions_on(&caller, server.as_str(), &action);
+    let missing = missing_arguments(&conditions, &listed.input_schema);
+    for warning in listed.warning.iter().chain(&missing) {
+        reason = format!("{reason}. {warning}");
+    }
+    Ok(AccessExplanation {
+        allowed: decision.allowed && is_admitted,
+        closed_by,
+        reason,
+        rule: rule.and_then(|rule| policy.rule(rule)).cloned(),
+        depends_on_arguments: conditional.is_some(),
+    })
+}
+
+/// The reason for a decision on the resources and prompts of a server, and the rules for its tools.
+fn about_the_server(reason: &str, is_unrestricted: bool, rules_for_tools: &str) -> String {
+    let reason = match is_unrestricted {
+        true => "no access rule restricts the server's resources and prompts".to_owned(),
+        false => format!("for the server's resources and prompts, {reason}"),
+    };
+    format!("{reason}. Rules for its tools: {rules_for_tools}")
+}
+
+/// Warnings about arguments that conditions read and the tool does not have.
+fn missing_arguments(conditions: &[&str], input_schema: &Value) -> Vec<String> {
+    let read = conditions
+        .iter()
+        .flat_map(|condition| arguments_read_by(condition));
+    let missing = read.filter(|argument| !may_have_argument(input_schema, &argument.name));
+    let known = input_schema["properties"].as_object();
+    let warning = |name: &str| {
+        let known = known.into_iter().flat_map(|known| known.keys());
+        let meant = nearest(name, known.map(String::as_str));
+        let meant = meant.map(|meant| format!("; did you mean {meant}?"));
+        format!(
+            "Warning: a condition reads the argument {name:?}, which the tool does not have{}",
+            meant.unwrap_or_default()
+        )
+    };
+    let mut warnings: Vec<String> = missing.map(|argument| warning(&argument.name)).collect();
+    warnings.sort();
+    warnings.dedup();
+    warnings
+}
+
+/// What a rule with this effect does if its condition is true.
+fn on_condition(effect: RuleEffect) -> &'static str {
+    match effect {
+        RuleEffect::Allow => "an access rule allows the call only if its condition is true",
+        RuleEffect::Deny => "an access rule denies the call if its condition is true",
+        RuleEffect::Ask => "an access rule requires approval of the call if its condition is true",
+    }
+}
+
+/// A tool as the server lists it.
+#[derive(Default)]
+struct ListedTool {
+    annotations: ToolAnnotations,
+    input_schema: Value,
+    /// Says that the server does not list the tool.
+    warning: Option<String>,
+}
+
+impl ListedTool {
+    async fn find(state: &ApiState, server: &ServerName, tool: &str) -> Self {
+        let deadline = Deadline::within(TOOLS_TIMEOUT);
+        let tools = async { state.upstreams.get(server, deadline).await?.tools(deadline).await };
+        let tools = tools.await.unwrap_or_default();
+        if let Some(found) = tools.iter().find(|known| known.name == tool) {
+            let schema = edit::member(&found.raw, "inputSchema");
+            let schema = schema.and_then(|schema| serde_json::from_str(schema.get()).ok());
+            return Self {
+                annotations: ToolAnnotations::of_tool(&found.raw),
+                input_schema: schema.unwrap_or_default(),
+                warning: None,
+            };
+        }
+        let meant = nearest(tool, tools.iter().map(|known| known.name.as_str()));
+        let meant = meant.map(|meant| format!("; did you mean {meant}?"));
+        // The tools of an offline server are unknown.
+        let warning = (!tools.is_empty()).then(|| {
+            format!(
+                "Warning: server {server} has no tool {tool:?}{}",
+                meant.unwrap_or_default()
+            )
+        });
+        Self {
+            warning,
+            ..Self::default()
+        }
+    }
+}
+
+/// The principal of the user or, if there is none, of the key with this name. `user:NAME` and `key:NAME` are unambiguous.
+pub(super) fn named(state: &ApiState, name: &str) -> ApiResult<Principal> {
+    let named: Option<RuleCaller> = name.parse().ok();
+    let (user, key) = match &named {
+        Some(RuleCaller::User(name)) => (Some(name.as_str()), None),
+        Some(RuleCaller::Key(name)) => (None, Some(name.as_str())),
+        _ => (Some(name), Some(name)),
+    };
+    let users = state.access.users();
+    if let Some(found) = user.and_then(|name| users.iter().find(|user| user.name == name)) {
+        return Ok(Principal::of_user(found.name.clone(), found.role, found.id));
+    }
+    let keys = state.access.list();
+    let found = key.and_then(|name| {
+        keys.iter()
+            .find(|key| key.name == name || key.id.to_string() == name)
+    });
+    let found = found.map(|key| Principal::of_key(key.name.clone(), key.role, key.id));
+    found.ok_or_else(|| {
+        let detail =
+            format!("no user or key is named {name:?}; see `troupe user list` and `troupe key list`");
+        ApiError::new(Code::UserNotFound, detail)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::{about_the_server, missing_arguments};
+
+    #[test]
+    fn misspelt_arguments_come_with_the_closest_one() {
+        let schema = json!({ "type": "object", "properties": { "amount": {}, "patient_id": {} } });
+        let conditions = ["arguments.amout > 100", "arguments.amount > 1"];
+        assert_eq!(
+            missing_arguments(&conditions, &schema),
+            [
+                "Warning: a condition reads the argument \"amout\", which the tool does not have; did you mean amount?"
+            ]
+        );
+        let of_unknown_tool = missing_arguments(&conditions, &Value::Null);
+        assert!(of_unknown_tool.is_empty(), "{of_unknown_tool:?}");
+    }
+
+    #[test]
+    fn rules_for_tools_are_told_apart_from_resources_and_prompts() {
+        assert_eq!(
+            about_the_server("no access rule applies", true, "deny everyone"),
+            "no access rule restricts the server's resources and prompts. Rules for its tools: deny everyone"
+        );
+        assert_eq!(
+            about_the_server("an access rule denies the call", false, "allow everyone"),
+            "for the server's resources and prompts, an access rule denies the call. Rules for its tools: allow everyone"
+        );
+    }
+}

@@ -1,0 +1,208 @@
+//! Guards, and tools whose definitions have changed.
+
+use std::time::Duration;
+
+use axum::{Json, extract::State};
+use futures::{StreamExt, stream};
+use http::StatusCode;
+use troupe_policy::guards::GuardError;
+use troupe_runtime::Deadline;
+use troupe_protocol::{
+    access::Principal,
+    api::{Page, PageQuery},
+    guard::{Guard, GuardDefinition, ToolAcceptance, ToolChange},
+    health::HealthStatus,
+    known_fields::KnownFields,
+    mcp::ListKind,
+    server::ServerName,
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+
+use crate::state::ApiState;
+
+/// Timeout for the tool lists of servers when a guard is set.
+const LISTED_WITHIN: Duration = Duration::from_secs(15);
+/// Maximum number of concurrent requests to servers.
+const LISTED_AT_ONCE_MAX: usize = 16;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_guards))
+        .routes(routes!(set_guard, remove_guard))
+        .routes(routes!(list_tool_changes))
+        .routes(routes!(accept_tool))
+}
+
+/// Lists the guards, by name.
+#[utoipa::path(
+    get, path = "/api/v1/guards", tag = "guards", params(PageQuery), responses((status = 200, body = Page<Guard>))
+)]
+async fn list_guards(
+    State(state): State<ApiState>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<Guard>> {
+    let mut guards = state.guards.list();
+    if let Some(search) = &query.search {
+        guards.retain(|guard| guard.name.contains(search.as_str()));
+    }
+    Json(Page::slice(
+        guards.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    ))
+}
+
+/// Creates or replaces a guard. All nodes apply the guard when the response arrives.
+#[utoipa::path(
+    put, path = "/api/v1/guards/{name}", tag = "guards", params(("name" = String, Path)),
+    request_body = GuardDefinition, responses((status = 200, body = Guard))
+)]
+async fn set_guard(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(KnownFields(definition)): ApiJson<KnownFields<GuardDefinition>>,
+) -> ApiResult<Json<Guard>> {
+    let audited = state.auditing(&caller, "guard.set", &name);
+    let set = set_with_baseline(&state, &name, definition, &caller.principal).await;
+    audited.ended(&set);
+    Ok(Json(set?))
+}
+
+/// Sets a guard. If the guard holds changed tools, the definitions that servers list now count as accepted.
+async fn set_with_baseline(
+    state: &ApiState,
+    name: &str,
+    definition: GuardDefinition,
+    by: &Principal,
+) -> Result<Guard, GuardError> {
+    let is_only_virtual = |name: &&String| {
+        state.virtual_servers.get(name).is_some() && state.registry.view().get(name).is_none()
+    };
+    if let Some(name) = definition
+        .servers
+        .iter()
+        .find(is_only_virtual)
+        .filter(|_| definition.hold_changed_tools)
+    {
+        return Err(GuardError::Invalid {
+            field: "`servers`".to_owned(),
+            reason: format!(
+                "names the virtual server {name}, but `hold_changed_tools` applies to whole servers; name the servers behind {name}"
+            ),
+        });
+    }
+    let guard = state.guards.check_definition(name, definition).await?;
+    accept_current_tools(state, guard.definition()).await?;
+    state.guards.set(guard, by).await
+}
+
+/// Accepts the current tools of the servers whose changes a new guard will hold.
+pub(super) async fn accept_current_tools(
+    state: &ApiState,
+    guard: &GuardDefinition,
+) -> Result<(), GuardError> {
+    let deadline = state.work_deadline().earlier(Deadline::within(LISTED_WITHIN));
+    let servers = newly_held(state, guard).into_iter();
+    let accepting: Vec<_> = servers
+        .map(|server| {
+            let state = state.clone();
+            async move { accept_listed(&state, &server, deadline).await }
+        })
+        .collect();
+    let mut accepting = stream::iter(accepting).buffer_unordered(LISTED_AT_ONCE_MAX);
+    while let Some(accepted) = accepting.next().await {
+        accepted?;
+    }
+    Ok(())
+}
+
+/// Online servers whose changed tools no other guard holds.
+fn newly_held(state: &ApiState, definition: &GuardDefinition) -> Vec<ServerName> {
+    let is_online = |server: &ServerName| {
+        let report = state.health.report(server);
+        report.is_some_and(|report| matches!(report.status, HealthStatus::Online | HealthStatus::Degraded))
+    };
+    let view = state.registry.view();
+    let names = view.enabled().map(|entry| entry.name.clone());
+    names
+        .filter(|server| state.guards.begins_to_hold(definition, server) && is_online(server))
+        .collect()
+}
+
+/// Accepts the definitions that a server lists. For a server that does not respond, the next list counts as accepted.
+async fn accept_listed(state: &ApiState, server: &ServerName, deadline: Deadline) -> Result<(), GuardError> {
+    let listed = async {
+        state
+            .upstreams
+            .get(server, deadline)
+            .await?
+            .list_as_given(ListKind::Tools, deadline)
+            .await
+    };
+    match listed.await {
+        Ok(tools) => state.guards.accept_listed(server, &tools).await,
+        Err(error) => {
+            tracing::debug!(%server, %error, "cannot list the tools of a server; the next tool definitions from this server are accepted without a review");
+            Ok(())
+        }
+    }
+}
+
+/// Removes a guard.
+#[utoipa::path(
+    delete, path = "/api/v1/guards/{name}", tag = "guards", params(("name" = String, Path)),
+    responses((status = 204, description = "removed"))
+)]
+async fn remove_guard(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let audited = state.auditing(&caller, "guard.remove", &name);
+    let removed = state.guards.remove(&name).await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Lists the blocked tools whose changed definition no administrator has accepted yet. Only a guard with
+/// `hold_changed_tools` blocks changed tools.
+#[utoipa::path(
+    get, path = "/api/v1/tools/changes", tag = "guards", params(PageQuery),
+    responses((status = 200, body = Page<ToolChange>))
+)]
+async fn list_tool_changes(
+    State(state): State<ApiState>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> ApiResult<Json<Page<ToolChange>>> {
+    let mut changes = state.guards.tool_changes()?;
+    if let Some(search) = &query.search {
+        let has = |text: &str| text.contains(search.as_str());
+        changes.retain(|change| has(change.server.as_str()) || has(&change.tool));
+    }
+    Ok(Json(Page::slice(
+        changes.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    )))
+}
+
+/// Accepts the changed definition of a tool. All nodes offer the tool again when the response arrives.
+#[utoipa::path(
+    post, path = "/api/v1/servers/{name}/tools/{tool}/accept", tag = "guards",
+    params(("name" = String, Path), ("tool" = String, Path)), request_body = ToolAcceptance,
+    responses((status = 200, body = ToolChange))
+)]
+async fn accept_tool(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath((name, tool)): ApiPath<(ServerName, String)>,
+    ApiJson(acceptance): ApiJson<ToolAcceptance>,
+) -> ApiResult<Json<ToolChange>> {
+    let audited = state.auditing(&caller, "tool.accept", &format!("{name}/{tool}"));
+    let accepted = state.guards.accept_tool(&name, &tool, &acceptance.digest).await;
+    audited.ended(&accepted);
+    Ok(Json(accepted?))
+}

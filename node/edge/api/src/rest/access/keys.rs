@@ -1,0 +1,146 @@
+//! API keys and the audit log.
+
+use axum::{Json, extract::State, response::IntoResponse};
+use http::{HeaderMap, StatusCode};
+use secrecy::ExposeSecret;
+use troupe_identity::access::AccessError;
+use troupe_connections::upstream::is_secret_of_owner;
+use troupe_protocol::{
+    access::{AuditPage, AuditQuery, KeyId, KeyInfo, NewKey, Role},
+    api::{CreatedKey, PAGE_ITEMS_DEFAULT, Page, PageQuery},
+    error::Code,
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+
+use crate::rest::servers::server_accounts;
+use crate::state::ApiState;
+use crate::everywhere::{self, Scope, as_it_is, located};
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_keys, create_key))
+        .routes(routes!(revoke_key))
+        .routes(routes!(list_audit))
+}
+
+/// Lists the API keys without their secret part. Administrators see all keys; other users see their own keys.
+#[utoipa::path(
+    get, path = "/api/v1/keys", tag = "keys", params(PageQuery), responses((status = 200, body = Page<KeyInfo>))
+)]
+async fn list_keys(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<KeyInfo>> {
+    let mut keys = state.access.keys_for(&caller.principal);
+    if let Some(search) = &query.search {
+        keys.retain(|key| key.name.contains(search.as_str()));
+    }
+    Json(Page::slice(
+        keys.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    ))
+}
+
+/// Creates an API key. Only this response contains the key itself. Users can create keys for themselves, with no more
+/// rights than they have, unless the setting `edge.user_keys` is `false`.
+#[utoipa::path(
+    post, path = "/api/v1/keys", tag = "keys", request_body = NewKey, responses((status = 201, body = CreatedKey))
+)]
+async fn create_key(
+    State(state): State<ApiState>,
+    caller: Caller,
+    headers: HeaderMap,
+    ApiJson(new): ApiJson<NewKey>,
+) -> ApiResult<impl IntoResponse> {
+    let is_own = !caller.principal.may(Role::Admin);
+    let audited = state.auditing(&caller, "key.create", &format!("{} ({})", new.name, new.role));
+    let made = match is_own.then(|| check_own_key(&state, &caller, &new)) {
+        Some(Err(refused)) => Err(refused),
+        _ => state.access.create_key(new, &caller.principal).await,
+    };
+    audited.ended(&made);
+    let (info, key) = made?;
+    Ok((
+        StatusCode::CREATED,
+        Json(CreatedKey {
+            info,
+            key: key.expose_secret().to_owned(),
+            url: Some(state.address.url_for(&headers)),
+        }),
+    ))
+}
+
+/// Users may not be allowed to create keys, and a new key must not evade a limit on another key.
+fn check_own_key(state: &ApiState, caller: &Caller, new: &NewKey) -> Result<(), AccessError> {
+    if !state.config.edge.user_keys {
+        let reason = "only administrators can create API keys, because edge.user_keys is off";
+        return Err(AccessError::OwnKey(reason.to_owned()));
+    }
+    let own = caller.principal.key_id.map(|_| caller.principal.name.as_str());
+    let limits = state.limits.list();
+    let mut limited = limits.iter().filter_map(|limit| limit.definition.key.as_deref());
+    match limited.find(|name| *name == new.name || Some(*name) == own) {
+        Some(name) => Err(AccessError::OwnKey(format!(
+            "a limit applies to the API key `{name}`; ask an administrator to create the key"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Revokes an API key and ends its sessions. Users can revoke their own keys.
+#[utoipa::path(
+    delete, path = "/api/v1/keys/{id}", tag = "keys", params(("id" = KeyId, Path)),
+    responses((status = 204, description = "revoked"))
+)]
+async fn revoke_key(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let key: KeyId = id.parse().map_err(|_| {
+        ApiError::new(
+            Code::KeyNotFound,
+            format!("key {id:?} does not exist; see `troupe key list`"),
+        )
+    })?;
+    let known = state.access.keys_for(&caller.principal).into_iter();
+    let known = known
+        .map(|known| (known.id, known.name))
+        .find(|(id, _)| *id == key);
+    let is_theirs = known.is_some() || caller.principal.may(Role::Admin);
+    let audited = state.auditing(&caller, "key.revoke", &known.map_or(id, |(_, name)| name));
+    let revoked = match is_theirs {
+        true => state.access.revoke(key).await,
+        false => Err(AccessError::NotFound { id: key }),
+    };
+    audited.ended(&revoked);
+    revoked?;
+    // The accounts of a key without a user.
+    server_accounts::remove(&state, |secret| is_secret_of_owner(secret, &key.to_string())).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Returns the audit log of all nodes, newest entries first.
+#[utoipa::path(
+    get, path = "/api/v1/audit", tag = "keys",
+    params(
+        AuditQuery,
+        ("node" = Option<String>, Query, description = "name or ID of a member, or all (default)"),
+    ),
+    responses((status = 200, body = AuditPage))
+)]
+async fn list_audit(
+    State(state): State<ApiState>,
+    caller: Caller,
+    scope: Scope,
+    ApiQuery(query): ApiQuery<AuditQuery>,
+) -> ApiResult<Json<AuditPage>> {
+    let limit = query.limit.unwrap_or(PAGE_ITEMS_DEFAULT) as usize;
+    let mut here = state.audit_log.list(query).await?;
+    here.items = located(here.items, state.node_id);
+    let others = scope.ask_others(&state, &caller, as_it_is).await;
+    Ok(Json(everywhere::audit(here, others, limit)))
+}

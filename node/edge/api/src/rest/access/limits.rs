@@ -1,0 +1,178 @@
+//! Limits on tool calls and language models.
+
+use axum::{Json, extract::State};
+use http::StatusCode;
+use troupe_identity::access::AccessError;
+use troupe_protocol::{
+    access::Principal,
+    api::{Page, PageQuery},
+    known_fields::KnownFields,
+    limits::{CallerLimit, Limit, LimitDefinition, ListedLimit},
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+
+use super::access_explanation::named;
+use crate::state::ApiState;
+
+/// The caller of a node that requires no key.
+const ANONYMOUS: &str = "anonymous";
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_limits))
+        .routes(routes!(list_own_limits))
+        .routes(routes!(list_user_limits))
+        .routes(routes!(set_limit, remove_limit))
+}
+
+/// Lists the limits by name, with their usage.
+#[utoipa::path(
+    get, path = "/api/v1/limits", tag = "limits", params(PageQuery), responses((status = 200, body = Page<ListedLimit>))
+)]
+async fn list_limits(
+    State(state): State<ApiState>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<ListedLimit>> {
+    let mut limits = state.limits.list();
+    if let Some(search) = &query.search {
+        limits.retain(|limit| limit.name.contains(search.as_str()));
+    }
+    let page = Page::slice(limits.into_iter(), query.cursor.as_deref(), query.limit);
+    Json(Page {
+        items: state.limits.with_usage(page.items).await,
+        next_cursor: page.next_cursor,
+        total: page.total,
+        unanswered: page.unanswered,
+    })
+}
+
+/// Lists the limits that apply to the caller: what is used, what is left, and when more is available.
+#[utoipa::path(
+    get, path = "/api/v1/me/limits", tag = "limits", params(PageQuery), responses((status = 200, body = Page<CallerLimit>))
+)]
+async fn list_own_limits(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<CallerLimit>> {
+    Json(limits_of(&state, &caller.principal, &caller.principal, &query).await)
+}
+
+/// Lists the limits that apply to a user, with the user's usage. The name of an API key without a user is `key:NAME`.
+#[utoipa::path(
+    get, path = "/api/v1/users/{name}/limits", tag = "limits", params(("name" = String, Path), PageQuery),
+    responses((status = 200, body = Page<CallerLimit>))
+)]
+async fn list_user_limits(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> ApiResult<Json<Page<CallerLimit>>> {
+    let user = named(&state, &name)?;
+    Ok(Json(limits_of(&state, &user, &caller.principal, &query).await))
+}
+
+/// The limits of a principal, without those that would name a server that is hidden from the reader.
+async fn limits_of(
+    state: &ApiState,
+    principal: &Principal,
+    reader: &Principal,
+    query: &PageQuery,
+) -> Page<CallerLimit> {
+    let is_shown = |server: &str| match server.parse() {
+        Ok(name) if state.virtual_servers.get(server).is_some() => state.shows_virtual_server(reader, &name),
+        Ok(_) => state.shows_server(reader, server),
+        Err(_) => true, // a pattern
+    };
+    let mut counts = {
+        let policy = state.access.policy().load_full();
+        let caller = policy.caller(principal);
+        let user = caller.user().map(|user| &user.name);
+        let mut keys = state.access.keys_for(reader);
+        keys.retain(|key| principal.key_id == Some(key.id) || (user.is_some() && key.user.as_ref() == user));
+        let keys: Vec<String> = keys.into_iter().map(|key| key.name).collect();
+        state.limits.counts_of(&caller, &keys)
+    };
+    counts.retain(|count| {
+        let Limit { name, definition, .. } = count.limit();
+        query.search.as_deref().is_none_or(|search| name.contains(search))
+            && definition.server.as_deref().is_none_or(is_shown)
+    });
+    let page = Page::slice(counts.into_iter(), query.cursor.as_deref(), query.limit);
+    let mut items = state.limits.caller_limits(page.items).await;
+    for limit in &mut items {
+        let prices = &mut limit.definition.prices;
+        prices.retain(|tool, _| tool.split_once("__").is_none_or(|(server, _)| is_shown(server)));
+    }
+    Page {
+        items,
+        next_cursor: page.next_cursor,
+        total: page.total,
+        unanswered: page.unanswered,
+    }
+}
+
+/// Creates or replaces a limit. All nodes apply the limit when the response arrives. If the request changes only the
+/// maximum, earlier calls still count.
+#[utoipa::path(
+    put, path = "/api/v1/limits/{name}", tag = "limits", params(("name" = String, Path)),
+    request_body = LimitDefinition, responses((status = 200, body = Limit))
+)]
+async fn set_limit(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(KnownFields(definition)): ApiJson<KnownFields<LimitDefinition>>,
+) -> ApiResult<Json<Limit>> {
+    let audited = state.auditing(&caller, "limit.set", &name);
+    if let Err(unknown) = check_callers(&state, &definition) {
+        audited.ended(&Err::<(), _>(&unknown));
+        return Err(unknown.into());
+    }
+    let set = state.limits.set(&name, definition, &caller.principal).await;
+    audited.ended(&set);
+    Ok(Json(set?))
+}
+
+/// Refuses users, groups and keys that do not exist: a limit with a misspelt name would never apply.
+fn check_callers(state: &ApiState, definition: &LimitDefinition) -> Result<(), AccessError> {
+    let has_key = |name: &str| state.access.list().iter().any(|key| key.name == name);
+    // A key or account without a user counts as a user of its own: `key:NAME`, `oauth:NAME`.
+    let is_user = |name: &str| match name.split_once(':') {
+        Some(("key", key)) => has_key(key),
+        Some(_) => true,
+        None => name == ANONYMOUS || state.access.users().iter().any(|user| user.name == name),
+    };
+    if let Some(name) = definition.user.as_ref().filter(|name| !is_user(name)) {
+        return Err(AccessError::UserNotFound { name: name.clone() });
+    }
+    let is_group = |name: &str| state.access.groups().iter().any(|group| group.name == name);
+    if let Some(name) = definition.group.as_ref().filter(|name| !is_group(name)) {
+        return Err(AccessError::GroupNotFound { name: name.clone() });
+    }
+    match definition.key.as_ref().filter(|name| !has_key(name)) {
+        Some(name) => Err(AccessError::Rule(format!(
+            "key `{name}` does not exist; see `troupe key list`"
+        ))),
+        None => Ok(()),
+    }
+}
+
+/// Removes a limit.
+#[utoipa::path(
+    delete, path = "/api/v1/limits/{name}", tag = "limits", params(("name" = String, Path)),
+    responses((status = 204, description = "deleted"))
+)]
+async fn remove_limit(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let audited = state.auditing(&caller, "limit.remove", &name);
+    let removed = state.limits.remove(&name).await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,346 @@
+//! Users, groups and access rules.
+
+mod session;
+mod secrets;
+mod limits;
+mod keys;
+mod key_rotation;
+pub(super) mod guards;
+mod approvals;
+pub mod accounts;
+mod access_explanation;
+mod access_changes;
+
+use axum::{Json, extract::State, response::IntoResponse};
+use http::{HeaderMap, StatusCode};
+use secrecy::ExposeSecret;
+use troupe_identity::access::{AccessError, INVITATION_TTL};
+use troupe_registry::RegistryError;
+use troupe_connections::upstream::is_secret_of_owner;
+use troupe_protocol::{
+    access::{
+        AccessRule, Group, NewAccessRule, NewGroup, NewLinkedAccount, NewUser, Role, RuleCaller, RuleId,
+        SecretName, User, UserId, UserInvitation, UserPatch,
+    },
+    api::{Page, PageQuery},
+    error::Code,
+    known_fields::KnownFields,
+    limits::LimitDefinition,
+    time::Timestamp,
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+use troupe_edge::address::login_url;
+
+use super::servers::server_accounts;
+use crate::state::ApiState;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_users, create_user))
+        .routes(routes!(show_user, change_user, remove_user))
+        .routes(routes!(invite_user))
+        .routes(routes!(link_account))
+        .routes(routes!(unlink_account))
+        .routes(routes!(list_groups, put_group))
+        .routes(routes!(remove_group))
+        .routes(routes!(list_rules, add_rule))
+        .routes(routes!(remove_rule))
+}
+
+fn page<T>(mut items: Vec<T>, name: impl Fn(&T) -> &str, query: &PageQuery) -> Json<Page<T>> {
+    let search = query.search.as_deref().unwrap_or_default().to_lowercase();
+    items.retain(|item| name(item).to_lowercase().contains(&search));
+    Json(Page::slice(
+        items.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    ))
+}
+
+/// Lists the users: people and programs.
+#[utoipa::path(
+    get, path = "/api/v1/users", tag = "access", params(PageQuery), responses((status = 200, body = Page<User>))
+)]
+async fn list_users(
+    State(state): State<ApiState>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<User>> {
+    page(state.access.users(), |user| user.name.as_str(), &query)
+}
+
+/// Creates a user. Keys are created for the user with `POST /api/v1/keys`.
+#[utoipa::path(
+    post, path = "/api/v1/users", tag = "access", request_body = NewUser, responses((status = 201, body = User))
+)]
+async fn create_user(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiJson(new): ApiJson<NewUser>,
+) -> ApiResult<impl IntoResponse> {
+    let audited = state.auditing(&caller, "user.create", &format!("{} ({})", new.name, new.role));
+    let created = state.access.create_user(new, &caller.principal).await;
+    audited.ended(&created);
+    Ok((StatusCode::CREATED, Json(created?)))
+}
+
+/// Returns a user.
+#[utoipa::path(
+    get, path = "/api/v1/users/{name}", tag = "access", params(("name" = String, Path)),
+    responses((status = 200, body = User))
+)]
+async fn show_user(State(state): State<ApiState>, ApiPath(name): ApiPath<String>) -> ApiResult<Json<User>> {
+    let found = state.access.users().into_iter().find(|user| user.name == name);
+    Ok(Json(found.ok_or(AccessError::UserNotFound { name })?))
+}
+
+/// Changes a user. If the request deactivates the user, all nodes immediately reject the user's keys, accounts and
+/// sessions, and close open streams.
+#[utoipa::path(
+    patch, path = "/api/v1/users/{name}", tag = "access", params(("name" = String, Path)), request_body = UserPatch,
+    responses((status = 200, body = User))
+)]
+async fn change_user(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(patch): ApiJson<UserPatch>,
+) -> ApiResult<Json<User>> {
+    let action = match patch.is_deactivated {
+        Some(true) => "user.deactivate",
+        Some(false) => "user.activate",
+        None => "user.change",
+    };
+    let audited = state.auditing(&caller, action, &name);
+    let changed = state.access.change_user(&name, patch).await;
+    audited.ended(&changed);
+    Ok(Json(changed?))
+}
+
+/// Removes a user with its keys, sessions and accounts at servers. The request fails if an access rule names the user.
+#[utoipa::path(
+    delete, path = "/api/v1/users/{name}", tag = "access", params(("name" = String, Path)),
+    responses((status = 204, description = "removed"))
+)]
+async fn remove_user(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let audited = state.auditing(&caller, "user.remove", &name);
+    let removed = state.access.remove_user(&name).await;
+    audited.ended(&removed);
+    remove_accounts_of(&state, &[removed?]).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Removes the accounts at servers of users that were removed.
+pub(super) async fn remove_accounts_of(state: &ApiState, users: &[User]) -> ApiResult<()> {
+    let ids = users
+        .iter()
+        .flat_map(|user| user.linked().into_iter().chain([user.id]));
+    let identities: Vec<String> = ids.map(UserId::identity).collect();
+    let is_theirs = |secret: &SecretName| {
+        let mut identities = identities.iter();
+        identities.any(|identity| is_secret_of_owner(secret, identity))
+    };
+    server_accounts::remove(state, is_theirs).await
+}
+
+/// Creates a link that signs the user in once. Earlier links of the user stop working.
+#[utoipa::path(
+    post, path = "/api/v1/users/{name}/invitation", tag = "access", params(("name" = String, Path)),
+    responses((status = 200, body = UserInvitation))
+)]
+async fn invite_user(
+    State(state): State<ApiState>,
+    caller: Caller,
+    headers: HeaderMap,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<UserInvitation>> {
+    let audited = state.auditing(&caller, "user.invite", &name);
+    let code = state.access.invite(&name).await;
+    audited.ended(&code);
+    let url = login_url(&state.address.url_for(&headers), code?.expose_secret());
+    let expires_at = Timestamp::from(jiff::Timestamp::now() + INVITATION_TTL);
+    Ok(Json(UserInvitation { url, expires_at }))
+}
+
+/// Links an account of the authorization server to a user. An account without a link is a separate user. The link moves
+/// the keys, conversations and documents of that separate user to the user in the path. The request fails if an access
+/// rule or limit names the separate user.
+#[utoipa::path(
+    post, path = "/api/v1/users/{name}/accounts", tag = "access", params(("name" = String, Path)),
+    request_body = NewLinkedAccount, responses((status = 200, body = User))
+)]
+async fn link_account(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(NewLinkedAccount { account }): ApiJson<NewLinkedAccount>,
+) -> ApiResult<Json<User>> {
+    let audited = state.auditing(&caller, "user.link", &format!("{name} ({account})"));
+    let limits = limits_with(&state, |limit| limit.user.as_ref() == Some(&account));
+    let linked = match limits.is_empty() {
+        true => state.access.link_account(&name, &account).await,
+        false => Err(state.access.in_use(&RuleCaller::User(account), limits)),
+    };
+    audited.ended(&linked);
+    Ok(Json(linked?))
+}
+
+/// Unlinks an account from a user. From its next request, the account is a separate user again.
+#[utoipa::path(
+    delete, path = "/api/v1/users/{name}/accounts/{account}", tag = "access",
+    params(("name" = String, Path), ("account" = String, Path)), responses((status = 200, body = User))
+)]
+async fn unlink_account(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath((name, account)): ApiPath<(String, String)>,
+) -> ApiResult<Json<User>> {
+    let audited = state.auditing(&caller, "user.unlink", &format!("{name} ({account})"));
+    let unlinked = state.access.unlink_account(&name, &account).await;
+    audited.ended(&unlinked);
+    Ok(Json(unlinked?))
+}
+
+/// Lists the groups.
+#[utoipa::path(
+    get, path = "/api/v1/groups", tag = "access", params(PageQuery), responses((status = 200, body = Page<Group>))
+)]
+async fn list_groups(
+    State(state): State<ApiState>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<Group>> {
+    page(state.access.groups(), |group| group.name.as_str(), &query)
+}
+
+/// Creates or changes a group. Absent fields of an existing group keep their values.
+/// To add a user to the group, use `PATCH /api/v1/users/{name}`.
+#[utoipa::path(
+    post, path = "/api/v1/groups", tag = "access", request_body = NewGroup, responses((status = 200, body = Group))
+)]
+async fn put_group(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiJson(new): ApiJson<NewGroup>,
+) -> ApiResult<Json<Group>> {
+    let mut subject = new.name.clone();
+    if let Some(owns) = &new.owns {
+        for name in owns {
+            let entry = state.registry.view().get(name);
+            entry.ok_or_else(|| RegistryError::NotFound { name: name.clone() })?;
+        }
+        subject = format!("{subject}, owns [{}]", owns.join(", "));
+    }
+    if let Some(audits) = new.audits {
+        subject = format!("{subject}, audits: {audits}");
+    }
+    let audited = state.auditing(&caller, "group.put", &subject);
+    let put = state.access.put_group(new, &caller.principal).await;
+    audited.ended(&put);
+    Ok(Json(put?))
+}
+
+/// Removes a group, but not the users in the group. The request fails if an access rule or limit names the group.
+#[utoipa::path(
+    delete, path = "/api/v1/groups/{name}", tag = "access", params(("name" = String, Path)),
+    responses((status = 204, description = "removed"))
+)]
+async fn remove_group(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let audited = state.auditing(&caller, "group.remove", &name);
+    let limits = limits_with(&state, |limit| limit.group.as_ref() == Some(&name));
+    let removed = match limits.is_empty() {
+        true => state.access.remove_group(&name).await,
+        false => Err(state.access.in_use(&RuleCaller::Group(name), limits)),
+    };
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// The limits with such a definition, as an error lists them.
+fn limits_with(state: &ApiState, is_meant: impl Fn(&LimitDefinition) -> bool) -> Vec<String> {
+    let limits = state.limits.list().into_iter();
+    let meant = limits.filter(|limit| is_meant(&limit.definition));
+    meant.map(|limit| format!("limit {}", limit.name)).collect()
+}
+
+/// Lists the access rules, oldest first. Owners get the rules that name only their servers.
+#[utoipa::path(
+    get, path = "/api/v1/access/rules", tag = "access", params(PageQuery),
+    responses((status = 200, body = Page<AccessRule>))
+)]
+async fn list_rules(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<AccessRule>> {
+    let mut rules: Vec<AccessRule> = state.access.policy().load().rules().cloned().collect();
+    if let Some(own) = state.readable_servers(&caller.principal) {
+        rules.retain(|rule| own.covers(&rule.definition.servers));
+    }
+    if let Some(search) = &query.search {
+        rules.retain(|rule| serde_json::to_string(rule).is_ok_and(|text| text.contains(search.as_str())));
+    }
+    Json(Page::slice(
+        rules.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    ))
+}
+
+/// Adds an access rule. All nodes apply the rule when the response arrives. If the same rule exists, the response is
+/// that rule. A rule whose `name` is the name or ID of another rule replaces that rule.
+#[utoipa::path(
+    post, path = "/api/v1/access/rules", tag = "access", request_body = NewAccessRule,
+    responses((status = 201, body = AccessRule))
+)]
+async fn add_rule(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiJson(KnownFields(new)): ApiJson<KnownFields<NewAccessRule>>,
+) -> ApiResult<impl IntoResponse> {
+    state.check_manages(&caller.principal, &new)?;
+    let opens = access_changes::virtual_names(&state, &new);
+    let audited = state.auditing(&caller, "access.add", &new.in_words());
+    let added = state.access.add_rule(new, opens, false, &caller.principal).await;
+    audited.ended(&added);
+    Ok((StatusCode::CREATED, Json(added?)))
+}
+
+/// Removes an access rule.
+#[utoipa::path(
+    delete, path = "/api/v1/access/rules/{id}", tag = "access", params(("id" = RuleId, Path)),
+    responses((status = 204, description = "removed"))
+)]
+async fn remove_rule(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let rule: RuleId = id.parse().map_err(|_| {
+        let detail = format!("access rule {id:?} does not exist; see `troupe access list`");
+        ApiError::new(Code::AccessRuleNotFound, detail)
+    })?;
+    let known = state.access.policy().load().rule(rule).cloned();
+    match &known {
+        Some(known) => state.check_manages(&caller.principal, &known.definition)?,
+        None if caller.principal.may(Role::Admin) => {}
+        None => return Err(AccessError::RuleNotFound { id: rule }.into()),
+    }
+    let audited = state.auditing(
+        &caller,
+        "access.remove",
+        &known.map_or(id, |rule| rule.definition.in_words()),
+    );
+    let removed = state.access.remove_rule(rule).await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,178 @@
+//! Secrets in the vault. They can be written but not read.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use axum::{Json, extract::State};
+use http::StatusCode;
+use secrecy::SecretString;
+use troupe_protocol::{
+    access::{SecretInfo, SecretName, SecretSourceInfo},
+    api::{Page, PageQuery, PutSecret},
+    error::Code,
+    guard::Guard,
+    server::{ServerEntry, ServerName},
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+
+use crate::state::ApiState;
+
+/// Maximum number of servers that are listed for a secret.
+const USED_BY_MAX: usize = 100;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_secrets))
+        .routes(routes!(put_secret, remove_secret))
+        .routes(routes!(list_secret_sources))
+}
+
+/// Lists the secrets' names and dates, never their values.
+#[utoipa::path(
+    get, path = "/api/v1/secrets", tag = "secrets", params(PageQuery),
+    responses((status = 200, body = Page<SecretInfo>))
+)]
+async fn list_secrets(
+    State(state): State<ApiState>,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<SecretInfo>> {
+    let mut secrets = state.vault.list();
+    // People manage the credentials of their accounts themselves.
+    secrets.retain(|secret| secret.name.account_value().is_none());
+    name_servers(&state, &mut secrets);
+    if let Some(search) = &query.search {
+        secrets.retain(|secret| secret.name.as_str().contains(search.as_str()));
+    }
+    Json(Page::slice(
+        secrets.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    ))
+}
+
+/// Creates or replaces a secret. Servers that use the secret restart or reconnect with the new value; their running calls
+/// finish first.
+#[utoipa::path(
+    put, path = "/api/v1/secrets/{name}", tag = "secrets",
+    params(("name" = SecretName, Path, description = "with %2F for slashes")),
+    request_body = PutSecret, responses((status = 200, body = SecretInfo))
+)]
+async fn put_secret(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(secret): ApiJson<PutSecret>,
+) -> ApiResult<Json<SecretInfo>> {
+    let name = secret_name(&name)?;
+    let value = SecretString::from(secret.value);
+    let is_new_value = !state.vault.has_value(&name, &value);
+    let audited = state.auditing(&caller, "secret.put", name.as_str());
+    let put = state.vault.put(name, value).await;
+    audited.ended(&put);
+    let mut info = put?;
+    if is_new_value {
+        info.restarted = enabled_servers_with(&state, &info.name);
+    }
+    name_servers(&state, std::slice::from_mut(&mut info));
+    Ok(Json(info))
+}
+
+/// The enabled servers whose commands, URLs or documents refer to a secret.
+fn enabled_servers_with(state: &ApiState, secret: &SecretName) -> Vec<ServerName> {
+    let view = state.registry.view();
+    let uses = |entry: &&Arc<ServerEntry>| {
+        let transport = entry.operation.transport.as_ref();
+        transport.is_some_and(|transport| transport.secrets().contains(secret))
+    };
+    let servers = view.enabled().filter(uses).take(USED_BY_MAX);
+    servers.map(|entry| entry.name.clone()).collect()
+}
+
+/// Names the servers that refer to each secret.
+fn name_servers(state: &ApiState, secrets: &mut [SecretInfo]) {
+    let by_secret = state.registry.view().servers_by_secret();
+    for secret in secrets {
+        let servers = by_secret.get(&secret.name).into_iter().flatten();
+        let named = servers.take(USED_BY_MAX).map(|server| format!("server/{server}"));
+        secret.used_by = named.collect();
+    }
+}
+
+/// Deletes a secret.
+#[utoipa::path(
+    delete, path = "/api/v1/secrets/{name}", tag = "secrets",
+    params(("name" = SecretName, Path, description = "with %2F for slashes")),
+    responses((status = 204, description = "deleted"))
+)]
+async fn remove_secret(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let name = secret_name(&name)?;
+    let audited = state.auditing(&caller, "secret.remove", name.as_str());
+    if let Some(guard) = guard_with(&state, &name) {
+        let detail = format!(
+            "guard `{guard}` uses the secret `{name}`; first select another secret with `troupe guard set \
+             {guard} --secret NAME`, or none with --unset-secret"
+        );
+        let refused = ApiError::new(Code::StillInUse, detail);
+        audited.ended(&Err::<(), _>(&refused.problem().detail));
+        return Err(refused);
+    }
+    let removed = state.vault.remove(&name).await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Lists the external sources of secrets, such as HashiCorp Vault, and whether each source responds.
+///
+/// Each node has its own connection to a source. The response shows the state at one node.
+#[utoipa::path(
+    get, path = "/api/v1/secret-sources", tag = "secrets",
+    params(("node" = Option<String>, Query, description = "name or ID of a member; default: this node")),
+    responses((status = 200, body = Page<SecretSourceInfo>))
+)]
+async fn list_secret_sources(State(state): State<ApiState>) -> Json<Page<SecretSourceInfo>> {
+    let mut sources = state.vault.sources().list().await;
+    let by_secret = state.registry.view().servers_by_secret();
+    for source in &mut sources {
+        let is_of_source = |secret: &SecretName| {
+            let reference = secret.source_reference();
+            reference.is_some_and(|reference| reference.source == source.name)
+        };
+        let used = by_secret.iter().filter(|(secret, _)| is_of_source(secret));
+        let servers: BTreeSet<&ServerName> = used.flat_map(|(_, servers)| servers).collect();
+        let named = servers.into_iter().take(USED_BY_MAX);
+        source.used_by = named.map(|server| format!("server/{server}")).collect();
+    }
+    Json(Page::whole(sources))
+}
+
+/// The name of a guard whose webhook uses the secret.
+fn guard_with(state: &ApiState, secret: &SecretName) -> Option<String> {
+    let uses = |guard: &Guard| {
+        let webhook = guard.definition.webhook.as_ref();
+        webhook.is_some_and(|webhook| webhook.secret.as_ref() == Some(secret))
+    };
+    let mut guards = state.guards.list().into_iter();
+    guards.find(uses).map(|guard| guard.name)
+}
+
+fn secret_name(name: &str) -> ApiResult<SecretName> {
+    let name = SecretName::new(name).map_err(|error| ApiError::new(Code::InvalidName, error.to_string()))?;
+    if name.account_value().is_some() {
+        let detail = "secret names must not begin with `mine/`, which `troupe account connect` uses for \
+                      personal values";
+        return Err(ApiError::new(Code::InvalidName, detail));
+    }
+    if let Some(reference) = name.source_reference() {
+        let detail = format!(
+            "the secret `{name}` is stored outside of Troupe; change the secret in the source `{}`",
+            reference.source
+        );
+        return Err(ApiError::new(Code::InvalidName, detail));
+    }
+    Ok(name)
+}

@@ -1,0 +1,110 @@
+//! The history of calls, and the events of the cluster.
+
+use axum::{Json, extract::State};
+use http::StatusCode;
+use troupe_policy::call_records::CallRecordError;
+use troupe_protocol::{
+    call_record::{CallRecordPage, CallRecordQuery},
+    console::{CallHistory, CallHistoryQuery, ClusterEventPage, ClusterEventQuery, ExpectedDuration},
+    error::Code,
+    mcp::method,
+    time::Timestamp,
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+
+use crate::state::ApiState;
+
+/// Older records are for administrators, whose reads are audited.
+const CALLS_AGE_MS_MAX: i64 = 7 * 86_400_000;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(show_call_history))
+        .routes(routes!(list_recent_calls))
+        .routes(routes!(expect_duration))
+        .routes(routes!(list_events))
+}
+
+/// Returns the number, outcomes and durations of the calls of all nodes, for up to seven days.
+#[utoipa::path(
+    get, path = "/api/v1/call-history", tag = "observation", params(CallHistoryQuery),
+    responses((status = 200, body = CallHistory))
+)]
+async fn show_call_history(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<CallHistoryQuery>,
+) -> ApiResult<Json<CallHistory>> {
+    Ok(Json(state.history.report(query, caller.principal.role).await?))
+}
+
+/// Returns the call records of the last seven days without users, arguments, rules and addresses of resources. `tool`
+/// finds tools only.
+#[utoipa::path(
+    get, path = "/api/v1/call-history/calls", tag = "observation", params(CallRecordQuery),
+    responses((status = 200, body = CallRecordPage))
+)]
+async fn list_recent_calls(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(mut query): ApiQuery<CallRecordQuery>,
+) -> ApiResult<Json<CallRecordPage>> {
+    let oldest = Timestamp::from_unix_ms(jiff::Timestamp::now().as_millisecond() - CALLS_AGE_MS_MAX);
+    query.since = query.since.max(Some(oldest));
+    if query.tool.is_some() {
+        // Otherwise patterns would reveal the addresses of resources.
+        query.method = Some(method::TOOLS_CALL.to_owned());
+    }
+    let mut page = state
+        .call_records
+        .as_ref()
+        .ok_or(CallRecordError::Off)?
+        .find(&query)
+        .await?;
+    let viewer = state.viewer(&caller.principal);
+    page.items = page
+        .items
+        .into_iter()
+        .map(|record| viewer.call_record(record))
+        .collect();
+    Ok(Json(page))
+}
+
+/// Sets how long a tool usually takes. The tool then counts as slow when it takes three times as long.
+#[utoipa::path(
+    put, path = "/api/v1/servers/{name}/tools/{tool}/expected-duration", tag = "observation",
+    params(("name" = String, Path), ("tool" = String, Path)), request_body = ExpectedDuration,
+    responses((status = 204, description = "set"))
+)]
+async fn expect_duration(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath((server, tool)): ApiPath<(String, String)>,
+    ApiJson(expected): ApiJson<ExpectedDuration>,
+) -> ApiResult<StatusCode> {
+    if !state.is_in_service(&server) {
+        let detail = format!("server {server:?} is not registered, or is disabled; see `troupe server list`");
+        return Err(ApiError::new(Code::ServerNotFound, detail));
+    }
+    let audited = state.auditing(&caller, "tool.expect", &format!("{server}/{tool}"));
+    let set = state.history.expect(&server, &tool, expected.duration_ms).await;
+    audited.ended(&set);
+    set?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Lists what happened in the cluster, newest first. The cluster keeps the last 10,000 events.
+#[utoipa::path(
+    get, path = "/api/v1/events", tag = "observation", params(ClusterEventQuery),
+    responses((status = 200, body = ClusterEventPage))
+)]
+async fn list_events(
+    State(state): State<ApiState>,
+    ApiQuery(query): ApiQuery<ClusterEventQuery>,
+) -> ApiResult<Json<ClusterEventPage>> {
+    let listed = tokio::task::spawn_blocking(move || state.events.list(&query)).await;
+    Ok(Json(listed.map_err(|error| {
+        ApiError::new(Code::Internal, error.to_string())
+    })??))
+}

@@ -1,0 +1,22 @@
+//! What operators see of the whole cluster.
+
+mod actor_summary;
+mod call_statistics;
+mod doctor;
+mod history;
+mod observe;
+mod overview;
+
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::state::ApiState;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(overview::show_overview))
+        .routes(routes!(actor_summary::summarise_actors))
+        .routes(routes!(doctor::run_doctor))
+        .merge(history::routes())
+        .merge(call_statistics::routes())
+        .merge(observe::routes())
+}

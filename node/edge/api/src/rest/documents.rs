@@ -1,0 +1,401 @@
+//! Documents: upload, search and sharing.
+
+use axum::{
+    Json,
+    body::Body,
+    extract::{Request, State},
+    response::{IntoResponse, Response},
+};
+use http::{HeaderValue, StatusCode, header};
+use troupe_assistant::documents::{NewDocument, Search};
+use troupe_protocol::{
+    access::Role,
+    document::{
+        Collection, CollectionList, CollectionName, CollectionPatch, Document, DocumentFileQuery, DocumentId,
+        DocumentList, DocumentsQuery, FoundPassages, NewDocumentQuery, PassageList, PassagesQuery,
+        SimilarPictures, UploadCheckQuery,
+    },
+    error::Code,
+};
+use url::form_urlencoded;
+use utoipa::IntoParams;
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+use troupe_edge::body::{BodyLimits, content_length, read_body_of};
+
+use crate::state::ApiState;
+use crate::owners;
+
+/// The path of uploads, which may be large and have a timeout of their own.
+pub const UPLOAD_PATH: &str = "/api/v1/documents";
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_documents, add_document))
+        .routes(routes!(check_upload))
+        .routes(routes!(search_documents))
+        .routes(routes!(show_document, remove_document))
+        .routes(routes!(give_file))
+        .routes(routes!(show_passages))
+        .routes(routes!(show_similar))
+        .routes(routes!(list_collections))
+        .routes(routes!(change_collection))
+}
+
+/// Lists the caller's documents and those of shared collections, latest first. An administrator lists all users'
+/// documents with `all=true`.
+#[utoipa::path(
+    get, path = "/api/v1/documents", tag = "documents", params(DocumentsQuery),
+    responses((status = 200, body = DocumentList))
+)]
+async fn list_documents(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<DocumentsQuery>,
+) -> ApiResult<Json<DocumentList>> {
+    let collection = query.collection.as_ref();
+    if !query.all {
+        let mut documents = state.documents.list(collection, &caller.principal);
+        owners::name_users(&state, &mut documents);
+        return Ok(Json(DocumentList { documents }));
+    }
+    check_all(&caller)?;
+    let subject = collection.map_or("all", CollectionName::as_str);
+    state.audit(&caller, "document.list_all", subject, &Ok::<(), String>(()));
+    let mut documents = state.documents.list_all(collection);
+    owners::name_users(&state, &mut documents);
+    Ok(Json(DocumentList { documents }))
+}
+
+/// Only administrators can request private documents of other users.
+fn check_all(caller: &Caller) -> ApiResult<()> {
+    if caller.principal.may(Role::Admin) {
+        return Ok(());
+    }
+    let detail = "`all=true` requires the role `admin`; without `all=true`, the list contains your own and \
+                  shared documents";
+    Err(ApiError::new(Code::Forbidden, detail))
+}
+
+/// Uploads a document as the request body. Troupe reads it in the background. Uploading the same file again returns the
+/// same document. Formats: PDF, Word (DOCX, DOC), Excel (XLSX, XLS), PowerPoint (PPTX, PPT), OpenDocument (ODT, ODS,
+/// ODP), RTF, HTML, Markdown, text, CSV, TSV, email (EML, MHT) and images.
+#[utoipa::path(
+    post, path = "/api/v1/documents", tag = "documents", params(NewDocumentQuery),
+    request_body(content = Vec<u8>, content_type = "application/octet-stream"),
+    responses((status = 202, body = Document))
+)]
+async fn add_document(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<NewDocumentQuery>,
+    request: Request,
+) -> ApiResult<Response> {
+    // The name of the file is private, and errors repeat it.
+    let mut audited = state.auditing(&caller, "document.add", "");
+    let added = add(&state, &caller, query, request).await;
+    if let Ok(document) = &added {
+        audited.set_subject(document.id);
+    }
+    audited.ended(&added.as_ref().map_err(|error| &error.problem().title));
+    Ok((StatusCode::ACCEPTED, Json(added?)).into_response())
+}
+
+async fn add(
+    state: &ApiState,
+    caller: &Caller,
+    query: NewDocumentQuery,
+    request: Request,
+) -> ApiResult<Document> {
+    let (parts, body) = request.into_parts();
+    let limits = BodyLimits {
+        bytes_max: state.config.documents.file_bytes_max.count(),
+        timeout: state.config.documents.upload_timeout_ms.millis(),
+        timeout_setting: "documents.upload_timeout_ms",
+        because: "documents.file_bytes_max",
+        budget: &state.bodies,
+    };
+    let file = read_body_of(&parts.headers, body, &limits).await;
+    let file = file.map_err(|error| match error.problem().status {
+        413 => too_large(&query.name, content_length(&parts.headers), limits.bytes_max),
+        _ => error,
+    })?;
+    let media_type = parts.headers.get(header::CONTENT_TYPE);
+    let new = NewDocument {
+        name: query.name,
+        media_type: media_type.and_then(|said| said.to_str().ok()).map(str::to_owned),
+        encoding: query.encoding,
+        collection: query.collection.unwrap_or_default(),
+        file: file.shared(),
+        is_passing: false,
+    };
+    let mut added = state.documents.add(new, &caller.principal).await?;
+    owners::name_users(state, [&mut added]);
+    Ok(added)
+}
+
+/// Checks the size of a file before its upload.
+#[utoipa::path(
+    get, path = "/api/v1/documents/check", tag = "documents", params(UploadCheckQuery),
+    responses((status = 204, description = "the size is within the limit"))
+)]
+async fn check_upload(
+    State(state): State<ApiState>,
+    _: Caller,
+    ApiQuery(query): ApiQuery<UploadCheckQuery>,
+) -> ApiResult<StatusCode> {
+    let bytes_max = state.config.documents.file_bytes_max.count();
+    match query.size_bytes > bytes_max as u64 {
+        true => Err(too_large(&query.name, Some(query.size_bytes), bytes_max)),
+        false => Ok(StatusCode::NO_CONTENT),
+    }
+}
+
+fn too_large(name: &str, size_bytes: Option<u64>, bytes_max: usize) -> ApiError {
+    let size = size_bytes.map_or_else(
+        || "is too large".to_owned(),
+        |bytes| format!("has {}", in_binary_units(bytes)),
+    );
+    let limit = in_binary_units(bytes_max as u64);
+    let detail =
+        format!("the file {name:?} {size}; the limit is {limit} (documents.file_bytes_max). Split the file");
+    ApiError::new(Code::BodyTooLarge, detail)
+}
+
+/// Rounds up, so that a size above the limit does not look equal to it.
+fn in_binary_units(bytes: u64) -> String {
+    let (unit, shift) = if bytes < 1 << 20 { ("KiB", 10) } else { ("MiB", 20) };
+    format!(
+        "{} {unit}",
+        bytes.saturating_mul(10).div_ceil(1 << shift) as f64 / 10.0
+    )
+}
+
+/// What to search for, and where.
+#[derive(IntoParams)]
+#[into_params(parameter_in = Query)]
+#[expect(
+    dead_code,
+    reason = "for the OpenAPI document only: the handler reads the query itself, as `document` can be repeated"
+)]
+struct SearchQuery {
+    /// A question or keywords.
+    q: String,
+    /// Search only this collection.
+    collection: Option<String>,
+    /// ID of a document to search; can be repeated. Default: all documents.
+    document: Option<Vec<String>>,
+    /// Maximum number of passages.
+    #[param(minimum = 1, maximum = 50)]
+    limit: Option<u32>,
+}
+
+/// Searches documents by words and by meaning, and returns the best passages.
+#[utoipa::path(
+    get, path = "/api/v1/documents/search", tag = "documents", params(SearchQuery),
+    responses((status = 200, body = FoundPassages))
+)]
+async fn search_documents(
+    State(state): State<ApiState>,
+    caller: Caller,
+    request: Request,
+) -> ApiResult<Json<FoundPassages>> {
+    let search = search_of(request.uri().query().unwrap_or_default())?;
+    let found = state.documents.search(&search, &caller.principal).await?;
+    Ok(Json(FoundPassages {
+        passages: found.passages,
+    }))
+}
+
+fn search_of(query: &str) -> ApiResult<Search> {
+    let mut search = Search::default();
+    let malformed = |error: String| ApiError::new(Code::InvalidField, error);
+    for (name, value) in form_urlencoded::parse(query.as_bytes()) {
+        let invalid = |reason: String| {
+            ApiError::new(
+                Code::InvalidField,
+                format!("the query parameter `{name}` {reason}"),
+            )
+        };
+        match &*name {
+            "q" => search.text = value.into_owned(),
+            "collection" => {
+                search.collection = Some(value.parse().map_err(|error| malformed(format!("{error}")))?);
+            }
+            "document" => search
+                .documents
+                .push(value.parse().map_err(|error| malformed(format!("{error}")))?),
+            "limit" => {
+                let limit = value.parse().ok().filter(|limit| (1..=50).contains(limit));
+                search.limit = Some(limit.ok_or_else(|| invalid(format!("must be 1 to 50, not {value:?}")))?);
+            }
+            _ => {
+                return Err(invalid(
+                    "is unknown; allowed: q, collection, document, limit".to_owned(),
+                ));
+            }
+        }
+    }
+    Ok(search)
+}
+
+/// Returns a document with its processing state.
+#[utoipa::path(
+    get, path = "/api/v1/documents/{id}", tag = "documents", params(("id" = DocumentId, Path)),
+    responses((status = 200, body = Document))
+)]
+async fn show_document(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<Json<Document>> {
+    let mut shown = state.documents.get(document(&id)?, &caller.principal).await?;
+    owners::name_users(&state, [&mut shown]);
+    Ok(Json(shown))
+}
+
+/// Deletes a document with its passages and search data.
+#[utoipa::path(
+    delete, path = "/api/v1/documents/{id}", tag = "documents", params(("id" = DocumentId, Path)),
+    responses((status = 204, description = "deleted"))
+)]
+async fn remove_document(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let id = document(&id)?;
+    let audited = state.auditing(&caller, "document.remove", &id.to_string());
+    let removed = state.documents.remove(id, &caller.principal).await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Downloads the original file. An administrator downloads another user's private document with `all=true`.
+#[utoipa::path(
+    get, path = "/api/v1/documents/{id}/file", tag = "documents",
+    params(("id" = DocumentId, Path), DocumentFileQuery),
+    responses((status = 200, content_type = "application/octet-stream", body = Vec<u8>))
+)]
+async fn give_file(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+    ApiQuery(query): ApiQuery<DocumentFileQuery>,
+) -> ApiResult<Response> {
+    let id = document(&id)?;
+    let (document, file) = match query.all {
+        false => state.documents.file(id, &caller.principal).await?,
+        true => {
+            check_all(&caller)?;
+            let audited = state.auditing(&caller, "document.read", &id.to_string());
+            let read = state.documents.file_of_any(id).await;
+            audited.ended(&read);
+            read?
+        }
+    };
+    let media_type = HeaderValue::from_str(&document.media_type);
+    let name: String = form_urlencoded::byte_serialize(document.name.as_bytes()).collect();
+    // A download, so that the browser does not run scripts of the file on the node's origin.
+    let disposition = format!("attachment; filename*=UTF-8''{}", name.replace('+', "%20"));
+    let headers = [
+        (
+            header::CONTENT_TYPE,
+            media_type.unwrap_or(HeaderValue::from_static("application/octet-stream")),
+        ),
+        (
+            header::CONTENT_DISPOSITION,
+            HeaderValue::from_str(&disposition).unwrap_or(HeaderValue::from_static("attachment")),
+        ),
+        (
+            header::CONTENT_SECURITY_POLICY,
+            HeaderValue::from_static("sandbox"),
+        ),
+        (
+            header::X_CONTENT_TYPE_OPTIONS,
+            HeaderValue::from_static("nosniff"),
+        ),
+    ];
+    Ok((headers, Body::from(file)).into_response())
+}
+
+/// Returns the first hundred passages of a document, or one passage with its neighbours.
+#[utoipa::path(
+    get, path = "/api/v1/documents/{id}/passages", tag = "documents",
+    params(("id" = DocumentId, Path), PassagesQuery), responses((status = 200, body = PassageList))
+)]
+async fn show_passages(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+    ApiQuery(query): ApiQuery<PassagesQuery>,
+) -> ApiResult<Json<PassageList>> {
+    let passages = state
+        .documents
+        .passages(document(&id)?, query.around, &caller.principal);
+    let passages = passages.await?;
+    Ok(Json(PassageList { passages }))
+}
+
+/// Lists images that look similar to this image, most similar first.
+#[utoipa::path(
+    get, path = "/api/v1/documents/{id}/similar", tag = "documents", params(("id" = DocumentId, Path)),
+    responses((status = 200, body = SimilarPictures))
+)]
+async fn show_similar(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<Json<SimilarPictures>> {
+    let mut pictures = state.documents.similar(document(&id)?, &caller.principal).await?;
+    let documents = pictures.iter_mut().map(|picture| &mut picture.document);
+    owners::name_users(&state, documents);
+    Ok(Json(SimilarPictures { pictures }))
+}
+
+/// Lists the collections that the caller can search, except `personal`, which every user has.
+#[utoipa::path(
+    get, path = "/api/v1/collections", tag = "documents", responses((status = 200, body = CollectionList))
+)]
+async fn list_collections(State(state): State<ApiState>, caller: Caller) -> Json<CollectionList> {
+    let mut collections = state.documents.collections(&caller.principal);
+    owners::name_users_of_collections(&state, &mut collections);
+    Json(CollectionList { collections })
+}
+
+/// Shares a collection with all users, or makes it private.
+#[utoipa::path(
+    patch, path = "/api/v1/collections/{name}", tag = "documents", params(("name" = CollectionName, Path)),
+    request_body = CollectionPatch, responses((status = 200, body = Collection))
+)]
+async fn change_collection(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(patch): ApiJson<CollectionPatch>,
+) -> ApiResult<Json<Collection>> {
+    let name: CollectionName = name
+        .parse()
+        .map_err(|error| ApiError::new(Code::InvalidField, format!("{error}")))?;
+    let action = match patch.shared {
+        true => "collection.share",
+        false => "collection.unshare",
+    };
+    let audited = state.auditing(&caller, action, name.as_str());
+    let changed = state
+        .documents
+        .share(&name, patch.shared, &caller.principal)
+        .await;
+    audited.ended(&changed);
+    let mut changed = changed?;
+    owners::name_users_of_collections(&state, [&mut changed]);
+    Ok(Json(changed))
+}
+
+fn document(id: &str) -> ApiResult<DocumentId> {
+    id.parse().map_err(|_| {
+        let detail = format!("document {id:?} does not exist, or you do not have access to it");
+        ApiError::new(Code::DocumentNotFound, detail)
+    })
+}

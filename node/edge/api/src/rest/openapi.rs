@@ -1,0 +1,114 @@
+//! `/api/openapi.json`: the OpenAPI document.
+
+use std::sync::LazyLock;
+
+use axum::{
+    extract::State,
+    response::{IntoResponse, Response},
+};
+use http::{HeaderMap, Method, header};
+use troupe_protocol::{access::Role, error::Problem};
+use utoipa::{
+    PartialSchema, ToSchema,
+    openapi::{
+        Components, ContentBuilder, Info, OpenApi, OpenApiBuilder, PathItem, Ref, ResponseBuilder,
+        SecurityRequirement, Server,
+        path::Operation,
+        security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme},
+    },
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::auth::SESSION_COOKIE;
+use troupe_edge::rules::{Access, access_of};
+
+use crate::state::ApiState;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new().routes(routes!(openapi_json))
+}
+
+/// Returns this document.
+#[utoipa::path(get, path = "/api/openapi.json", tag = "node", responses((status = 200, body = Object)))]
+async fn openapi_json(State(state): State<ApiState>, headers: HeaderMap) -> Response {
+    static DOCUMENT: LazyLock<OpenApi> = LazyLock::new(document);
+    let mut document = DOCUMENT.clone();
+    document.servers = Some(vec![Server::new(state.address.url_for(&headers))]);
+    let json = document.to_json().unwrap_or_default();
+    ([(header::CONTENT_TYPE, "application/json")], json).into_response()
+}
+
+/// The general part of the document.
+pub fn preamble() -> OpenApi {
+    let mut info = Info::new("Troupe", env!("CARGO_PKG_VERSION"));
+    info.description = Some(
+        "Administration and observation of a Troupe node. Lists are returned in pages: \
+         `{items, next_cursor?, total}`. For the next page, send `next_cursor` as `cursor`. Errors are problem \
+         documents (RFC 9457) with a stable code; /errors/CODE describes each code."
+            .to_owned(),
+    );
+    let mut components = Components::new();
+    components
+        .schemas
+        .insert(Problem::name().into_owned(), Problem::schema());
+    let key = SecurityScheme::Http(HttpBuilder::new().scheme(HttpAuthScheme::Bearer).build());
+    let session = SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::new(SESSION_COOKIE)));
+    components.add_security_scheme("key", key);
+    components.add_security_scheme("session", session);
+    let either = [
+        SecurityRequirement::new("key", Vec::<String>::new()),
+        SecurityRequirement::new("session", Vec::<String>::new()),
+    ];
+    OpenApiBuilder::new()
+        .info(info)
+        .components(Some(components))
+        .security(Some(either))
+        .build()
+}
+
+/// The complete document. Every operation can respond with a problem document, and names the required role.
+pub fn document() -> OpenApi {
+    let mut document = super::documented().into_openapi();
+    let problem = ResponseBuilder::new()
+        .description("an error (problem document)")
+        .content(
+            "application/problem+json",
+            ContentBuilder::new()
+                .schema(Some(Ref::from_schema_name("Problem")))
+                .build(),
+        )
+        .build();
+    for (path, item) in &mut document.paths.paths {
+        for (method, operation) in operations(item) {
+            if let Access::Role(role) | Access::Delegated(role, _) = access_of(&method, path) {
+                require(operation, role);
+            }
+            operation
+                .responses
+                .responses
+                .insert("default".to_owned(), problem.clone().into());
+        }
+    }
+    document
+}
+
+fn require(operation: &mut Operation, role: Role) {
+    let required = format!("Requires the role `{role}`.");
+    operation.description = Some(match operation.description.take() {
+        Some(description) if !description.is_empty() => format!("{description}\n\n{required}"),
+        _ => required,
+    });
+    let extensions = operation.extensions.get_or_insert_default();
+    extensions.insert("x-required-role".to_owned(), role.to_string().into());
+}
+
+fn operations(item: &mut PathItem) -> impl Iterator<Item = (Method, &mut Operation)> {
+    [
+        (Method::GET, &mut item.get),
+        (Method::PUT, &mut item.put),
+        (Method::POST, &mut item.post),
+        (Method::DELETE, &mut item.delete),
+        (Method::PATCH, &mut item.patch),
+    ]
+    .into_iter()
+    .filter_map(|(method, operation)| Some((method, operation.as_mut()?)))
+}

@@ -1,0 +1,314 @@
+//! Catalogues of servers: browsing, requesting, installing and upgrading.
+
+use std::time::Duration;
+
+use axum::{
+    Json,
+    body::Body,
+    extract::{Extension, Request, State},
+    response::{IntoResponse, Response},
+};
+use http::{StatusCode, header};
+use troupe_runtime::Deadline;
+use troupe_protocol::{
+    api::{Page, PageQuery},
+    error::Code,
+    server::{
+        Audience, Restriction, ServerDetail, ServerName,
+        catalog::{
+            Catalog, CatalogEntry, CatalogEntryDetail, CatalogEntryQuery, Install, InstallRequest,
+            NewCatalog, NewInstallRequest, OutdatedServer, Upgrade, UpgradeReport,
+        },
+    },
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, };
+use troupe_edge::extract::{DocumentJson, OptionalJson};
+use troupe_edge::peer::{self, FromNode};
+
+use crate::rest::servers;
+use crate::state::ApiState;
+
+/// Routes that read a registry or install packages, with timeouts of their own.
+pub const SLOW_PATHS: [&str; 4] = [
+    "/api/v1/catalogs/{name}",
+    "/api/v1/catalogs/{name}/refresh",
+    "/api/v1/catalog-entries/{name}/install",
+    "/api/v1/servers/{name}/upgrade",
+];
+const UPGRADE_WITHIN: Duration = Duration::from_secs(15 * 60);
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_catalogs))
+        .routes(routes!(add_catalog, remove_catalog))
+        .routes(routes!(refresh_catalog))
+        .routes(routes!(search_entries))
+        .routes(routes!(show_entry))
+        .routes(routes!(install_entry))
+        .routes(routes!(request_entry, reject_requests))
+        .routes(routes!(list_install_requests))
+        .routes(routes!(list_outdated))
+        .routes(routes!(upgrade_server))
+        .routes(routes!(show_sandbox))
+}
+
+/// Lists the catalogues. Only administrators see their URLs and errors.
+#[utoipa::path(get, path = "/api/v1/catalogs", tag = "catalogs", responses((status = 200, body = Vec<Catalog>)))]
+async fn list_catalogs(State(state): State<ApiState>, caller: Caller) -> Json<Vec<Catalog>> {
+    let mut catalogs = state.catalogs.list();
+    if Audience::of(&caller.principal) == Audience::Others {
+        for catalog in &mut catalogs {
+            (catalog.url, catalog.error, catalog.skipped_reason) = (None, None, None);
+        }
+    }
+    Json(catalogs)
+}
+
+/// Reads a catalogue and adds it, or replaces the one of this name.
+#[utoipa::path(
+    put, path = "/api/v1/catalogs/{name}", tag = "catalogs", params(("name" = ServerName, Path)),
+    request_body = NewCatalog, responses((status = 200, body = Catalog))
+)]
+async fn add_catalog(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<ServerName>,
+    DocumentJson(new): DocumentJson<NewCatalog>,
+) -> ApiResult<Json<Catalog>> {
+    let audited = state.auditing(&caller, "catalog.add", name.as_str());
+    let added = state.catalogs.add(&name, new).await;
+    audited.ended(&added);
+    Ok(Json(added?))
+}
+
+/// Reads the changes of a catalogue now. The cluster does so once an hour.
+#[utoipa::path(
+    post, path = "/api/v1/catalogs/{name}/refresh", tag = "catalogs", params(("name" = ServerName, Path)),
+    responses((status = 200, body = Catalog))
+)]
+async fn refresh_catalog(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<ServerName>,
+) -> ApiResult<Json<Catalog>> {
+    let audited = state.auditing(&caller, "catalog.refresh", name.as_str());
+    let refreshed = state.catalogs.refresh(&name).await;
+    audited.ended(&refreshed);
+    Ok(Json(refreshed?))
+}
+
+/// Removes a catalogue. The servers that were installed from it stay.
+#[utoipa::path(
+    delete, path = "/api/v1/catalogs/{name}", tag = "catalogs", params(("name" = ServerName, Path)),
+    responses((status = 204, description = "deleted"))
+)]
+async fn remove_catalog(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<ServerName>,
+) -> ApiResult<StatusCode> {
+    let audited = state.auditing(&caller, "catalog.remove", name.as_str());
+    let removed = state.catalogs.remove(&name).await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Searches the entries of all catalogues, best first. An entry needs to have only one of the words.
+#[utoipa::path(
+    get, path = "/api/v1/catalog-entries", tag = "catalogs", params(PageQuery),
+    responses((status = 200, body = Page<CatalogEntry>))
+)]
+async fn search_entries(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<CatalogEntry>> {
+    let mut page = state.catalogs.search(&query);
+    page.items
+        .iter_mut()
+        .for_each(|entry| hide_servers(&state, &caller, entry));
+    Json(page)
+}
+
+fn hide_servers(state: &ApiState, caller: &Caller, entry: &mut CatalogEntry) {
+    entry
+        .installed_as
+        .retain(|server| state.shows_server(&caller.principal, server.as_str()));
+}
+
+/// Returns an entry with the inputs that its installation asks for. Write the slash in its name as `%2F`.
+#[utoipa::path(
+    get, path = "/api/v1/catalog-entries/{name}", tag = "catalogs", params(("name" = String, Path), CatalogEntryQuery),
+    responses((status = 200, body = CatalogEntryDetail))
+)]
+async fn show_entry(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<CatalogEntryQuery>,
+) -> ApiResult<Json<CatalogEntryDetail>> {
+    let mut detail = state
+        .catalogs
+        .entry(&name, &query, Audience::of(&caller.principal))?;
+    hide_servers(&state, &caller, &mut detail.entry);
+    Ok(Json(detail))
+}
+
+/// Installs an entry: tests its server, saves it, and approves the requests for the entry.
+#[utoipa::path(
+    post, path = "/api/v1/catalog-entries/{name}/install", tag = "catalogs", params(("name" = String, Path), CatalogEntryQuery),
+    request_body = Install, responses((status = 201, body = ServerDetail))
+)]
+async fn install_entry(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(entry): ApiPath<String>,
+    ApiQuery(query): ApiQuery<CatalogEntryQuery>,
+    OptionalJson(request): OptionalJson<Install>,
+) -> ApiResult<(StatusCode, Json<ServerDetail>)> {
+    let mut audited = state.auditing(&caller, "server.install", &entry);
+    let installed = Box::pin(
+        state
+            .catalogs
+            .install(&entry, &query, &request, &caller.principal),
+    )
+    .await;
+    if let Ok(name) = &installed {
+        audited.set_subject(name);
+    }
+    audited.ended(&installed);
+    let name = installed?;
+    servers::forget_former(&state, &name).await?;
+    Ok((
+        StatusCode::CREATED,
+        Json(servers::detail_of(&state, &name, &caller).await?),
+    ))
+}
+
+/// Asks the administrators to install an entry.
+#[utoipa::path(
+    post, path = "/api/v1/catalog-entries/{name}/requests", tag = "catalogs", params(("name" = String, Path), CatalogEntryQuery),
+    request_body = NewInstallRequest, responses((status = 201, body = InstallRequest))
+)]
+async fn request_entry(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<CatalogEntryQuery>,
+    OptionalJson(new): OptionalJson<NewInstallRequest>,
+) -> ApiResult<(StatusCode, Json<InstallRequest>)> {
+    let entry = state.catalogs.entry(&name, &query, Audience::Others)?.entry;
+    let audited = state.auditing(&caller, "catalog.request", &entry.name);
+    let user = crate::owners::user_of(&state, Some(caller.principal.identity()));
+    let requester = user.unwrap_or_else(|| caller.principal.name.clone());
+    let requested = state
+        .catalogs
+        .request(&entry, new.reason, &caller.principal, requester)
+        .await;
+    audited.ended(&requested);
+    Ok((StatusCode::CREATED, Json(requested?)))
+}
+
+/// Rejects the pending requests for an entry.
+#[utoipa::path(
+    delete, path = "/api/v1/catalog-entries/{name}/requests", tag = "catalogs", params(("name" = String, Path), CatalogEntryQuery),
+    responses((status = 204, description = "rejected"))
+)]
+async fn reject_requests(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<CatalogEntryQuery>,
+) -> ApiResult<StatusCode> {
+    let audited = state.auditing(&caller, "catalog.reject", &name);
+    let rejected = state.catalogs.reject(&name, query.catalog.as_deref()).await;
+    audited.ended(&rejected);
+    rejected?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Lists the caller's requests to install entries; for administrators, those of all users. Pending ones come first.
+#[utoipa::path(
+    get, path = "/api/v1/catalog-requests", tag = "catalogs", params(PageQuery),
+    responses((status = 200, body = Page<InstallRequest>))
+)]
+async fn list_install_requests(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<InstallRequest>> {
+    let mut requests = state.catalogs.requests_for(&caller.principal);
+    requests.retain(|request| {
+        query
+            .search
+            .iter()
+            .flat_map(|words| words.split_whitespace())
+            .all(|word| request.entry.contains(word))
+    });
+    Json(Page::slice(
+        requests.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    ))
+}
+
+/// Lists the installed servers that have a newer version, or whose version is deprecated or deleted.
+#[utoipa::path(get, path = "/api/v1/catalog-upgrades", tag = "catalogs", responses((status = 200, body = Vec<OutdatedServer>)))]
+async fn list_outdated(State(state): State<ApiState>) -> Json<Vec<OutdatedServer>> {
+    Json(state.catalogs.outdated())
+}
+
+/// Changes the version of an installed server, and reports what changes. The installed version runs until the new one has passed its
+/// test.
+#[utoipa::path(
+    post, path = "/api/v1/servers/{name}/upgrade", tag = "catalogs", params(("name" = ServerName, Path)),
+    request_body = Upgrade, responses((status = 200, body = UpgradeReport))
+)]
+async fn upgrade_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    forwarded: Option<Extension<FromNode>>,
+    ApiPath(name): ApiPath<ServerName>,
+    OptionalJson(request): OptionalJson<Upgrade>,
+) -> ApiResult<Response> {
+    // The node that runs the server needs the packages, and the allowed paths must exist there.
+    let owner = state.upstreams.node_of(&name, &state.cluster.membership());
+    if let Some(owner) = owner.filter(|owner| *owner != state.node_id && forwarded.is_none()) {
+        let unsendable = |error: String| ApiError::new(Code::Internal, error);
+        let body = serde_json::to_vec(&request).map_err(|error| unsendable(error.to_string()))?;
+        let request = Request::post(format!("/api/v1/servers/{name}/upgrade"))
+            .header(header::CONTENT_TYPE, "application/json");
+        let request = request
+            .body(Body::from(body))
+            .map_err(|error| unsendable(error.to_string()))?;
+        return peer::send(
+            &state.peers,
+            owner,
+            request,
+            &caller.principal,
+            Deadline::within(UPGRADE_WITHIN),
+        )
+        .await;
+    }
+    // A dry run starts a stranger's program, too.
+    let action = if request.dry_run {
+        "server.test"
+    } else {
+        "server.upgrade"
+    };
+    let audited = state.auditing(&caller, action, name.as_str());
+    let upgraded = Box::pin(state.catalogs.upgrade(&name, &request)).await;
+    audited.ended(&upgraded);
+    Ok(Json(upgraded?).into_response())
+}
+
+/// Returns the restrictions that a sandbox with allowed hosts has on this node.
+#[utoipa::path(get, path = "/api/v1/sandbox", tag = "servers", responses((status = 200, body = Vec<Restriction>)))]
+async fn show_sandbox(State(state): State<ApiState>) -> Json<Vec<Restriction>> {
+    Json(Restriction::all(
+        state.upstreams.sandbox_support().await,
+        state.config.upstream.sandbox_proxy,
+    ))
+}

@@ -1,0 +1,429 @@
+//! Registered servers.
+
+mod virtual_servers;
+mod tools;
+pub(super) mod server_accounts;
+pub mod offers;
+pub(super) mod logins;
+pub mod catalogs;
+mod builtin;
+pub(super) mod descriptions;
+
+use std::time::Duration;
+
+use axum::{
+    Json,
+    extract::State,
+    response::{IntoResponse, Response},
+};
+use http::{HeaderMap, HeaderValue, StatusCode, header};
+use serde::Deserialize;
+use troupe_registry::{ImportContext, RegistryError, changed_sandbox, transport_to_test};
+use troupe_runtime::Deadline;
+use troupe_outbound::ConnectOptions;
+use troupe_connections::upstream::is_secret_at_server;
+use troupe_protocol::{
+    access::Role,
+    error::Code,
+    health::{HealthHistory, HealthReport, HealthStatus, TestReport},
+    server::{
+        Audience, ImportReport, ImportSource, NewServer, ServerDetail, ServerName, ServerPage, ServerPatch,
+        ServerQuery, ServerSummary, Sharing,
+    },
+};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+use troupe_edge::state::Missing;
+use troupe_edge::extract::DocumentJson;
+
+use self::descriptions::{prepare, prepare_change};
+use crate::state::ApiState;
+use crate::delegation;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_servers, register_server))
+        .routes(routes!(import_servers))
+        .routes(routes!(test_server))
+        .routes(routes!(probe_server))
+        .routes(routes!(restart_server))
+        .routes(routes!(show_history))
+        .routes(routes!(show_server, change_server, remove_server))
+}
+
+/// Lists the registered servers with their status. Only administrators see the arguments and working directory of a
+/// command, and complete URLs.
+#[utoipa::path(
+    get, path = "/api/v1/servers", tag = "servers", params(ServerQuery),
+    responses((status = 200, body = ServerPage))
+)]
+async fn list_servers(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<ServerQuery>,
+) -> ApiResult<Json<ServerPage>> {
+    let (view, audience) = (state.registry.view(), Audience::of(&caller.principal));
+    let is_shown = |server: &ServerName| state.shows_server(&caller.principal, server.as_str());
+    let shows_all_tools = |server: &ServerName| {
+        let policy = state.access.policy();
+        caller.principal.may(Role::Admin) || policy.shows_all_tools(&caller.principal, server.as_str())
+    };
+    let health = state.health.view();
+    let mut page = view.list_shown(&query, &health, audience, is_shown, shows_all_tools)?;
+    mark_idle(&state, &mut page.items);
+    builtin::add_to(&mut page, &query, &state).await;
+    tools::count_permitted(&state, &caller, &mut page.items);
+    server_accounts::count_tools(&state, &caller, &mut page.items).await;
+    Ok(Json(page))
+}
+
+fn mark_idle(state: &ApiState, servers: &mut [ServerSummary]) {
+    for server in servers
+        .iter_mut()
+        .filter(|server| server.status == HealthStatus::Online)
+    {
+        server.idle = state
+            .upstreams
+            .info(&server.name)
+            .is_some_and(|info| info.process.is_idle);
+    }
+}
+
+/// Registers a server. The vault encrypts the values of headers and environment variables.
+#[utoipa::path(
+    post, path = "/api/v1/servers", tag = "servers", request_body = NewServer,
+    responses((status = 201, body = ServerDetail))
+)]
+async fn register_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    headers: HeaderMap,
+    DocumentJson(mut new): DocumentJson<NewServer>,
+) -> ApiResult<Response> {
+    prepare(&state, &mut new).await?;
+    let subject = new.name.clone().unwrap_or_default();
+    let audited = state.auditing(&caller, "server.register", &subject);
+    let registered = state.registry.register(new, &caller.principal).await;
+    audited.ended(&registered);
+    let name = registered?.name.clone();
+    forget_former(&state, &name).await?;
+    let location = format!("{}/api/v1/servers/{name}", state.address.path_for(&headers));
+    let location = HeaderValue::from_str(&location).unwrap_or(HeaderValue::from_static("/"));
+    let detail = detail_of(&state, &name, &caller).await?;
+    Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
+}
+
+/// Removes the owners, accounts and accepted tools of a former server of this name, if its removal was interrupted.
+pub(super) async fn forget_former(state: &ApiState, name: &ServerName) -> ApiResult<()> {
+    state.access.forget_server(name.as_str()).await?;
+    state.guards.forget_server(name).await?;
+    server_accounts::remove(state, |secret| is_secret_at_server(secret, name)).await?;
+    Ok(())
+}
+
+/// Imports servers from the configuration file of an MCP client, or from entries of an MCP registry. The report names the
+/// entries that were not imported, and the secrets that the servers still need.
+#[utoipa::path(
+    post, path = "/api/v1/servers/import", tag = "servers", request_body = ImportSource,
+    responses((status = 200, body = ImportReport))
+)]
+async fn import_servers(
+    State(state): State<ApiState>,
+    caller: Caller,
+    headers: HeaderMap,
+    ApiJson(source): ApiJson<ImportSource>,
+) -> ApiResult<Json<ImportReport>> {
+    let context = import_context(&state, &headers);
+    if source.dry_run {
+        let report = state.registry.import(source, context, &caller.principal).await;
+        return Ok(Json(report?));
+    }
+    let format = source.format.map_or("detected", <&'static str>::from);
+    let audited = state.auditing(&caller, "server.import", format);
+    let report = state.registry.import(source, context, &caller.principal).await;
+    audited.ended(&report);
+    Ok(Json(report?))
+}
+
+/// Variables that placeholders in imported files may take from the node. None of them is a secret.
+const SHARED_VARIABLES: [&str; 9] = [
+    "APPDATA",
+    "HOME",
+    "LANG",
+    "LOCALAPPDATA",
+    "LOGNAME",
+    "PATH",
+    "SHELL",
+    "USER",
+    "USERPROFILE",
+];
+
+fn import_context(state: &ApiState, headers: &HeaderMap) -> ImportContext {
+    let address = &state.address;
+    let variables = SHARED_VARIABLES.iter();
+    let variables = variables.filter_map(|name| Some(((*name).to_owned(), std::env::var(name).ok()?)));
+    ImportContext {
+        node_urls: vec![address.url(), address.local_url(), address.url_for(headers)],
+        variables: variables.collect(),
+    }
+}
+
+/// The required consistency.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct Reading {
+    /// `local` (default): return the state that this node knows. `linearizable`: first wait until this node has all
+    /// changes that any node acknowledged before the request.
+    #[param(inline)]
+    consistency: Consistency,
+}
+
+/// Consistency of a read.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum Consistency {
+    #[default]
+    Local,
+    Linearizable,
+}
+
+/// Returns the details of one server. Only administrators see the server's arguments, environment, headers and complete
+/// URL.
+#[utoipa::path(
+    get, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path), Reading),
+    responses((status = 200, body = ServerDetail))
+)]
+async fn show_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(reading): ApiQuery<Reading>,
+) -> ApiResult<Json<ServerDetail>> {
+    if reading.consistency == Consistency::Linearizable {
+        state.registry.linearized_view(state.work_deadline()).await?;
+    }
+    let name = shown(&state, &caller, &name).await?;
+    Ok(Json(detail_of(&state, &name, &caller).await?))
+}
+
+/// Changes a server. Absent fields keep their values.
+#[utoipa::path(
+    patch, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path)),
+    request_body = ServerPatch, responses((status = 200, body = ServerDetail))
+)]
+async fn change_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    DocumentJson(mut patch): DocumentJson<ServerPatch>,
+) -> ApiResult<Json<ServerDetail>> {
+    let name = named(&name)?;
+    delegation::check_settings(&caller.principal, &patch)?;
+    prepare_change(&state, &name, &mut patch).await?;
+    let action = match patch.enabled {
+        Some(true) => "server.enable",
+        Some(false) => "server.disable",
+        None => "server.change",
+    };
+    let audited = state.auditing(&caller, action, name.as_str());
+    let changed = state.registry.update(&name, patch).await;
+    audited.ended(&changed);
+    changed?;
+    Ok(Json(detail_of(&state, &name, &caller).await?))
+}
+
+/// Removes a server and deletes the secrets that were stored for it.
+#[utoipa::path(
+    delete, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path)),
+    responses((status = 204, description = "deleted"))
+)]
+async fn remove_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let name = named(&name)?;
+    let audited = state.auditing(&caller, "server.remove", name.as_str());
+    let removed = state.registry.remove(&name).await;
+    audited.ended(&removed);
+    removed?;
+    state.access.forget_server(name.as_str()).await?;
+    if let Err(error) = state.guards.forget_server(&name).await {
+        tracing::debug!(server = %name, %error, "cannot delete the accepted tool definitions of a removed server");
+    }
+    server_accounts::remove(&state, |secret| is_secret_at_server(secret, &name)).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Checks the form of a name. Whether the server exists is decided by the change itself, not by the state of this node.
+fn named(name: &str) -> ApiResult<ServerName> {
+    let not_found = |_| RegistryError::NotFound {
+        name: name.to_owned(),
+    };
+    Ok(ServerName::new(name).map_err(not_found)?)
+}
+
+/// The name of a registered server or of the built-in server.
+pub async fn reachable(state: &ApiState, name: &str) -> ApiResult<ServerName> {
+    let not_found = || RegistryError::NotFound {
+        name: name.to_owned(),
+    };
+    let slug = ServerName::new(name).map_err(|_| not_found())?;
+    let is_known = || slug.is_builtin() || state.registry.view().get(slug.as_str()).is_some();
+    match state.find(|| is_known().then_some(())).await {
+        Ok(()) => Ok(slug),
+        Err(Missing::Unknown) => Err(not_found().into()),
+        Err(Missing::NotReadYet) => {
+            let detail = "this node has just started and has not read all servers yet; retry";
+            Err(ApiError::new(Code::PlacedElsewhere, detail))
+        }
+    }
+}
+
+/// As [`reachable`], but servers that the caller may not use count as unknown.
+pub async fn shown(state: &ApiState, caller: &Caller, name: &str) -> ApiResult<ServerName> {
+    let found = reachable(state, name).await?;
+    if state.shows_server(&caller.principal, found.as_str()) {
+        return Ok(found);
+    }
+    let name = name.to_owned();
+    Err(RegistryError::NotFound { name }.into())
+}
+
+pub(super) async fn detail_of(
+    state: &ApiState,
+    name: &ServerName,
+    caller: &Caller,
+) -> ApiResult<ServerDetail> {
+    let mut detail = if name.is_builtin() {
+        builtin::detail(state).await
+    } else {
+        let (view, health) = (state.registry.view(), state.health.view());
+        let audience = Audience::of(&caller.principal);
+        view.detail(name.as_str(), &health, state.health.history(name), audience)
+    };
+    if let Some(detail) = &mut detail {
+        let entry = state.registry.view().get(name.as_str());
+        let sandbox = entry.as_ref().and_then(|entry| entry.operation.sandbox.as_ref());
+        if let Some((sandbox, support)) =
+            sandbox.zip(state.upstreams.info(name).and_then(|info| info.process.sandbox))
+        {
+            detail.restrictions = support.restrictions(!sandbox.allow_hosts.is_empty());
+        }
+        let summary = std::slice::from_mut(&mut detail.summary);
+        mark_idle(state, summary);
+        tools::count_permitted(state, caller, summary);
+        server_accounts::count_tools(state, caller, summary).await;
+    }
+    Ok(detail.ok_or_else(|| RegistryError::NotFound {
+        name: name.to_string(),
+    })?)
+}
+
+/// Tests the connection to a server without registering it. If the connection fails, the request still succeeds, and
+/// the report contains the error.
+#[utoipa::path(
+    post, path = "/api/v1/servers/test", tag = "servers", request_body = NewServer,
+    responses((status = 200, body = TestReport))
+)]
+async fn test_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    DocumentJson(mut new): DocumentJson<NewServer>,
+) -> ApiResult<Json<TestReport>> {
+    prepare(&state, &mut new).await?;
+    let subject = new.name.clone().unwrap_or_default();
+    let start_timeout = new
+        .start_timeout_ms
+        .filter(|ms| *ms > 0)
+        .map(Duration::from_millis);
+    let options = ConnectOptions {
+        has_one_process: new.command.is_some()
+            && new.process_per_capabilities != Some(true)
+            && new.sharing != Some(Sharing::PerSession),
+        ca_certificate: new.ca_certificate.clone().filter(|pem| !pem.is_empty()),
+        sandbox: new
+            .sandbox
+            .as_ref()
+            .map(|change| changed_sandbox(Default::default(), change))
+            .transpose()?
+            .flatten(),
+        ..ConnectOptions::default()
+    };
+    let transport = transport_to_test(new)?;
+    let audited = state.auditing(&caller, "server.test", &subject);
+    let report = state.health.test(&transport, options, start_timeout).await;
+    // The audit log has no credentials, which errors can quote.
+    let error = report.error.as_deref().unwrap_or("the server did not respond");
+    let outcome = match report.ok {
+        true => Ok(()),
+        false => Err(Audience::Others.message(error, Some(&transport))),
+    };
+    audited.ended(&outcome);
+    Ok(Json(report))
+}
+
+/// Runs a health check of a registered server immediately.
+#[utoipa::path(
+    post, path = "/api/v1/servers/{name}/probe", tag = "servers", params(("name" = ServerName, Path)),
+    responses((status = 200, body = HealthReport))
+)]
+async fn probe_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<HealthReport>> {
+    let name = reachable(&state, &name).await?;
+    if name.is_builtin() {
+        return Ok(Json(detail_of(&state, &name, &caller).await?.health));
+    }
+    Ok(Json(probe(&state, &name, &caller).await?))
+}
+
+async fn probe(state: &ApiState, name: &ServerName, caller: &Caller) -> ApiResult<HealthReport> {
+    let settings = &state.config;
+    let within = settings.health.probe_timeout_ms.millis() + settings.upstream.start_timeout_ms.millis();
+    let report = state.health.probe(name, Deadline::within(within)).await?;
+    let (view, audience) = (state.registry.view(), Audience::of(&caller.principal));
+    Ok(view.report(name.as_str(), &report, audience))
+}
+
+/// Restarts a server on the node that runs it, or reconnects every node to its URL. Calls in flight finish first. The
+/// response says whether the server is running again.
+#[utoipa::path(
+    post, path = "/api/v1/servers/{name}/restart", tag = "servers", params(("name" = ServerName, Path)),
+    responses((status = 200, body = HealthReport))
+)]
+async fn restart_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<HealthReport>> {
+    let name = named(&name)?;
+    let audited = state.auditing(&caller, "server.restart", name.as_str());
+    let restarted = restart(&state, &name).await;
+    audited.ended(&restarted);
+    restarted?;
+    Ok(Json(probe(&state, &name, &caller).await?))
+}
+
+async fn restart(state: &ApiState, name: &ServerName) -> Result<(), RegistryError> {
+    let entry = state.registry.restart(name).await?;
+    state.upstreams.restart(name, entry.operation.restarted_at).await;
+    Ok(())
+}
+
+/// Returns the health of a server in the last 24 hours.
+#[utoipa::path(
+    get, path = "/api/v1/servers/{name}/health", tag = "servers", params(("name" = ServerName, Path)),
+    responses((status = 200, body = HealthHistory))
+)]
+async fn show_history(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<HealthHistory>> {
+    Ok(Json(state.health.history(&shown(&state, &caller, &name).await?)))
+}

@@ -1,0 +1,385 @@
+//! Personal accounts at servers. Their credentials are stored in the vault and never returned.
+
+use std::time::Duration;
+
+use axum::{Json, extract::State, response::AppendHeaders, response::IntoResponse, response::Response};
+use futures::future::join_all;
+use http::{HeaderMap, StatusCode, header};
+use secrecy::SecretString;
+use serde::Deserialize;
+use troupe_identity::access::AccessError;
+use troupe_runtime::Deadline;
+use troupe_connections::upstream::{AccountKey, CONNECT_TOOL, OnBehalfOf, Owner};
+use troupe_outbound::UpstreamError;
+use troupe_protocol::{
+    access::{Role, SecretInfo, SecretName},
+    api::Page,
+    error::Code,
+    health::HealthStatus,
+    mcp::{ListKind, Profile},
+    server::{
+        AccountLogin, AccountLoginStarted, AccountValue, AccountValues, Accounts, Audience, ServerAccount,
+        ServerEntry, ServerName, ServerSummary, Transport,
+    },
+    upstream::ServerLogin,
+};
+use ulid::Ulid;
+use utoipa::IntoParams;
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+use troupe_edge::auth::{cookie, set_cookie};
+
+use super::logins::redirect_uri;
+use super::shown;
+use crate::state::ApiState;
+
+/// Timeout for the list of a server's tools, to count them.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Identifies the browser that has started a login: the node that knows the login, a dot, and a secret.
+const BROWSER_COOKIE: &str = "troupe_account_login";
+/// Maximum duration of a login at the authorization server.
+const LOGIN_AGE_S: u64 = 600;
+/// Timeout for the test of new credentials.
+const TRIAL_TIMEOUT: Duration = Duration::from_secs(30);
+/// Maximum length of a value, in characters.
+const VALUE_CHARS_MAX: usize = 16_384;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_server_accounts))
+        .routes(routes!(put_server_account, remove_server_account))
+        .routes(routes!(start_account_login))
+}
+
+/// The owner of the accounts.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+#[serde(deny_unknown_fields)]
+struct AccountQuery {
+    /// Name of the user who owns the account, such as a program. Only administrators can name another user. Default:
+    /// the caller.
+    user: Option<String>,
+}
+
+impl AccountQuery {
+    /// The identity of the owner.
+    fn identity(&self, state: &ApiState, caller: &Caller) -> ApiResult<String> {
+        let Some(name) = &self.user else {
+            return Ok(caller.principal.identity());
+        };
+        if !caller.principal.may(Role::Admin) {
+            let detail = "only administrators can manage the accounts of other users; without `user`, the \
+                          request concerns your own account";
+            return Err(ApiError::new(Code::Forbidden, detail));
+        }
+        let users = state.access.users();
+        let user = users.iter().find(|user| user.name == *name);
+        let user = user.ok_or_else(|| AccessError::UserNotFound { name: name.clone() })?;
+        Ok(user.id.identity())
+    }
+}
+
+/// A personal account, and its server.
+struct Subject {
+    identity: String,
+    account: AccountKey,
+    entry: std::sync::Arc<ServerEntry>,
+}
+
+async fn subject(state: &ApiState, caller: &Caller, name: &str, query: &AccountQuery) -> ApiResult<Subject> {
+    let name = shown(state, caller, name).await?;
+    let identity = query.identity(state, caller)?;
+    let entry = state.registry.view().get(name.as_str());
+    let entry = entry.filter(|entry| entry.operation.accounts == Accounts::Personal);
+    let entry = entry.ok_or_else(|| {
+        let detail = format!(
+            "server {name} uses one account for all callers, so you cannot connect an account of your own"
+        );
+        ApiError::new(Code::InvalidField, detail)
+    })?;
+    let account = AccountKey::new(&identity, &name).ok_or_else(|| {
+        let detail = "to connect an account at a server, sign in or send an API key";
+        ApiError::new(Code::Forbidden, detail)
+    })?;
+    Ok(Subject {
+        identity,
+        account,
+        entry,
+    })
+}
+
+/// Lists the servers that require a personal account, and whether the caller's account is connected.
+#[utoipa::path(
+    get, path = "/api/v1/accounts", tag = "accounts", params(AccountQuery),
+    responses((status = 200, body = Page<ServerAccount>))
+)]
+async fn list_server_accounts(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<AccountQuery>,
+) -> ApiResult<Json<Page<ServerAccount>>> {
+    let identity = query.identity(&state, &caller)?;
+    let secrets = state.vault.list();
+    let view = state.registry.view();
+    let personal = view
+        .enabled()
+        .filter(|entry| entry.operation.accounts == Accounts::Personal)
+        .filter(|entry| state.shows_server(&caller.principal, entry.name.as_str()));
+    let accounts = personal.filter_map(|entry| {
+        let account = AccountKey::new(&identity, &entry.name)?;
+        let mut shown = in_words(entry, &account, &secrets);
+        let rejected_at = state.upstreams.credentials_rejected_at(&account);
+        if shown.is_connected && rejected_at > shown.renewed_at {
+            let problem = format!(
+                "server {} rejected the credentials; connect the account again",
+                entry.name
+            );
+            shown.problem = Some(problem);
+        }
+        Some(shown)
+    });
+    Ok(Json(Page::whole(accounts.collect())))
+}
+
+/// Counts the tools of servers with personal accounts as the caller sees them. Health checks have no account, so their
+/// number may be wrong.
+pub async fn count_tools(state: &ApiState, caller: &Caller, servers: &mut [ServerSummary]) {
+    let is_personal = |server: &&mut ServerSummary| state.upstreams.has_personal_accounts(&server.name);
+    let counted = servers.iter_mut().filter(is_personal).map(|server| async move {
+        let is_online = matches!(server.status, HealthStatus::Online | HealthStatus::Degraded);
+        let count = match is_online {
+            true => tools_count(state, caller, &server.name).await,
+            false => None, // the request would start the server
+        };
+        server.tools_count = count.filter(|count| *count > 0);
+    });
+    join_all(counted).await;
+}
+
+async fn tools_count(state: &ApiState, caller: &Caller, server: &ServerName) -> Option<u32> {
+    let (viewer, deadline) = (state.viewer(&caller.principal), Deadline::within(COUNT_TIMEOUT));
+    let tools = viewer.list(server, ListKind::Tools, deadline).await.ok()?;
+    u32::try_from(tools.iter().filter(|tool| tool.name != CONNECT_TOOL).count()).ok()
+}
+
+/// The account without its credentials.
+fn in_words(entry: &ServerEntry, account: &AccountKey, secrets: &[SecretInfo]) -> ServerAccount {
+    let own: Vec<&SecretInfo> = secrets
+        .iter()
+        .filter(|secret| account.owns(&secret.name))
+        .collect();
+    let is_set = |secret: Result<SecretName, _>| {
+        secret.is_ok_and(|secret| own.iter().any(|known| known.name == secret))
+    };
+    let transport = entry.operation.transport.as_ref();
+    let names = transport.map(Transport::account_values).unwrap_or_default();
+    let values: Vec<AccountValue> = names
+        .into_iter()
+        .map(|name| AccountValue {
+            is_set: is_set(account.value(&name)),
+            name,
+        })
+        .collect();
+    ServerAccount {
+        server: entry.name.clone(),
+        title: entry.title().to_owned(),
+        is_connected: match values.is_empty() {
+            true => is_set(account.login()),
+            false => values.iter().all(|value| value.is_set),
+        },
+        values,
+        is_automatic: entry.operation.token_audience.is_some(),
+        connected_at: own.iter().map(|secret| secret.created_at).min(),
+        renewed_at: own.iter().map(|secret| secret.updated_at).max(),
+        problem: None,
+    }
+}
+
+/// Sets the credentials of an account, such as a token, and tests them at the server. Credentials are stored encrypted
+/// and never returned. Troupe deletes credentials that the server rejects.
+#[utoipa::path(
+    put, path = "/api/v1/accounts/{server}", tag = "accounts", params(("server" = ServerName, Path), AccountQuery),
+    request_body = AccountValues, responses((status = 200, body = ServerAccount))
+)]
+async fn put_server_account(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<AccountQuery>,
+    ApiJson(given): ApiJson<AccountValues>,
+) -> ApiResult<Json<ServerAccount>> {
+    let subject = subject(&state, &caller, &name, &query).await?;
+    let (account, entry) = (&subject.account, &subject.entry);
+    let secrets = checked(account, entry, given)?;
+    let names: Vec<SecretName> = secrets.iter().map(|(name, _)| name.clone()).collect();
+    let audited = state.auditing(&caller, "account.connect", entry.name.as_str());
+    let kept = async {
+        for (secret, value) in secrets {
+            state.vault.put(secret, value).await?;
+        }
+        ApiResult::Ok(())
+    };
+    let kept = kept.await;
+    audited.ended(&kept.as_ref().map_err(|error| error.problem().detail.clone()));
+    kept?;
+    let mut shown = in_words(entry, account, &state.vault.list());
+    if shown.is_connected {
+        let timeout = state.work_deadline().remaining().min(TRIAL_TIMEOUT);
+        let tried = state.upstreams.try_account(account, timeout).await;
+        match tried {
+            Ok(()) => first_use(&state, &subject.identity, &entry.name).await,
+            Err(UpstreamError::NeedsAccount { .. }) => {
+                state.vault.remove_all(&names).await?;
+                shown = in_words(entry, account, &state.vault.list());
+                shown.problem = Some(format!("server {} rejected the credentials", entry.name));
+            }
+            Err(error) => {
+                let error = state.upstreams.error_for(Audience::Others, error);
+                shown.problem = Some(error.to_string());
+            }
+        }
+    }
+    Ok(Json(shown))
+}
+
+fn checked(
+    account: &AccountKey,
+    entry: &ServerEntry,
+    given: AccountValues,
+) -> ApiResult<Vec<(SecretName, SecretString)>> {
+    let wrong =
+        |name: &str, detail: String| ApiError::new(Code::InvalidField, format!("`values.{name}` {detail}"));
+    let transport = entry.operation.transport.as_ref();
+    let names = transport.map(Transport::account_values).unwrap_or_default();
+    if given.values.is_empty() {
+        let detail = match names.is_empty() {
+            true => format!(
+                "server {} accepts no values for accounts; connect the account with an OAuth login",
+                entry.name
+            ),
+            false => format!(
+                "`values` must not be empty; server {} requires: {}",
+                entry.name,
+                names.join(", ")
+            ),
+        };
+        return Err(ApiError::new(Code::InvalidField, detail));
+    }
+    let mut secrets = Vec::with_capacity(given.values.len());
+    for (name, value) in given.values {
+        let shown: String = name.chars().take(80).collect();
+        if !names.contains(&name) {
+            let takes = match names.is_empty() {
+                true => "no values, but a login with OAuth".to_owned(),
+                false => names.join(", "),
+            };
+            return Err(wrong(
+                &shown,
+                format!("is unknown; server {} accepts {takes}", entry.name),
+            ));
+        }
+        let chars = value.expose().chars().count();
+        if chars == 0 || chars > VALUE_CHARS_MAX {
+            let detail = format!("must be 1 to {VALUE_CHARS_MAX} characters long");
+            return Err(wrong(&shown, detail));
+        }
+        let secret = account.value(&name);
+        let secret = secret.map_err(|error| wrong(&shown, format!("is invalid: {error}")))?;
+        secrets.push((secret, SecretString::from(value.expose())));
+    }
+    Ok(secrets)
+}
+
+/// Lists the tools for a new account, so that the server is running at the first call.
+pub async fn first_use(state: &ApiState, identity: &str, server: &ServerName) {
+    let owner = OnBehalfOf {
+        profile: Profile::NONE,
+        owner: Owner::Identity(identity),
+        session: None,
+    };
+    let deadline = state.work_deadline().earlier(Deadline::within(TRIAL_TIMEOUT));
+    let listed = async {
+        let upstream = state.upstreams.get_as(server, &owner, deadline).await?;
+        upstream.tools(deadline).await
+    };
+    if let Err(error) = listed.await {
+        tracing::debug!(%server, %error, "cannot list the tools for a new account");
+    }
+}
+
+/// Disconnects an account: its credentials are deleted, and its connections end.
+#[utoipa::path(
+    delete, path = "/api/v1/accounts/{server}", tag = "accounts", params(("server" = ServerName, Path), AccountQuery),
+    responses((status = 204, description = "disconnected"))
+)]
+async fn remove_server_account(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<AccountQuery>,
+) -> ApiResult<StatusCode> {
+    let subject = subject(&state, &caller, &name, &query).await?;
+    let audited = state.auditing(&caller, "account.disconnect", subject.entry.name.as_str());
+    let removed = remove(&state, |secret| subject.account.owns(secret)).await;
+    audited.ended(&removed.as_ref().map_err(|error| error.problem().detail.clone()));
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Starts an OAuth login with the caller's own account at a server. The response sets a cookie. Only the browser with
+/// this cookie can complete the login. With client credentials, the login is already complete.
+#[utoipa::path(
+    post, path = "/api/v1/accounts/{server}/login", tag = "accounts",
+    params(("server" = ServerName, Path), AccountQuery),
+    request_body = AccountLogin, responses((status = 200, body = AccountLoginStarted))
+)]
+async fn start_account_login(
+    State(state): State<ApiState>,
+    caller: Caller,
+    headers: HeaderMap,
+    ApiPath(name): ApiPath<String>,
+    ApiQuery(query): ApiQuery<AccountQuery>,
+    ApiJson(request): ApiJson<AccountLogin>,
+) -> ApiResult<Response> {
+    let subject = subject(&state, &caller, &name, &query).await?;
+    let redirect_uri = redirect_uri(&state, &request.origin)?;
+    let request = ServerLogin {
+        grant: request.grant,
+        client_id: request.client_id,
+        client_secret: request.client_secret,
+        scopes: request.scopes,
+        ..ServerLogin::default()
+    };
+    let browser = format!("{}{}", Ulid::generate(), Ulid::generate());
+    let audited = state.auditing(&caller, "account.connect", subject.entry.name.as_str());
+    let started = state.upstreams.start_account_login(
+        &subject.identity,
+        &subject.account,
+        request,
+        redirect_uri.as_str(),
+        &browser,
+    );
+    let started = started.await;
+    audited.ended(&started);
+    let started = AccountLoginStarted { url: started?.url };
+    let value = SecretString::from(format!("{}.{browser}", state.node_id));
+    let scope = state.address.cookie_scope(&headers);
+    // The browser returns from another site.
+    let kept = set_cookie(BROWSER_COOKIE, &value, LOGIN_AGE_S, "SameSite=Lax", &scope);
+    Ok((AppendHeaders([(header::SET_COOKIE, kept)]), Json(started)).into_response())
+}
+
+/// The node at which this browser has started a login, and the secret of the browser.
+pub fn started_by(headers: &HeaderMap) -> Option<(&str, &str)> {
+    cookie(headers, BROWSER_COOKIE)?.split_once('.')
+}
+
+/// Deletes the credentials of accounts whose user, key or server was removed.
+///
+/// # Errors
+/// When the store fails.
+pub async fn remove(state: &ApiState, is_gone: impl Fn(&SecretName) -> bool) -> ApiResult<()> {
+    let secrets = state.vault.list().into_iter().map(|secret| secret.name);
+    let gone: Vec<SecretName> = secrets.filter(|secret| is_gone(secret)).collect();
+    Ok(state.vault.remove_all(&gone).await?)
+}

@@ -1,0 +1,111 @@
+//! Virtual servers: selected tools, resources and prompts of registered servers, combined at `/mcp/virtual/{name}`.
+
+use axum::{Json, extract::State};
+use http::StatusCode;
+use troupe_registry::VirtualServerError;
+use troupe_protocol::{
+    api::{Page, PageQuery},
+    known_fields::KnownFields,
+    server::ServerName,
+    virtual_server::{VirtualDefinition, VirtualDetail, VirtualSummary},
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
+
+use crate::state::ApiState;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(list_virtual_servers))
+        .routes(routes!(
+            show_virtual_server,
+            put_virtual_server,
+            remove_virtual_server
+        ))
+}
+
+/// Lists the virtual servers without their definitions.
+#[utoipa::path(
+    get, path = "/api/v1/virtual", tag = "virtual", params(PageQuery),
+    responses((status = 200, body = Page<VirtualSummary>))
+)]
+async fn list_virtual_servers(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(query): ApiQuery<PageQuery>,
+) -> Json<Page<VirtualSummary>> {
+    let view = state.virtual_servers.view();
+    let viewer = state.viewer(&caller.principal);
+    let shown = view
+        .values()
+        .filter_map(|server| viewer.virtual_server(server.summary()));
+    let mut found: Vec<VirtualSummary> = shown.collect();
+    if let Some(search) = &query.search {
+        let search = search.to_lowercase();
+        let has = |text: &str| text.to_lowercase().contains(&search);
+        found.retain(|server| {
+            let texts = [server.title.as_deref(), server.description.as_deref()];
+            has(server.name.as_str()) || texts.into_iter().flatten().any(has)
+        });
+    }
+    Json(Page::slice(
+        found.into_iter(),
+        query.cursor.as_deref(),
+        query.limit,
+    ))
+}
+
+/// Returns a virtual server with its definition, and warnings about parts that do not match the current tools of its
+/// servers.
+#[utoipa::path(
+    get, path = "/api/v1/virtual/{name}", tag = "virtual", params(("name" = ServerName, Path)),
+    responses((status = 200, body = VirtualDetail))
+)]
+async fn show_virtual_server(
+    State(state): State<ApiState>,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<Json<VirtualDetail>> {
+    let name = ServerName::new(&name)?;
+    let detail = state.gateway.describe_virtual(name.as_str()).await;
+    Ok(Json(detail.ok_or(VirtualServerError::NotFound(name))?))
+}
+
+/// Creates or replaces a virtual server. The response contains `warnings` about parts that do not match the current
+/// tools of its servers.
+#[utoipa::path(
+    put, path = "/api/v1/virtual/{name}", tag = "virtual", params(("name" = ServerName, Path)),
+    request_body = VirtualDefinition, responses((status = 200, body = VirtualDetail))
+)]
+async fn put_virtual_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+    ApiJson(KnownFields(definition)): ApiJson<KnownFields<VirtualDefinition>>,
+) -> ApiResult<Json<VirtualDetail>> {
+    let name = ServerName::new(&name)?;
+    let audited = state.auditing(&caller, "virtual.put", name.as_str());
+    let put = state
+        .gateway
+        .put_virtual(name, definition, &caller.principal)
+        .await;
+    audited.ended(&put);
+    Ok(Json(put?))
+}
+
+/// Deletes a virtual server. Its underlying servers stay unchanged.
+#[utoipa::path(
+    delete, path = "/api/v1/virtual/{name}", tag = "virtual", params(("name" = ServerName, Path)),
+    responses((status = 204, description = "deleted"))
+)]
+async fn remove_virtual_server(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(name): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let name = ServerName::new(&name)?;
+    let audited = state.auditing(&caller, "virtual.remove", name.as_str());
+    let removed = state.virtual_servers.remove(&name).await;
+    audited.ended(&removed);
+    removed?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,198 @@
+//! The setup as files; `folder`: applying the folder of the settings.
+
+mod folder;
+
+use std::collections::BTreeSet;
+
+use axum::{Json, extract::State};
+use troupe_policy::audit::NewAuditEvent;
+use troupe_setup::{Plan, SetupError};
+use troupe_store::WriteError;
+use troupe_connections::upstream::is_secret_at_server;
+use troupe_protocol::{
+    access::Principal,
+    server::{NewServer, ServerName},
+    setup::{ApplySetup, ExportedSetup, ManagedObject, SetupAction, SetupReport},
+};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub use folder::folder_child;
+pub use crate::status::folder_warning;
+
+use super::access::{self, guards};
+use super::servers::{server_accounts, descriptions};
+use troupe_edge::{ApiResult, Caller, };
+use crate::state::ApiState;
+use troupe_edge::extract::DocumentJson;
+
+/// This route has no timeout: a setup is not interrupted between its write and its audit entries.
+pub const PATH: &str = "/api/v1/setup";
+/// The most plans while other changes interfere.
+const PLANS_MAX: u32 = 4;
+/// Fewer than the mailbox of the audit log holds.
+const AUDITED_AT_ONCE_MAX: usize = 1_000;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new()
+        .routes(routes!(export_setup, apply_setup))
+        .routes(routes!(list_managed))
+}
+
+/// Returns the setup as one TOML file. Secrets appear by name only.
+#[utoipa::path(get, path = "/api/v1/setup", tag = "setup", responses((status = 200, body = ExportedSetup)))]
+async fn export_setup(State(state): State<ApiState>) -> ApiResult<Json<ExportedSetup>> {
+    Ok(Json(state.setups.export().await?))
+}
+
+/// Applies a setup: all changes, or none.
+#[utoipa::path(post, path = "/api/v1/setup", tag = "setup", request_body = ApplySetup, responses((status = 200, body = SetupReport)))]
+async fn apply_setup(
+    State(state): State<ApiState>,
+    caller: Caller,
+    DocumentJson(request): DocumentJson<ApplySetup>,
+) -> ApiResult<Json<SetupReport>> {
+    let audited = (!request.dry_run).then(|| state.auditing(&caller, "setup.apply", &request.source));
+    let applied = Box::pin(apply(&state, &request, &caller.principal)).await;
+    if let Some(audited) = audited {
+        audited.ended(&applied);
+    }
+    Ok(Json(applied?))
+}
+
+/// Lists the objects that a setup has applied, with their sources.
+#[utoipa::path(get, path = "/api/v1/setup/sources", tag = "setup", responses((status = 200, body = Vec<ManagedObject>)))]
+async fn list_managed(State(state): State<ApiState>, caller: Caller) -> ApiResult<Json<Vec<ManagedObject>>> {
+    let mut managed = state.setups.managed()?;
+    if let Some(own) = state.readable_servers(&caller.principal) {
+        let policy = state.access.policy().load();
+        let rules = policy.rules().filter(|rule| own.covers(&rule.definition.servers));
+        let rules: Vec<&String> = rules.filter_map(|rule| rule.definition.name.as_ref()).collect();
+        managed.retain(|object| match object.table.as_str() {
+            "servers" => own.owns.contains(&object.name),
+            "rules" => rules.contains(&&object.name),
+            _ => false,
+        });
+    }
+    Ok(Json(managed))
+}
+
+async fn apply(state: &ApiState, request: &ApplySetup, by: &Principal) -> Result<SetupReport, SetupError> {
+    let mut plans = 1;
+    loop {
+        match apply_once(state, request, by).await {
+            Err(SetupError::Write(WriteError::Conflict(_))) if plans < PLANS_MAX => plans += 1,
+            ended => return ended,
+        }
+    }
+}
+
+async fn apply_once(
+    state: &ApiState,
+    request: &ApplySetup,
+    by: &Principal,
+) -> Result<SetupReport, SetupError> {
+    let describe = |mut server: NewServer| async move {
+        descriptions::prepare(state, &mut server)
+            .await
+            .map_err(|error| error.problem().detail.clone())?;
+        Ok(server)
+    };
+    state.vault.refresh().await;
+    let mut plan = state
+        .setups
+        .plan(request, &by.name, state.router.all_tools(), describe)
+        .await?;
+    if request.dry_run {
+        return Ok(plan.report);
+    }
+    if !plan.report.failed_expectations.is_empty() {
+        return Err(SetupError::Invalid(plan.report.failed_expectations.join("\n")));
+    }
+    for (name, guard) in &plan.after.guards {
+        if plan.before.guards.get(name) != Some(guard) {
+            guards::accept_current_tools(state, guard)
+                .await
+                .map_err(|error| SetupError::Internal(error.to_string()))?;
+        }
+    }
+    state.setups.commit(&mut plan).await?;
+    audit(state, &plan, &request.source, by).await;
+    if let Err(error) = forget_removed(state, &plan).await {
+        plan.report.notes.push(format!(
+            "the setup is applied, but accounts of removed users or servers remain: {}",
+            error.problem().detail
+        ));
+    }
+    Ok(plan.report)
+}
+
+/// Records each change under the action of its single command.
+async fn audit(state: &ApiState, plan: &Plan, source: &str, by: &Principal) {
+    for changes in plan.report.changes.chunks(AUDITED_AT_ONCE_MAX) {
+        for change in changes {
+            let [add, alter, remove] = match change.table.as_str() {
+                "access" => ["access.default"; 3],
+                "assistant" => ["language_model.change"; 3],
+                "catalogs" => ["catalog.add", "catalog.add", "catalog.remove"],
+                "servers" => ["server.register", "server.change", "server.remove"],
+                "virtual_servers" => ["virtual.put", "virtual.put", "virtual.remove"],
+                "groups" => ["group.put", "group.put", "group.remove"],
+                "users" => ["user.create", "user.change", "user.remove"],
+                "rules" => ["access.add", "access.add", "access.remove"],
+                "limits" => ["limit.set", "limit.set", "limit.remove"],
+                "guards" => ["guard.set", "guard.set", "guard.remove"],
+                _ => [
+                    "language_model.add",
+                    "language_model.add",
+                    "language_model.remove",
+                ],
+            };
+            let action = match change.action {
+                SetupAction::Add => add,
+                SetupAction::Change => alter,
+                SetupAction::Remove => remove,
+            };
+            let rule = plan
+                .after
+                .rules
+                .get(&change.name)
+                .or(plan.before.rules.get(&change.name));
+            let subject = match rule.filter(|_| change.table == "rules") {
+                Some(rule) => format!("{}, named {}", rule.in_words(), change.name),
+                None => change.name.clone(),
+            };
+            // Values may be credentials.
+            let fields: String = change
+                .fields
+                .iter()
+                .map(|change| format!(" {}", change.field))
+                .collect();
+            let detail = format!(
+                "by the setup {source}{}{fields}",
+                if fields.is_empty() { "" } else { ":" }
+            );
+            state
+                .audit_log
+                .record(NewAuditEvent::new(by, action, subject).detail(detail));
+        }
+        // The audit log counts what it loses.
+        let _ = state.audit_log.flush(state.work_deadline()).await;
+    }
+}
+
+/// Removes the accounts and accepted tools of removed users and servers, and of former servers with the names of new ones.
+async fn forget_removed(state: &ApiState, plan: &Plan) -> ApiResult<()> {
+    let changes = plan.report.changes.iter();
+    let changes = changes.filter(|change| change.table == "servers" && change.action != SetupAction::Change);
+    let servers: BTreeSet<_> = changes
+        .filter_map(|change| ServerName::new(&change.name).ok())
+        .collect();
+    for server in &servers {
+        state.guards.forget_server(server).await?;
+    }
+    server_accounts::remove(state, |secret| {
+        servers.iter().any(|server| is_secret_at_server(secret, server))
+    })
+    .await?;
+    access::remove_accounts_of(state, plan.removed_users()).await
+}

@@ -1,0 +1,120 @@
+//! The state of the administration API, which reaches nearly every actor.
+
+use std::ops::Deref;
+use std::sync::{Arc, Weak};
+
+use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
+use troupe_assistant::{conversation::ConversationsHandle, documents::DocumentsHandle, screen::GlazyrHandle};
+use troupe_backup::BackupsHandle;
+use troupe_calls::{Gateway, SessionsHandle};
+use troupe_catalog::Catalogs;
+use troupe_connections::health::HealthHandle;
+use troupe_edge::{EdgeState, audited::LoggedReads};
+use troupe_language_model::LanguageModelHandle;
+use troupe_limits::LimitsHandle;
+use troupe_models::{models::Models, speech::Speech, vision::Vision};
+use troupe_monitoring::{events::EventsHandle, history::HistoryHandle};
+use troupe_policy::{approvals::ApprovalsHandle, call_records::CallRecordsHandle, guards::GuardsHandle};
+use troupe_registry::VirtualServersHandle;
+use troupe_runtime::OpaqueArc;
+use troupe_secrets::vault::VaultHandle;
+use troupe_setup::Setups;
+use troupe_store::Store;
+
+use crate::live_channels::LiveChannels;
+
+/// Shared by the handlers; cheap to clone.
+#[derive(Clone)]
+pub struct ApiState(OpaqueArc<ApiContext>);
+
+/// See [`ApiState`].
+pub struct ApiContext {
+    pub edge: EdgeState,
+    pub store: Store,
+    pub limits: LimitsHandle,
+    pub approvals: ApprovalsHandle,
+    pub guards: GuardsHandle,
+    /// `None` if calls are not recorded.
+    pub call_records: Option<CallRecordsHandle>,
+    /// Reads of call records in the audit log.
+    pub logged_reads: LoggedReads,
+    pub history: HistoryHandle,
+    pub events: EventsHandle,
+    pub catalogs: Arc<Catalogs>,
+    pub setups: Setups,
+    pub backups: BackupsHandle,
+    pub vault: VaultHandle,
+    pub virtual_servers: VirtualServersHandle,
+    pub sessions: SessionsHandle,
+    pub gateway: Gateway,
+    /// Reads people's screens.
+    pub glazyr: GlazyrHandle,
+    pub health: HealthHandle,
+    /// Finds and selects tools.
+    pub router: RouterHandle,
+    /// Success rates of the tools that the router selected.
+    pub outcomes: Outcomes,
+    pub conversations: ConversationsHandle,
+    pub language_model: LanguageModelHandle,
+    pub documents: DocumentsHandle,
+    pub speech: Speech,
+    pub vision: Vision,
+    /// Known and installed models.
+    pub models: Models,
+    /// The queues of events for live clients.
+    pub live: LiveChannels,
+}
+
+impl Deref for ApiState {
+    type Target = ApiContext;
+
+    fn deref(&self) -> &ApiContext {
+        &self.0
+    }
+}
+
+impl Deref for ApiContext {
+    type Target = EdgeState;
+
+    fn deref(&self) -> &EdgeState {
+        &self.edge
+    }
+}
+
+impl AsRef<EdgeState> for ApiState {
+    fn as_ref(&self) -> &EdgeState {
+        &self.edge
+    }
+}
+
+impl ApiState {
+    pub fn new(context: ApiContext) -> Self {
+        Self(OpaqueArc::new(context))
+    }
+
+    /// A weak reference, for parts that the state itself refers to.
+    pub(crate) fn downgrade(&self) -> WeakApiState {
+        WeakApiState(self.0.downgrade())
+    }
+
+    /// Whether a server is built in, or registered and enabled.
+    pub(crate) fn is_in_service(&self, server: &str) -> bool {
+        server == troupe_assistant::builtin::SERVER_NAME
+            || self
+                .registry
+                .view()
+                .enabled()
+                .any(|entry| entry.name.as_str() == server)
+    }
+}
+
+/// See [`ApiState::downgrade`].
+#[derive(Clone)]
+pub(crate) struct WeakApiState(Weak<ApiContext>);
+
+impl WeakApiState {
+    /// The state, while the node runs.
+    pub fn upgrade(&self) -> Option<ApiState> {
+        self.0.upgrade().map(|context| ApiState(context.into()))
+    }
+}

@@ -1,0 +1,150 @@
+//! Actions of callers in the audit log, whether or not the callers wait for the result.
+
+use std::{
+    borrow::Cow,
+    collections::VecDeque,
+    fmt::Display,
+    sync::{Mutex, PoisonError},
+    time::{Duration, Instant},
+};
+
+use troupe_policy::audit::{AuditHandle, NewAuditEvent};
+use troupe_protocol::access::Principal;
+
+/// Maximum number of failed sign-ins that are logged per minute: anyone can cause them, and the log deletes its oldest events.
+const FAILED_SIGN_INS_MAX: u32 = 10;
+const MINUTE: Duration = Duration::from_secs(60);
+/// How long further pages of a list belong to the entry of its first page.
+const READ_AGE_MAX: Duration = Duration::from_secs(600);
+/// Maximum number of remembered reads; the pages of forgotten ones get entries of their own.
+const READS_MAX: usize = 256;
+
+/// An action in progress. Create it before the action, and report the result with [`ended`](Self::ended). If it is dropped
+/// earlier, because the client disconnected or the request timed out, the log records an unknown outcome.
+#[must_use = "dropped at once, it records an unknown outcome"]
+pub struct Audited {
+    log: AuditHandle,
+    event: Option<NewAuditEvent>,
+}
+
+impl Audited {
+    /// Starts an action of the principal.
+    pub fn begin(
+        log: &AuditHandle,
+        principal: &Principal,
+        action: impl Into<Cow<'static, str>>,
+        subject: &str,
+    ) -> Self {
+        Self {
+            log: log.clone(),
+            event: Some(NewAuditEvent::new(principal, action, subject)),
+        }
+    }
+
+    /// Names a subject that the action has created.
+    pub fn set_subject(&mut self, subject: impl Display) {
+        self.event = self.event.take().map(|event| event.about(subject));
+    }
+
+    /// Logs the result.
+    pub fn ended<T, E: Display>(mut self, outcome: &Result<T, E>) {
+        if let Some(event) = self.event.take() {
+            self.log.record(match outcome {
+                Ok(_) => event,
+                Err(error) => event.failed(error),
+            });
+        }
+    }
+}
+
+impl Drop for Audited {
+    fn drop(&mut self) {
+        if let Some(event) = self.event.take() {
+            let reason =
+                "the client disconnected before the action ended; the action may have been completed";
+            self.log.record(event.unknown(reason));
+        }
+    }
+}
+
+/// Number of failed sign-ins in the current minute.
+pub struct FailedSignIns(Mutex<(Instant, u32)>);
+
+impl Default for FailedSignIns {
+    fn default() -> Self {
+        Self(Mutex::new((Instant::now(), 0)))
+    }
+}
+
+impl FailedSignIns {
+    /// Counts a failed sign-in; returns whether to log it.
+    pub fn count(&self, now: Instant) -> bool {
+        let mut minute = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if now.duration_since(minute.0) >= MINUTE {
+            *minute = (now, 0);
+        }
+        minute.1 = minute.1.saturating_add(1);
+        minute.1 <= FAILED_SIGN_INS_MAX
+    }
+}
+
+/// The latest logged reads of lists, so that a list read in several pages is one entry of the audit log.
+#[derive(Default)]
+pub struct LoggedReads(Mutex<VecDeque<LoggedRead>>);
+
+struct LoggedRead {
+    at: Instant,
+    /// The identity of the reader.
+    reader: String,
+    /// The query without its cursor.
+    subject: String,
+}
+
+impl LoggedReads {
+    /// Remembers a read that was logged.
+    pub fn note(&self, reader: String, subject: String, at: Instant) {
+        let mut reads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        reads.retain(|read| (&read.reader, &read.subject) != (&reader, &subject));
+        if reads.len() >= READS_MAX {
+            reads.pop_front();
+        }
+        reads.push_back(LoggedRead { at, reader, subject });
+    }
+
+    /// Whether the log has a recent read of the same list by this reader.
+    pub fn contains(&self, reader: &str, subject: &str, now: Instant) -> bool {
+        let reads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        reads.iter().any(|read| {
+            let is_recent = now.duration_since(read.at) < READ_AGE_MAX;
+            is_recent && read.reader == reader && read.subject == subject
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pages_belong_to_a_recent_read_of_the_same_reader() {
+        let (reads, began) = (LoggedReads::default(), Instant::now());
+        reads.note("ada".to_owned(), "server=shop".to_owned(), began);
+        assert!(reads.contains("ada", "server=shop", began + MINUTE));
+        assert!(!reads.contains("ada", "all", began) && !reads.contains("ben", "server=shop", began));
+        assert!(!reads.contains("ada", "server=shop", began + READ_AGE_MAX));
+        for number in 0..READS_MAX {
+            reads.note("ben".to_owned(), number.to_string(), began);
+        }
+        assert!(!reads.contains("ada", "server=shop", began), "forgotten");
+        assert!(reads.contains("ben", "0", began));
+    }
+
+    #[test]
+    fn failed_sign_ins_are_logged_up_to_a_limit_per_minute() {
+        let (sign_ins, began) = (FailedSignIns::default(), Instant::now());
+        let written = |now| (0..1_000).filter(|_| sign_ins.count(now)).count();
+        assert_eq!(written(began), 10);
+        assert_eq!(written(began + MINUTE / 2), 0);
+        assert_eq!(written(began + 2 * MINUTE), 10);
+    }
+}

@@ -1,0 +1,276 @@
+//! Authentication and access checks: a key, token or browser session becomes a principal; the rules are in [`super::rules`].
+
+use std::sync::Arc;
+
+use axum::{
+    extract::{FromRequestParts, Request},
+    response::{IntoResponse, Response},
+};
+use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
+use secrecy::{ExposeSecret, SecretString};
+use troupe_protocol::{
+    access::{Principal, Role},
+    error::Code,
+};
+
+use crate::address::CookieScope;
+use crate::rules::{MEMBERS_PATH, Access};
+use crate::{cors, resource, withdrawals};
+use crate::peer::{FromNode, asserted_principal};
+use crate::problem::{ApiError, ApiResult};
+use crate::state::EdgeState;
+use crate::caller::{Proof, Caller, unauthenticated};
+
+/// The cookie that holds a browser's session.
+pub const SESSION_COOKIE: &str = "troupe_session";
+
+/// The addresses of virtual servers begin with this.
+const VIRTUAL_SERVERS: &str = "/mcp/virtual/";
+
+/// How browsers, which cannot set headers of a WebSocket, give the key to the Realtime API: as one of its subprotocols.
+const KEY_PROTOCOL: &str = "openai-insecure-api-key.";
+
+/// The principal of an access token, or why the token is rejected; `None` without a token.
+type Vouched = Option<ApiResult<Principal>>;
+
+/// Admits a request with its [`Caller`] if the caller has the `access` that the route requires.
+pub async fn authorize<A: Future<Output = Response>>(
+    state: &EdgeState,
+    access: Access,
+    request: Request,
+    handler: impl FnOnce(Option<Caller>, Request) -> A,
+) -> Response {
+    if let Some(answer) = cors::preflight(&state.neighbourhood, access, &request) {
+        return answer;
+    }
+    let token = token_in(access, &request).filter(|token| state.issuers.checks(token));
+    let path = request.uri().path();
+    let vouched: Vouched = match token {
+        // Boxed: few callers have a token, and the others should not reserve memory for it.
+        Some(token) => Some(Box::pin(check_token(state, token, path)).await),
+        None => None,
+    };
+    let has_token = vouched.is_some();
+    let refusal = match admit(state, access, &request, vouched) {
+        Ok(caller) => return handler(caller, request).await,
+        Err(refusal) => refusal,
+    };
+    let code = refusal.problem().code.parse().unwrap_or(Code::Internal);
+    let challenge = resource::challenge(state, path, access, code, has_token);
+    match challenge {
+        Some(challenge) => refusal.challenging(challenge).into_response(),
+        None => refusal.into_response(),
+    }
+}
+
+/// The principal of an access token, for a request to this path.
+async fn check_token(state: &EdgeState, token: &str, path: &str) -> ApiResult<Principal> {
+    let checked = state.issuers.authenticate(token, path).await;
+    let principal = state.recognise(checked, false).await?;
+    let account = principal.account.as_ref();
+    if let Some(issuer) = account.and_then(|account| state.issuers.issuer_of(account)) {
+        // The token may be exchanged for tokens of servers.
+        state.upstreams.note_access_token(&principal, issuer, token).await;
+    }
+    Ok(principal)
+}
+
+fn admit(
+    state: &EdgeState,
+    access: Access,
+    request: &Request,
+    vouched: Vouched,
+) -> ApiResult<Option<Caller>> {
+    let headers = request.headers();
+    if request.extensions().get::<FromNode>().is_some() {
+        return admit_from_node(state, access, request).map(Some);
+    }
+    match access {
+        Access::Registry => drop(state.neighbourhood.check_host(headers, request.uri())?),
+        _ => state.neighbourhood.check(headers, request.uri())?,
+    }
+    if access == Access::Public {
+        return Ok(None);
+    }
+    check_node(state, request, vouched.is_some())?;
+    let caller = match vouched {
+        Some(vouched) => Caller {
+            principal: vouched?.into(),
+            proof: Proof::Token,
+        },
+        None => identify(state, headers, access)?,
+    };
+    if caller.proof == Proof::Session {
+        refuse_forgery(request.method(), headers)?;
+    }
+    state.check_vouched(&caller.principal)?;
+    check_address(state, request.uri().path(), &caller.principal)?;
+    check_role(state, access, request, caller).map(Some)
+}
+
+/// Refuses callers of a node that is out of date or about to be removed. Operators can still inspect the node with a key.
+fn check_node(state: &EdgeState, request: &Request, has_token: bool) -> ApiResult<()> {
+    if state.cluster.is_out_of_date() {
+        let has_key = !has_token && presented(request.headers()).is_some();
+        if !has_key || !withdrawals::is_diagnostic(request) {
+            return Err(withdrawals::refusal());
+        }
+    }
+    if state.is_closed()
+        && !withdrawals::is_diagnostic(request)
+        && !request.uri().path().starts_with(MEMBERS_PATH)
+    {
+        let detail = "the node is being removed from its cluster; use another node";
+        return Err(ApiError::new(Code::ShuttingDown, detail));
+    }
+    Ok(())
+}
+
+/// Refuses a key that is restricted to virtual servers at all other addresses.
+fn check_address(state: &EdgeState, path: &str, principal: &Principal) -> ApiResult<()> {
+    let rest = path.strip_prefix(VIRTUAL_SERVERS);
+    let virtual_server = rest.and_then(|rest| rest.split('/').next());
+    if state.access.policy().admits_at(principal, virtual_server) {
+        return Ok(());
+    }
+    let detail = "the API key works only for certain virtual servers; connect to /mcp/virtual/NAME";
+    Err(ApiError::new(Code::AccessDenied, detail))
+}
+
+/// Another node has authenticated the caller; this node still checks the permissions.
+fn admit_from_node(state: &EdgeState, access: Access, request: &Request) -> ApiResult<Caller> {
+    let principal = asserted_principal(request.headers()).ok_or_else(unauthenticated)?;
+    let caller = Caller {
+        principal: principal.into(),
+        proof: Proof::Node,
+    };
+    check_role(state, access, request, caller)
+}
+
+fn check_role(state: &EdgeState, access: Access, request: &Request, caller: Caller) -> ApiResult<Caller> {
+    let principal = &caller.principal;
+    match access {
+        Access::Role(required) if !principal.may(required) => Err(forbidden(principal, required)),
+        Access::Delegated(required, delegates)
+            if !principal.may(required) && !state.is_delegate(principal, delegates, request.uri().path()) =>
+        {
+            Err(forbidden(principal, required))
+        }
+        _ => Ok(caller),
+    }
+}
+
+/// The caller: by key, else by session, else anonymous if the route is open.
+fn identify(state: &EdgeState, headers: &HeaderMap, access: Access) -> ApiResult<Caller> {
+    if let Some(key) = presented(headers) {
+        let principal = key
+            .and_then(|key| state.authenticate_key(key))
+            .ok_or_else(unauthenticated)?;
+        return Ok(Caller {
+            principal,
+            proof: Proof::Key,
+        });
+    }
+    if let Some(principal) = session_token(headers).and_then(|token| state.authenticate_session(token)) {
+        return Ok(Caller {
+            principal: principal.into(),
+            proof: Proof::Session,
+        });
+    }
+    let is_open = match access {
+        Access::Open => state.config.edge.open,
+        Access::Registry => state.config.edge.open || state.config.edge.registry_public,
+        Access::Public | Access::Role(_) | Access::Delegated(..) => false,
+    };
+    if is_open {
+        return Ok(Caller {
+            principal: Principal::anonymous().into(),
+            proof: Proof::None,
+        });
+    }
+    Err(unauthenticated())
+}
+
+/// The credentials of a request, other than a cookie; the inner value is `None` if they cannot be read.
+fn presented(headers: &HeaderMap) -> Option<Option<&str>> {
+    let authorization = headers.get(header::AUTHORIZATION).map(bearer_key);
+    authorization.or_else(|| key_among_protocols(headers).map(Some))
+}
+
+/// The key or token of a request that requires one.
+fn token_in(access: Access, request: &Request) -> Option<&str> {
+    if access == Access::Public || request.extensions().get::<FromNode>().is_some() {
+        return None;
+    }
+    presented(request.headers()).flatten()
+}
+
+fn bearer_key(authorization: &HeaderValue) -> Option<&str> {
+    let (scheme, key) = authorization.to_str().ok()?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then_some(key.trim())
+}
+
+fn key_among_protocols(headers: &HeaderMap) -> Option<&str> {
+    let protocols = headers.get(header::SEC_WEBSOCKET_PROTOCOL)?.to_str().ok()?;
+    protocols
+        .split(',')
+        .find_map(|protocol| protocol.trim().strip_prefix(KEY_PROTOCOL))
+}
+
+/// The token in the session cookie.
+pub fn session_token(headers: &HeaderMap) -> Option<&str> {
+    cookie(headers, SESSION_COOKIE)
+}
+
+/// The header that sets a cookie; `same_site` is that attribute, such as `SameSite=Strict`.
+pub fn set_cookie(
+    name: &str,
+    value: &SecretString,
+    age_s: u64,
+    same_site: &str,
+    scope: &CookieScope,
+) -> HeaderValue {
+    let (value, path) = (value.expose_secret(), &scope.path);
+    let secure = if scope.is_secure { "; Secure" } else { "" };
+    let text = format!("{name}={value}; Path={path}; Max-Age={age_s}; HttpOnly; {same_site}{secure}");
+    let mut cookie = HeaderValue::from_str(&text).unwrap_or(HeaderValue::from_static(""));
+    cookie.set_sensitive(true);
+    cookie
+}
+
+/// The value of a cookie.
+pub fn cookie<'h>(headers: &'h HeaderMap, wanted: &str) -> Option<&'h str> {
+    let cookies = headers
+        .get_all(header::COOKIE)
+        .iter()
+        .filter_map(|value| value.to_str().ok());
+    cookies.flat_map(|line| line.split(';')).find_map(|cookie| {
+        let (name, value) = cookie.trim().split_once('=')?;
+        (name == wanted).then_some(value)
+    })
+}
+
+/// Browsers send the cookie with requests of any page, so a change requires evidence that the page belongs to the node: `Origin`,
+/// which was checked earlier, or `Sec-Fetch-Site` from browsers that send no `Origin`.
+fn refuse_forgery(method: &Method, headers: &HeaderMap) -> ApiResult<()> {
+    let changes_nothing = matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS);
+    let upgrades = headers.contains_key(header::UPGRADE);
+    let is_same_origin = headers
+        .get("sec-fetch-site")
+        .is_some_and(|site| site == "same-origin");
+    if (changes_nothing && !upgrades) || headers.contains_key(header::ORIGIN) || is_same_origin {
+        return Ok(());
+    }
+    let detail =
+        "requests with a session cookie need an Origin header; outside a browser, use an API key instead";
+    Err(ApiError::new(Code::ForeignOrigin, detail))
+}
+
+fn forbidden(principal: &Principal, required: Role) -> ApiError {
+    let detail = format!(
+        "this request requires the role `{required}`, but the {} has the role `{}`",
+        principal.in_words(),
+        principal.role
+    );
+    ApiError::new(Code::Forbidden, detail)
+}

@@ -1,0 +1,229 @@
+//! Extractors that reject requests with problem documents, which say what was expected.
+
+use axum::extract::{
+    FromRequest, FromRequestParts, Path, Query, Request, path::ErrorKind, rejection::PathRejection,
+};
+use http::{HeaderMap, header, request::Parts};
+use serde::de::DeserializeOwned;
+use troupe_adapters::openapi::DOCUMENT_BYTES_MAX;
+use troupe_protocol::{
+    error::{Code, innermost},
+    json_error,
+};
+
+use crate::caller::Caller;
+use crate::body::{BodyLimits, STRANGERS_BYTES_MAX, read_body};
+use crate::problem::{ApiError, ApiResult};
+use crate::state::EdgeState;
+
+/// Limit for requests with an OpenAPI document or gRPC descriptors, unless `edge.body_bytes_max` is larger: as text in JSON, a document
+/// takes more bytes than in its file.
+const DOCUMENT_REQUEST_BYTES_MAX: usize = 2 * DOCUMENT_BYTES_MAX;
+
+/// A JSON body within the API's limits.
+pub struct ApiJson<T>(pub T);
+
+impl<T: DeserializeOwned, S: AsRef<EdgeState> + Sync> FromRequest<S> for ApiJson<T> {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, state: &S) -> ApiResult<Self> {
+        let state = state.as_ref();
+        let bytes_max = state.config.edge.body_bytes_max.count();
+        let value = read_json(request, state, (bytes_max, "edge.body_bytes_max"));
+        value.await.map(Self)
+    }
+}
+
+/// A JSON body that may contain an OpenAPI document or gRPC descriptors.
+pub struct DocumentJson<T>(pub T);
+
+impl<T: DeserializeOwned, S: AsRef<EdgeState> + Sync> FromRequest<S> for DocumentJson<T> {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, state: &S) -> ApiResult<Self> {
+        let state = state.as_ref();
+        let limit = match state.config.edge.body_bytes_max.count() {
+            larger if larger > DOCUMENT_REQUEST_BYTES_MAX => (larger, "edge.body_bytes_max"),
+            _ => (
+                DOCUMENT_REQUEST_BYTES_MAX,
+                "for OpenAPI documents and gRPC descriptors",
+            ),
+        };
+        read_json(request, state, limit).await.map(Self)
+    }
+}
+
+/// Reads a JSON body. `limit` is the maximum size in bytes for callers with credentials, and its reason.
+async fn read_json<T: DeserializeOwned>(
+    request: Request,
+    state: &EdgeState,
+    limit: (usize, &'static str),
+) -> ApiResult<T> {
+    require_json(request.headers())?;
+    let (bytes_max, because) = match request.extensions().get::<Caller>() {
+        Some(_) => limit,
+        None => (STRANGERS_BYTES_MAX, "for requests without credentials"),
+    };
+    let limits = BodyLimits {
+        bytes_max,
+        timeout: state.config.edge.body_timeout_ms.millis(),
+        timeout_setting: "edge.body_timeout_ms",
+        because,
+        budget: &state.bodies,
+    };
+    let bytes = read_body(request, &limits).await?;
+    parse_json(&bytes)
+}
+
+/// A JSON body, or the type's default when there is no body.
+pub struct OptionalJson<T>(pub T);
+
+impl<T: DeserializeOwned + Default, S: AsRef<EdgeState> + Sync> FromRequest<S> for OptionalJson<T> {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, state: &S) -> ApiResult<Self> {
+        let is_empty = http_body::Body::is_end_stream(request.body());
+        if is_empty {
+            return Ok(Self(T::default()));
+        }
+        ApiJson::from_request(request, state)
+            .await
+            .map(|ApiJson(value)| Self(value))
+    }
+}
+
+pub struct ApiQuery<T>(pub T);
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for ApiQuery<T> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> ApiResult<Self> {
+        match Query::try_from_uri(&parts.uri) {
+            Ok(Query(value)) => Ok(Self(value)),
+            Err(refused) => Err(ApiError::new(
+                Code::InvalidField,
+                query_error(&innermost(&refused).to_string()),
+            )),
+        }
+    }
+}
+
+/// Parameters of the path.
+pub struct ApiPath<T>(pub T);
+
+impl<T: DeserializeOwned + Send, S: Send + Sync> FromRequestParts<S> for ApiPath<T> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> ApiResult<Self> {
+        match Path::from_request_parts(parts, state).await {
+            Ok(Path(value)) => Ok(Self(value)),
+            Err(PathRejection::FailedToDeserializePathParams(refused)) => {
+                let detail = match refused.kind() {
+                    ErrorKind::DeserializeError { message, .. } | ErrorKind::Message(message) => {
+                        message.clone()
+                    }
+                    other => format!("invalid path: {other}"),
+                };
+                Err(ApiError::new(Code::InvalidField, detail))
+            }
+            Err(refused) => Err(ApiError::new(Code::Internal, refused.to_string())),
+        }
+    }
+}
+
+/// Messages of the standard library's parsers, and what is valid.
+const PARSERS: [(&str, &str); 4] = [
+    ("invalid digit found in string", "must be a whole number"),
+    ("cannot parse integer from empty string", "must be a whole number"),
+    ("number too large to fit in target type", "is too large"),
+    (
+        "provided string was not `true` or `false`",
+        "must be true or false",
+    ),
+];
+
+/// Describes an error in a query, such as `limit: invalid digit found in string`.
+fn query_error(error: &str) -> String {
+    if let Some(name) = error.strip_prefix("missing field ") {
+        return format!("the query parameter {name} is missing");
+    }
+    let Some((name, reason)) = error.split_once(": ") else {
+        return format!("invalid query: {error}");
+    };
+    match PARSERS.iter().find(|(message, _)| *message == reason) {
+        Some((_, valid)) => format!("the query parameter `{name}` {valid}"),
+        None => format!(
+            "query parameter `{name}`: {}",
+            reason.replace("unknown variant", "unknown value")
+        ),
+    }
+}
+
+fn require_json(headers: &HeaderMap) -> ApiResult<()> {
+    let given = headers
+        .get(header::CONTENT_TYPE)
+        .and_then(|value| value.to_str().ok());
+    let essence = given
+        .unwrap_or_default()
+        .split(';')
+        .next()
+        .unwrap_or_default()
+        .trim()
+        .to_ascii_lowercase();
+    let is_json =
+        essence == "application/json" || (essence.starts_with("application/") && essence.ends_with("+json"));
+    if is_json {
+        return Ok(());
+    }
+    let detail = match given {
+        Some(given) => format!("unsupported Content-Type {given:?}; send application/json"),
+        None => "the Content-Type header is missing; send application/json".to_owned(),
+    };
+    Err(ApiError::new(Code::UnsupportedMediaType, detail))
+}
+
+/// Reads JSON; errors name the field, the expected value, line and column.
+///
+/// # Errors
+/// `MalformedJson` (400) for invalid JSON, `InvalidField` (422) for JSON with another structure.
+pub fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> ApiResult<T> {
+    if let Err(error) = std::str::from_utf8(bytes) {
+        let detail = format!(
+            "the request body is not UTF-8 text (first invalid byte: {})",
+            error.valid_up_to()
+        );
+        return Err(ApiError::new(Code::MalformedJson, detail));
+    }
+    serde_json::from_slice(bytes).map_err(|error| {
+        let detail = json_error::in_words::<T>(bytes, &error);
+        match error.classify() {
+            serde_json::error::Category::Data => ApiError::new(Code::InvalidField, detail),
+            _ => ApiError::new(
+                Code::MalformedJson,
+                format!("the request body is not valid JSON: {detail}"),
+            ),
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::query_error;
+
+    #[test]
+    fn errors_in_queries_name_the_parameter_and_what_is_valid() {
+        for (error, text) in [
+            (
+                "limit: invalid digit found in string",
+                "the query parameter `limit` must be a whole number",
+            ),
+            ("missing field `q`", "the query parameter `q` is missing"),
+            (
+                "since: invalid time \"now\"",
+                "query parameter `since`: invalid time \"now\"",
+            ),
+        ] {
+            assert_eq!(query_error(error), text);
+        }
+    }
+}

@@ -1,0 +1,311 @@
+//! Access rules of the HTTP routes, one entry per route. Requests to paths without an entry are refused.
+
+use http::Method;
+use troupe_protocol::access::Role;
+
+/// The access that a route requires.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Access {
+    Public,
+    /// A key or browser session with at least this role.
+    Role(Role),
+    /// As [`Self::Role`], and these members of groups with a lower role.
+    Delegated(Role, Delegates),
+    /// As [`Self::Role`] with [`Role::User`]; on a node started with `--open`, callers without a key too.
+    Open,
+    /// As [`Self::Open`]; with `edge.registry_public`, callers without a key too. Pages of every origin may read the answer.
+    Registry,
+}
+
+/// Members of groups who may use a route without its role.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Delegates {
+    /// The owners of the server in the path. Without a server in the path, all owners: the handler keeps them to their servers.
+    Owners,
+    Auditors,
+    OwnersAndAuditors,
+}
+
+impl Delegates {
+    pub fn in_words(self) -> &'static str {
+        match self {
+            Self::Owners => "the server's owners",
+            Self::Auditors => "auditors",
+            Self::OwnersAndAuditors => "the server's owners and auditors",
+        }
+    }
+}
+
+/// A route with the access that it requires.
+#[derive(Debug, Clone, Copy)]
+pub struct Rule {
+    pub method: &'static str,
+    /// The path as in the router.
+    pub path: &'static str,
+    pub access: Access,
+}
+
+const fn rule(method: &'static str, path: &'static str, access: Access) -> Rule {
+    Rule { method, path, access }
+}
+
+const USER: Access = Access::Role(Role::User);
+const OPERATOR: Access = Access::Role(Role::Operator);
+const ADMIN: Access = Access::Role(Role::Admin);
+const OPERATOR_OR_OWNER: Access = Access::Delegated(Role::Operator, Delegates::Owners);
+const ADMIN_OR_OWNER: Access = Access::Delegated(Role::Admin, Delegates::Owners);
+const ADMIN_OR_AUDITOR: Access = Access::Delegated(Role::Admin, Delegates::Auditors);
+const READER_OF_RULES: Access = Access::Delegated(Role::Admin, Delegates::OwnersAndAuditors);
+
+pub const RULES: &[Rule] = &[
+    rule("GET", "/healthz", Access::Public),
+    rule("GET", "/readyz", Access::Public),
+    rule("GET", "/errors", Access::Public),
+    rule("GET", "/errors/{code}", Access::Public),
+    rule("GET", "/.well-known/oauth-protected-resource", Access::Public), // for clients that have no token yet
+    rule(
+        "GET",
+        "/.well-known/oauth-protected-resource/{*part}",
+        Access::Public,
+    ),
+    rule("GET", "/metrics", OPERATOR),
+    rule("GET", "/api/openapi.json", USER),
+    // signing in
+    rule("GET", "/api/v1/login", Access::Public),
+    rule("POST", "/api/v1/login", Access::Public),
+    rule("GET", "/api/v1/login/account", Access::Public),
+    rule("GET", "/api/v1/login/account/callback", Access::Public),
+    rule("POST", "/api/v1/logout", Access::Public),
+    rule("GET", "/api/v1/me", USER),
+    // the node
+    rule("GET", "/api/v1/status", OPERATOR),
+    rule("GET", "/api/v1/live", USER), // each topic asks for its own role
+    rule("GET", "/api/v1/live/feed", OPERATOR),
+    rule("GET", "/api/v1/log", ADMIN), // errors can quote the arguments and addresses of servers
+    rule("POST", "/api/v1/doctor", ADMIN),
+    rule("GET", "/api/v1/models", OPERATOR),
+    rule("POST", "/api/v1/models/{name}/fetch", ADMIN),
+    rule("GET", "/api/v1/language-model", ADMIN),
+    rule("PUT", "/api/v1/language-model", ADMIN),
+    rule("DELETE", "/api/v1/language-model", ADMIN),
+    rule("PATCH", "/api/v1/language-model", ADMIN),
+    rule("GET", "/api/v1/language-model/local", ADMIN),
+    rule("POST", "/api/v1/language-models", ADMIN),
+    rule("DELETE", "/api/v1/language-models/{name}", ADMIN),
+    rule("GET", "/api/v1/records", ADMIN),
+    rule("GET", "/api/v1/records/{tree}/{key}", ADMIN),
+    rule("DELETE", "/api/v1/records/{tree}/{key}", ADMIN),
+    // the cluster
+    rule("GET", "/api/v1/cluster", OPERATOR),
+    rule("POST", "/api/v1/cluster/invitations", ADMIN),
+    rule("GET", "/api/v1/cluster/backup", ADMIN),
+    rule("GET", "/api/v1/cluster/blobs/{id}", ADMIN), // requests of other nodes, whose principal is `node`
+    rule("POST", "/api/v1/cluster/restore", ADMIN),
+    rule("POST", "/api/v1/cluster/members/{id}/{command}", OPERATOR),
+    rule("DELETE", "/api/v1/cluster/members/{id}", ADMIN),
+    // servers
+    rule("GET", "/api/v1/servers", USER),
+    rule("POST", "/api/v1/servers", ADMIN),
+    rule("POST", "/api/v1/servers/test", ADMIN),
+    rule("POST", "/api/v1/servers/import", ADMIN),
+    rule("GET", "/api/v1/servers/{name}", USER),
+    rule("PATCH", "/api/v1/servers/{name}", ADMIN_OR_OWNER),
+    rule("DELETE", "/api/v1/servers/{name}", ADMIN),
+    rule("POST", "/api/v1/servers/{name}/probe", OPERATOR_OR_OWNER),
+    rule("POST", "/api/v1/servers/{name}/restart", OPERATOR_OR_OWNER),
+    rule("GET", "/api/v1/servers/{name}/oauth", OPERATOR),
+    rule("POST", "/api/v1/servers/{name}/oauth/start", ADMIN),
+    rule("GET", "/api/v1/oauth/callback", Access::Public), // the state and code of a login are secret
+    rule("GET", "/api/v1/oauth/client", Access::Public),   // authorization servers have no key
+    rule("GET", "/api/v1/servers/{name}/tools", USER),
+    rule("GET", "/api/v1/servers/{name}/resources", USER),
+    rule("GET", "/api/v1/servers/{name}/prompts", USER),
+    rule("GET", "/api/v1/servers/{name}/log", OPERATOR_OR_OWNER),
+    rule("GET", "/api/v1/servers/{name}/health", USER),
+    rule("POST", "/api/v1/servers/{name}/tools/{tool}/call", USER),
+    rule("POST", "/api/v1/servers/{name}/resources/read", USER),
+    rule("POST", "/api/v1/servers/{name}/prompts/{prompt}/get", USER),
+    rule("POST", "/api/v1/servers/{name}/upgrade", ADMIN),
+    rule("GET", "/api/v1/sandbox", OPERATOR),
+    // the setup as files
+    rule("GET", "/api/v1/setup", ADMIN),
+    rule("POST", "/api/v1/setup", ADMIN),
+    rule("GET", "/api/v1/setup/sources", READER_OF_RULES),
+    rule("GET", "/api/v1/access/matrix", READER_OF_RULES),
+    // catalogues
+    rule("GET", "/api/v1/catalogs", USER),
+    rule("PUT", "/api/v1/catalogs/{name}", ADMIN),
+    rule("DELETE", "/api/v1/catalogs/{name}", ADMIN),
+    rule("POST", "/api/v1/catalogs/{name}/refresh", ADMIN),
+    rule("GET", "/api/v1/catalog-entries", USER),
+    rule("GET", "/api/v1/catalog-entries/{name}", USER),
+    rule("POST", "/api/v1/catalog-entries/{name}/install", ADMIN),
+    rule("POST", "/api/v1/catalog-entries/{name}/requests", USER),
+    rule("DELETE", "/api/v1/catalog-entries/{name}/requests", ADMIN),
+    rule("GET", "/api/v1/catalog-requests", USER), // other callers than administrators see their own
+    rule("GET", "/api/v1/catalog-upgrades", ADMIN),
+    // virtual servers
+    rule("GET", "/api/v1/virtual", USER),
+    rule("GET", "/api/v1/virtual/{name}", ADMIN), // fixed values may be confidential
+    rule("PUT", "/api/v1/virtual/{name}", ADMIN),
+    rule("DELETE", "/api/v1/virtual/{name}", ADMIN),
+    // tools and questions
+    rule("GET", "/api/v1/tools", USER),
+    rule("GET", "/api/v1/tools/search", USER),
+    rule("GET", "/api/v1/tools/outcomes", OPERATOR),
+    rule("DELETE", "/api/v1/tools/outcomes", ADMIN),
+    rule("POST", "/api/v1/ask", USER),
+    rule("GET", "/api/v1/examples", USER),
+    rule("GET", "/api/v1/language-models", USER),
+    rule("GET", "/api/v1/conversations", USER),
+    rule("POST", "/api/v1/conversations", USER),
+    rule("GET", "/api/v1/conversations/{id}", USER),
+    rule("PATCH", "/api/v1/conversations/{id}", USER),
+    rule("DELETE", "/api/v1/conversations/{id}", USER),
+    rule("POST", "/api/v1/conversations/{id}/messages", USER),
+    rule("POST", "/api/v1/conversations/{id}/approval", USER),
+    rule("POST", "/api/v1/conversations/{id}/cancel", USER),
+    // limits and the record of calls
+    rule("GET", "/api/v1/call-records", ADMIN_OR_AUDITOR),
+    rule("GET", "/api/v1/call-records/export", ADMIN_OR_AUDITOR),
+    rule("GET", "/api/v1/limits", ADMIN),
+    rule("PUT", "/api/v1/limits/{name}", ADMIN),
+    rule("DELETE", "/api/v1/limits/{name}", ADMIN),
+    rule("GET", "/api/v1/users/{name}/limits", ADMIN),
+    rule("GET", "/api/v1/me/limits", USER),
+    // approvals and guards
+    rule("GET", "/api/v1/approvals", USER), // callers see their own calls, and those on which they can decide
+    rule("POST", "/api/v1/approvals/{id}", USER),
+    rule("GET", "/api/v1/guards", ADMIN),
+    rule("PUT", "/api/v1/guards/{name}", ADMIN),
+    rule("DELETE", "/api/v1/guards/{name}", ADMIN),
+    rule("GET", "/api/v1/tools/changes", ADMIN),
+    rule("POST", "/api/v1/servers/{name}/tools/{tool}/accept", ADMIN),
+    // documents
+    rule("GET", "/api/v1/documents", USER),
+    rule("POST", "/api/v1/documents", USER),
+    rule("GET", "/api/v1/documents/check", USER),
+    rule("GET", "/api/v1/documents/search", USER),
+    rule("GET", "/api/v1/documents/{id}", USER),
+    rule("DELETE", "/api/v1/documents/{id}", USER),
+    rule("GET", "/api/v1/documents/{id}/file", USER),
+    rule("GET", "/api/v1/documents/{id}/passages", USER),
+    rule("GET", "/api/v1/documents/{id}/similar", USER),
+    rule("GET", "/api/v1/collections", USER),
+    rule("PATCH", "/api/v1/collections/{name}", USER),
+    // observation
+    rule("GET", "/api/v1/overview", OPERATOR),
+    rule("GET", "/api/v1/events", OPERATOR),
+    rule("GET", "/api/v1/call-history", OPERATOR),
+    rule("GET", "/api/v1/call-history/calls", OPERATOR),
+    rule(
+        "PUT",
+        "/api/v1/servers/{name}/tools/{tool}/expected-duration",
+        OPERATOR,
+    ),
+    rule("GET", "/api/v1/actors/summary", OPERATOR),
+    rule("GET", "/api/v1/actors", OPERATOR),
+    rule("GET", "/api/v1/actors/tree", OPERATOR),
+    rule("GET", "/api/v1/actors/{id}", OPERATOR),
+    rule("POST", "/api/v1/actors/{id}/{command}", OPERATOR),
+    rule("GET", "/api/v1/traces", OPERATOR),
+    rule("GET", "/api/v1/traces/{correlation_id}", OPERATOR),
+    rule("GET", "/api/v1/dead-letters", OPERATOR),
+    rule("GET", "/api/v1/calls", OPERATOR),
+    rule("DELETE", "/api/v1/calls/{id}", OPERATOR),
+    rule("GET", "/api/v1/call-statistics", OPERATOR),
+    // the screen of the caller
+    rule("GET", "/api/v1/screen", USER),
+    rule("POST", "/api/v1/screen", USER),
+    rule("DELETE", "/api/v1/screen", USER),
+    rule("GET", "/api/v1/screen/frame", USER),
+    rule("GET", "/api/v1/screen/switch", USER),
+    rule("PUT", "/api/v1/screen/switch", OPERATOR),
+    // keys, secrets and the audit log
+    rule("GET", "/api/v1/keys", USER), // other callers than administrators can manage only their own keys
+    rule("POST", "/api/v1/keys", USER),
+    rule("DELETE", "/api/v1/keys/{id}", USER),
+    rule("POST", "/api/v1/keys/{id}/rotate", USER),
+    rule("POST", "/api/v1/login-link", ADMIN),
+    rule("GET", "/api/v1/secrets", ADMIN),
+    rule("PUT", "/api/v1/secrets/{name}", ADMIN),
+    rule("DELETE", "/api/v1/secrets/{name}", ADMIN),
+    rule("GET", "/api/v1/secret-sources", ADMIN),
+    rule("GET", "/api/v1/audit", ADMIN_OR_AUDITOR),
+    // accounts at servers; only administrators see those of others
+    rule("GET", "/api/v1/accounts", USER),
+    rule("PUT", "/api/v1/accounts/{server}", USER),
+    rule("DELETE", "/api/v1/accounts/{server}", USER),
+    rule("POST", "/api/v1/accounts/{server}/login", USER),
+    rule("GET", "/api/v1/accounts/{server}/log", USER),
+    // users, groups and what they may call
+    rule("GET", "/api/v1/users", ADMIN),
+    rule("POST", "/api/v1/users", ADMIN),
+    rule("GET", "/api/v1/users/{name}", ADMIN),
+    rule("PATCH", "/api/v1/users/{name}", ADMIN),
+    rule("DELETE", "/api/v1/users/{name}", ADMIN),
+    rule("POST", "/api/v1/users/{name}/invitation", ADMIN),
+    rule("POST", "/api/v1/users/{name}/accounts", ADMIN),
+    rule("DELETE", "/api/v1/users/{name}/accounts/{account}", ADMIN),
+    rule("GET", "/api/v1/groups", ADMIN),
+    rule("POST", "/api/v1/groups", ADMIN),
+    rule("DELETE", "/api/v1/groups/{name}", ADMIN),
+    rule("GET", "/api/v1/access/rules", READER_OF_RULES),
+    rule("POST", "/api/v1/access/rules", ADMIN_OR_OWNER),
+    rule("DELETE", "/api/v1/access/rules/{id}", ADMIN_OR_OWNER),
+    rule("POST", "/api/v1/access/explain", ADMIN),
+    rule("POST", "/api/v1/access/preview", ADMIN_OR_OWNER),
+    rule("GET", "/api/v1/access/default", READER_OF_RULES),
+    rule("PUT", "/api/v1/access/default", ADMIN),
+    // the official registry API
+    rule("GET", "/v0.1/servers", Access::Registry),
+    rule("GET", "/v0.1/servers/{name}/versions", Access::Registry),
+    rule("GET", "/v0.1/servers/{name}/versions/{version}", Access::Registry),
+    rule("POST", "/v0.1/publish", ADMIN),
+    // the OpenAI API
+    rule("GET", "/v1/models", USER),
+    rule("GET", "/v1/models/{*id}", USER),
+    rule("POST", "/v1/chat/completions", USER),
+    rule("POST", "/v1/completions", USER),
+    rule("POST", "/v1/responses", USER),
+    rule("GET", "/v1/responses/{id}", USER),
+    rule("DELETE", "/v1/responses/{id}", USER),
+    rule("GET", "/v1/responses/{id}/input_items", USER),
+    rule("POST", "/v1/embeddings", USER),
+    rule("POST", "/v1/audio/transcriptions", USER),
+    rule("POST", "/v1/audio/speech", USER),
+    rule("GET", "/v1/realtime", USER),
+    // MCP
+    rule("*", "/mcp", Access::Open),
+    rule("*", "/mcp/servers/{name}", Access::Open),
+    rule("GET", "/mcp/sse", Access::Open),
+    rule("POST", "/mcp/messages", Access::Open),
+    rule("GET", "/mcp/servers/{name}/sse", Access::Open),
+    rule("POST", "/mcp/servers/{name}/messages", Access::Open),
+    rule("*", "/mcp/virtual/{name}", Access::Open),
+];
+
+/// The access that a route requires. For a method that the path does not support, the first entry of the path applies. A path
+/// without an entry requires an administrator.
+pub fn access_of(method: &Method, path: &str) -> Access {
+    let method = if method == Method::HEAD {
+        "GET"
+    } else {
+        method.as_str()
+    };
+    let mut lines = RULES.iter().filter(|rule| rule.path == path);
+    let first = lines.clone().next();
+    let fitting = lines.find(|rule| rule.method == method || rule.method == "*");
+    fitting.or(first).map_or(ADMIN, |rule| rule.access)
+}
+
+/// The access for a path without a route: only the paths of the web UI are public, so that callers without a key learn nothing.
+pub fn access_of_unrouted(path: &str) -> Access {
+    let is_interface = ["/api/", "/v0.1/", "/mcp", "/v1/"]
+        .iter()
+        .any(|prefix| path.starts_with(prefix));
+    if is_interface { USER } else { Access::Public }
+}
+
+/// How the paths of commands for members begin.
+pub const MEMBERS_PATH: &str = "/api/v1/cluster/members/";

@@ -1,0 +1,77 @@
+//! The last moments of a node that is being removed. It takes no more requests of clients, because their call records and audit
+//! entries would not reach another node.
+
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
+
+use futures::future::BoxFuture;
+use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
+use troupe_cluster::dispatcher::encode;
+use troupe_runtime::Deadline;
+use troupe_protocol::{cluster::MemberState, id::NodeId};
+
+use crate::{EdgeState, state::EdgeContext};
+
+const TOPIC: ObserveTopic = ObserveTopic::new("close");
+/// Longest wait for running calls.
+const CALLS_END_WITHIN: Duration = Duration::from_secs(10);
+const CLOSED_WITHIN: Duration = Duration::from_secs(15);
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Whether this node was closed.
+#[derive(Default)]
+pub struct Closed(AtomicBool);
+
+impl EdgeContext {
+    /// Whether this node is about to be removed. The end of its drain opens it again.
+    pub fn is_closed(&self) -> bool {
+        if !self.closed.0.load(Ordering::Relaxed) {
+            return false;
+        }
+        let membership = self.cluster.membership();
+        let own = membership.members.get(&self.node_id);
+        let stays = own.is_some_and(|own| own.state == MemberState::Up);
+        if stays {
+            self.closed.0.store(false, Ordering::Relaxed);
+        }
+        !stays
+    }
+}
+
+/// Lets other nodes close this one.
+pub fn serve_closing(state: &EdgeState) {
+    let weak = state.downgrade();
+    let answer = move |_, context: EntityContext| -> BoxFuture<'static, _> {
+        let state = weak.upgrade();
+        Box::pin(async move {
+            let state = state.ok_or_else(ServiceError::stopping)?;
+            state.closed.0.store(true, Ordering::Relaxed);
+            let calls_end = Deadline::within(CALLS_END_WITHIN);
+            loop {
+                // Before the first look, too: a request that was just admitted has not begun its call.
+                tokio::time::sleep(LOOK_INTERVAL).await;
+                if state.upstreams.calls_in_flight() == 0 || calls_end.is_over() {
+                    break;
+                }
+            }
+            let flushed = state.audit_log.flush(context.deadline).await;
+            flushed.map_err(|error| ServiceError::from(&error))?;
+            encode(&())
+        })
+    };
+    state.cluster.observe(TOPIC, Arc::new(answer));
+}
+
+/// Closes a drained node, and waits until its history is complete.
+pub async fn close(state: &EdgeState, node: NodeId) {
+    let deadline = Deadline::within(CLOSED_WITHIN);
+    if let Err(error) = state.cluster.ask_node::<_, ()>(node, TOPIC, &(), deadline).await {
+        // The node is down, or has an earlier release.
+        tracing::debug!(%node, %error, "removing a node that may still take requests");
+    }
+}

@@ -1,0 +1,40 @@
+//! What owners of servers and auditors may do without the role that a route requires.
+
+use troupe_protocol::{
+    access::{Delegation, NewAccessRule, Principal, Role},
+    error::Code,
+    server::ServerPatch,
+};
+
+use crate::{ApiError, ApiResult, EdgeState, rules::Delegates};
+
+const SERVERS_PATH: &str = "/api/v1/servers/";
+
+impl EdgeState {
+    pub fn delegation(&self, principal: &Principal) -> Delegation {
+        let mut delegation = self.access.policy().load().caller(principal).delegation();
+        // Without its server, a name in a rule would open a virtual server.
+        delegation
+            .owns
+            .retain(|name| self.registry.load().entry(name).is_some());
+        delegation
+    }
+
+    pub fn owns(&self, principal: &Principal, server: &str) -> bool {
+        self.delegation(principal).owns.iter().any(|name| name == server)
+    }
+
+    pub fn is_delegate(&self, principal: &Principal, delegates: Delegates, path: &str) -> bool {
+        let Delegation { owns, audits } = self.delegation(principal);
+        let server = path
+            .strip_prefix(SERVERS_PATH)
+            .and_then(|rest| rest.split('/').next());
+        let is_owner = owns.iter().any(|name| server.is_none_or(|server| name == server));
+        match delegates {
+            Delegates::Owners => is_owner,
+            Delegates::Auditors => audits,
+            Delegates::OwnersAndAuditors => is_owner || audits,
+        }
+    }
+
+}

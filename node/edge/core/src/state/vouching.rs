@@ -1,0 +1,71 @@
+//! What authorization servers state about accounts, and what follows for the keys of their users.
+
+use troupe_identity::access::{Noted, ProofTerms, Statement};
+use troupe_identity::issuer::TokenError;
+use troupe_protocol::{
+    access::Principal,
+    api::{Severity, Warning},
+};
+
+use crate::{ApiResult, EdgeState};
+
+impl EdgeState {
+    /// Stores the outcome of a sign-in or of a token's check, and returns the principal with its user.
+    pub async fn recognise(
+        &self,
+        checked: Result<Principal, TokenError>,
+        is_sign_in: bool,
+    ) -> ApiResult<Principal> {
+        let stated = match &checked {
+            Ok(known) => known
+                .account
+                .as_ref()
+                .map(|account| (&known.name, account, Some(known.role))),
+            Err(TokenError::NoRole { name, account, .. }) => Some((name, &**account, None)),
+            Err(_) => None,
+        };
+        if let Some((name, account, role)) = stated {
+            let statement = Statement {
+                name,
+                account,
+                role,
+                is_sign_in,
+            };
+            let terms = ProofTerms {
+                age_max: self.config.oauth.sign_in_age_max(),
+            };
+            if let Noted::NewRole(user, role) = self.access.meet(statement, terms).await? {
+                let subject = format!("{user} (role {role}, from the authorization server)");
+                self.record(&Principal::node(), "user.change", &subject);
+            }
+        }
+        let principal = checked?;
+        let name = principal.name.clone();
+        Ok(self
+            .access
+            .recognise(principal)
+            .ok_or(TokenError::Deactivated { name })?)
+    }
+
+    /// Refuses the keys and invitations of a user for whom no authorization server vouches any more.
+    pub fn check_vouched(&self, principal: &Principal) -> ApiResult<()> {
+        Ok(self
+            .access
+            .check_vouched(principal, || self.config.oauth.sign_in_age_max())?)
+    }
+
+    /// Advice on `oauth.sign_in_age_ms_max`, where people have accounts and their keys have no end.
+    pub fn lasting_keys_warning(&self) -> Option<Warning> {
+        if self.issuers.is_empty() || self.config.oauth.sign_in_age_max().is_some() {
+            return None;
+        }
+        Some(Warning {
+            code: "keys_outlive_accounts".to_owned(),
+            severity: Severity::Info,
+            text: "API keys keep working after the authorization server deletes their owner; set \
+                   oauth.sign_in_age_ms_max, such as 1209600000 (14 days), to end these keys"
+                .to_owned(),
+            subject: String::new(),
+        })
+    }
+}

@@ -1,0 +1,82 @@
+//! Withdrawals of access that do not reach every node: a change names the nodes that have not confirmed it, and a node that is
+//! out of date serves no caller.
+
+use std::time::Duration;
+
+use axum::{
+    extract::{Request, ws::close_code},
+    middleware::Next,
+    response::Response,
+};
+use http::{HeaderValue, Method};
+use troupe_cluster::with_unconfirmed_nodes;
+use troupe_protocol::{
+    api::{Severity, UNCONFIRMED_NODES_HEADER, Warning},
+    error::Code,
+};
+
+use crate::{ApiError, EdgeState};
+use crate::state::OUT_OF_DATE;
+
+/// What operators read to find out what is wrong with a node.
+const DIAGNOSTIC_PATHS: [&str; 3] = ["/api/v1/status", "/api/v1/cluster", "/metrics"];
+const LOOK_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Middleware: adds the nodes that have not confirmed the changes of a request to its response.
+pub async fn name_unconfirmed(request: Request, next: Next) -> Response {
+    let (mut response, nodes) = with_unconfirmed_nodes(next.run(request)).await;
+    if !nodes.is_empty() {
+        let names: Vec<&str> = nodes.iter().map(|name| name.as_str()).collect();
+        if let Ok(names) = HeaderValue::from_str(&names.join(", ")) {
+            response.headers_mut().insert(UNCONFIRMED_NODES_HEADER, names);
+        }
+    }
+    response
+}
+
+pub fn is_diagnostic(request: &Request) -> bool {
+    request.method() == Method::GET && DIAGNOSTIC_PATHS.contains(&request.uri().path())
+}
+
+/// The error for callers of a node that is out of date.
+pub fn refusal() -> ApiError {
+    let detail = format!(
+        "{OUT_OF_DATE} and cannot check access; use another node. Operators find the missing nodes with `troupe status`"
+    );
+    ApiError::new(Code::NodeOutOfDate, detail)
+}
+
+/// The warning in the status of a node that is out of date.
+pub fn warning(state: &EdgeState) -> Option<Warning> {
+    state.cluster.is_out_of_date().then(|| Warning {
+        code: "out_of_date".to_owned(),
+        severity: Severity::Error,
+        text: format!(
+            "{OUT_OF_DATE} and refuses keys, sessions and tokens; start the missing nodes or, if they are lost, \
+             stop this node and run `troupe node recover`"
+        ),
+        subject: String::new(),
+    })
+}
+
+/// Code and reason with which a WebSocket is closed: on a node that is out of date, the caller's credentials are not the cause.
+pub fn close_reason(state: &EdgeState, reason: (u16, &'static str)) -> (u16, &'static str) {
+    match state.cluster.is_out_of_date() {
+        true => (close_code::AGAIN, OUT_OF_DATE),
+        false => reason,
+    }
+}
+
+/// Ends open streams and running calls when the node becomes out of date. Runs until cancelled.
+pub async fn end_streams(state: EdgeState) {
+    loop {
+        let is_out_of_date = state.cluster.is_out_of_date();
+        if state.access.policy().set_out_of_date(is_out_of_date) {
+            match is_out_of_date {
+                true => tracing::error!("{OUT_OF_DATE} and refuses keys, sessions and tokens"),
+                false => tracing::info!("the node has caught up with its cluster and serves callers again"),
+            }
+        }
+        tokio::time::sleep(LOOK_INTERVAL).await;
+    }
+}

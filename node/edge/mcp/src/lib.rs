@@ -1,0 +1,474 @@
+//! The MCP endpoints: `/mcp` (all servers combined), `/mcp/servers/{name}` (one server) and `/mcp/virtual/{name}` (selected items
+//! of several servers), for clients of both eras.
+//!
+//! # Layout
+//! - this module: routes, and the checks of every message: format, size, era
+//! - [`state`]: the handles of the handlers; [`streams`]: the open streams of 2024-11-05
+//! - [`negotiation`], [`era`]: headers
+//! - [`legacy`], [`modern`]: messages of the two eras; [`batch`]: several messages in one body
+//! - [`client_trace`]: traces that clients name in messages
+//! - [`forward`]: requests whose session or suspended call is on another node
+//! - [`http_sse_2024_11_05`]: clients that know only the transport of 2024-11-05
+//! - [`resumption`]: streams that clients resume
+//! - [`reply`], [`event_stream`]: responses in JSON or as streams; [`fault`]: error responses
+//!
+//! Which server answers and how, sessions and notices: `troupe_calls`. Host, origin and caller are checked
+//! before a handler here runs.
+//!
+//! A `POST` to one of these paths skips the HTTP router, because the router would take a tenth of a call's
+//! instructions. Everything before a handler (trace, host and origin, caller and role) is one function for both ways,
+//! and a test compares their answers.
+
+// The future of a call contains the futures that connect and log in to its server.
+#![recursion_limit = "256"]
+
+mod batch;
+mod client_trace;
+mod era;
+mod event_stream;
+mod fault;
+mod forward;
+mod http_sse_2024_11_05;
+mod legacy;
+mod modern;
+mod negotiation;
+mod reply;
+mod resumption;
+mod state;
+mod streams;
+
+use std::borrow::Cow;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+use std::ops::ControlFlow;
+
+use axum::Router;
+use axum::extract::{FromRequestParts, MatchedPath, Path, Request, State};
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use http::request::Parts;
+use http::{HeaderMap, Method};
+use troupe_calls::{Endpoint, Notice};
+use troupe_protocol::access::Principal;
+use troupe_protocol::jsonrpc::{Message, ParseError};
+use troupe_protocol::mcp::Era;
+use troupe_protocol::server::ServerName;
+use troupe_edge::caller::unauthenticated;
+use troupe_edge::body::{BodyLimits, WholeBody, read_body_of};
+use troupe_edge::problem::ApiError;
+use troupe_edge::rules::{Access, access_of};
+use troupe_edge::state::Missing;
+use troupe_edge::trace::{self, OnRoute};
+use troupe_edge::{Caller, Proof};
+use futures::future::BoxFuture;
+use troupe_edge::port::{Answered, McpEndpoints};
+
+use self::era::McpHeaders;
+use self::fault::Fault;
+use self::negotiation::Accepts;
+
+pub use state::McpState;
+
+/// Interval at which the owners of MCP sessions are checked, besides each change of keys and users: keys also expire.
+const OWNER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
+/// Interval at which the owner of an open stream is checked, besides each change of keys, users and rules.
+const CALLER_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Paths of the endpoints: all servers combined, single servers, virtual servers.
+const AGGREGATE_PATH: &str = "/mcp";
+const SERVER_PATH: &str = "/mcp/servers/{name}";
+const VIRTUAL_PATH: &str = "/mcp/virtual/{name}";
+
+/// The routes of the MCP endpoints. Their callers are known (see [`troupe_edge::caller::Caller`]) when a handler runs.
+pub fn routes(state: McpState) -> Router {
+    let methods = || post(receive).get(open).delete(end);
+    Router::new()
+        .route(AGGREGATE_PATH, methods())
+        .route(SERVER_PATH, methods())
+        .route(VIRTUAL_PATH, methods())
+        .merge(http_sse_2024_11_05::routes())
+        .with_state(state)
+}
+
+impl McpEndpoints for McpState {
+    fn answer_message(&self, request: Request) -> ControlFlow<Answered, Request> {
+        match Post::of(&request) {
+            Some(post) => ControlFlow::Break(Box::pin(post.answer(self.clone(), request))),
+            None => ControlFlow::Continue(request),
+        }
+    }
+
+    fn end_sessions_without_owner(&self) -> BoxFuture<'static, ()> {
+        Box::pin(end_sessions(self.clone()))
+    }
+}
+
+async fn end_sessions(state: McpState) {
+    let mut changes = state.access.policy().changes();
+    while !matches!(tokio::time::timeout(OWNER_CHECK_INTERVAL, changes.changed()).await, Ok(Err(_))) {
+        let policy = state.access.policy().load_full();
+        state
+            .sessions
+            .end_unless(|owner| policy.knows_identity(owner))
+            .await;
+    }
+}
+
+/// A POST to an MCP endpoint whose path contains no escapes.
+///
+/// Its route is known without the router: the title of its trace, and the required access.
+#[derive(Clone, Copy)]
+enum Post {
+    Aggregate,
+    Server,
+    Virtual,
+}
+
+/// The access that the routes require, from the rules.
+static ASKED_OF_SENDERS: LazyLock<[Access; 3]> =
+    LazyLock::new(|| [AGGREGATE_PATH, SERVER_PATH, VIRTUAL_PATH].map(|path| access_of(&Method::POST, path)));
+
+impl Post {
+    /// Recognises such a message. All other requests go to the router.
+    pub fn of(request: &Request) -> Option<Self> {
+        if request.method() != Method::POST {
+            return None;
+        }
+        let path = request.uri().path();
+        if path == AGGREGATE_PATH {
+            return Some(Self::Aggregate);
+        }
+        [Self::Server, Self::Virtual]
+            .into_iter()
+            .find(|post| post.name_in(path).is_some())
+    }
+
+    /// The name in the path. The router reads names with escapes or several segments.
+    fn name_in(self, path: &str) -> Option<&str> {
+        let name = match self {
+            Self::Aggregate => None,
+            Self::Server => path.strip_prefix("/mcp/servers/"),
+            Self::Virtual => path.strip_prefix("/mcp/virtual/"),
+        };
+        let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
+        name.filter(|name| !name.is_empty() && name.bytes().all(is_plain))
+    }
+
+    fn on_route(self) -> OnRoute {
+        let [aggregate, server, of_virtual] = *ASKED_OF_SENDERS;
+        let (title, access) = match self {
+            Self::Aggregate => ("POST /mcp", aggregate),
+            Self::Server => ("POST /mcp/servers/{name}", server),
+            Self::Virtual => ("POST /mcp/virtual/{name}", of_virtual),
+        };
+        OnRoute {
+            title: Some(Cow::Borrowed(title)),
+            access,
+            has_message: true,
+        }
+    }
+
+    async fn endpoint(self, state: &McpState, caller: &Caller, path: &str) -> Result<Endpoint, Fault> {
+        match self {
+            Self::Aggregate => Ok(aggregate(state).await),
+            Self::Server | Self::Virtual => {
+                let name = self.name_in(path).unwrap_or_default();
+                endpoint_of(state, Some(caller), name, matches!(self, Self::Virtual)).await
+            }
+        }
+    }
+
+    /// Handles the message, after the checks that apply to all requests.
+    pub async fn answer(self, state: McpState, request: Request) -> Response {
+        let handler = async |caller: Option<Caller>, request: Request| {
+            let Some(caller) = caller else {
+                return unauthenticated().into_response();
+            };
+            let endpoint = self.endpoint(&state, &caller, request.uri().path()).await;
+            let received = take(&state, caller, endpoint, request).await;
+            received.unwrap_or_else(Fault::into_response)
+        };
+        trace::answer(&state, self.on_route(), request, handler).await
+    }
+}
+
+/// The context of a message for its handlers.
+struct Context<'a> {
+    state: &'a McpState,
+    endpoint: Endpoint,
+    principal: Arc<Principal>,
+    headers: McpHeaders<'a>,
+    accepts: Accepts,
+    /// Whether another node forwarded the request.
+    is_handed_on: bool,
+    /// The body, if there is one. Tasks that handle the message share it, so that it uses the memory budget until they are done,
+    /// even if the client disconnects earlier.
+    body: Option<WholeBody>,
+    /// The path of the request, if it differs from that of the endpoint.
+    path: Option<http::uri::PathAndQuery>,
+}
+
+impl<'a> Context<'a> {
+    fn new(
+        state: &'a McpState,
+        endpoint: Endpoint,
+        caller: Caller,
+        headers: McpHeaders<'a>,
+        accepts: Accepts,
+    ) -> Result<Self, Fault> {
+        let admitted = state.gateway.admit(&caller.principal, &endpoint);
+        admitted.map_err(|refusal| Fault::refused(&refusal))?;
+        Ok(Self {
+            state,
+            endpoint,
+            is_handed_on: caller.proof == Proof::Node,
+            principal: caller.principal,
+            headers,
+            accepts,
+            body: None,
+            path: None,
+        })
+    }
+
+    /// Whether the caller may still read the resource of a notice.
+    fn may_hear(&self) -> impl Fn(&Notice) -> bool + Send + Sync + use<> {
+        let gateway = &self.state.gateway;
+        let is_readable = gateway.readable(self.principal.clone(), self.endpoint.clone());
+        move |notice: &Notice| match notice {
+            Notice::ResourceUpdated(uri) => is_readable(uri),
+            _ => true,
+        }
+    }
+
+    /// The context of a request without a body, which only a legacy session has.
+    fn of_session(
+        state: &'a McpState,
+        endpoint: Endpoint,
+        caller: Caller,
+        all_headers: &'a HeaderMap,
+    ) -> Result<Self, Fault> {
+        let headers = McpHeaders::read(all_headers)?;
+        if headers.is_modern() {
+            return Err(Fault::modern_is_post_only());
+        }
+        Self::new(state, endpoint, caller, headers, Accepts::read(all_headers))
+    }
+
+    /// The context of a request for the stream of a legacy session.
+    fn of_stream(
+        state: &'a McpState,
+        endpoint: Endpoint,
+        caller: Caller,
+        all_headers: &'a HeaderMap,
+    ) -> Result<Self, Fault> {
+        let context = Self::of_session(state, endpoint, caller, all_headers)?;
+        context.check_takes_events()?;
+        Ok(context)
+    }
+
+    /// The client must accept an event stream.
+    fn check_takes_events(&self) -> Result<(), Fault> {
+        if self.accepts.event_stream {
+            Ok(())
+        } else {
+            Err(Fault::not_acceptable("text/event-stream"))
+        }
+    }
+
+    /// Resolves when a stream to the caller must end: the node stops, the credentials of the caller are no longer valid, or the
+    /// caller may no longer use the endpoint.
+    fn no_longer_served(&self) -> impl Future<Output = ()> + Send + use<> {
+        let (state, endpoint, principal) =
+            (self.state.clone(), self.endpoint.clone(), self.principal.clone());
+        async move {
+            let mut changes = state.access.policy().changes();
+            let stranger = async {
+                while state.still_knows(&principal) && state.gateway.admit(&principal, &endpoint).is_ok() {
+                    // Tokens expire.
+                    let _ = tokio::time::timeout(CALLER_CHECK_INTERVAL, changes.changed()).await;
+                }
+            };
+            tokio::select! {
+                () = state.stopping.cancelled() => {}
+                () = stranger => {}
+            }
+        }
+    }
+}
+
+/// The endpoint of a path: all servers combined, one server, or a virtual server.
+struct At(Endpoint);
+
+impl FromRequestParts<McpState> for At {
+    type Rejection = Fault;
+
+    async fn from_request_parts(parts: &mut Parts, state: &McpState) -> Result<Self, Fault> {
+        match Option::<Path<String>>::from_request_parts(parts, state).await {
+            Ok(None) => Ok(Self(aggregate(state).await)),
+            Ok(Some(Path(name))) => {
+                let route = parts.extensions.get::<MatchedPath>();
+                let is_virtual = route.is_some_and(|route| route.as_str() == VIRTUAL_PATH);
+                let caller = parts.extensions.get::<Caller>().cloned();
+                endpoint_of(state, caller.as_ref(), &name, is_virtual)
+                    .await
+                    .map(Self)
+            }
+            Err(_not_text) => Err(Fault::unknown_server(parts.uri.path())),
+        }
+    }
+}
+
+/// All servers combined, once this node has read them.
+async fn aggregate(state: &McpState) -> Endpoint {
+    state.started().await;
+    Endpoint::Aggregate
+}
+
+async fn endpoint_of(
+    state: &McpState,
+    caller: Option<&Caller>,
+    name: &str,
+    is_virtual: bool,
+) -> Result<Endpoint, Fault> {
+    let find = || match is_virtual {
+        true => ServerName::new(name)
+            .ok()
+            .filter(|_| state.gateway.knows_virtual(name))
+            .map(Endpoint::Virtual),
+        false => state.gateway.known_name(name).map(Endpoint::Server),
+    };
+    let is_shown = || caller.is_some_and(|caller| state.shows_server(&caller.principal, name));
+    let is_disabled = || state.registry.view().get(name).is_some();
+    state.find(find).await.map_err(|missing| match missing {
+        Missing::Unknown if is_virtual => Fault::unknown_virtual_server(name),
+        Missing::Unknown if is_disabled() && is_shown() => Fault::disabled_server(name),
+        Missing::Unknown => Fault::unknown_server(name),
+        Missing::NotReadYet => Fault::no_node("this node has just started and has not read all servers yet"),
+    })
+}
+
+/// POST: receives a message.
+async fn receive(
+    State(state): State<McpState>,
+    caller: Caller,
+    at: Result<At, Fault>,
+    request: Request,
+) -> Result<Response, Fault> {
+    take(&state, caller, at.map(|At(endpoint)| endpoint), request).await
+}
+
+/// Receives and handles a message.
+async fn take(
+    state: &McpState,
+    caller: Caller,
+    endpoint: Result<Endpoint, Fault>,
+    request: Request,
+) -> Result<Response, Fault> {
+    let checked = endpoint.and_then(|endpoint| Ok((endpoint, accepted_forms(state, request.headers())?)));
+    let (endpoint, accepts) = match checked {
+        Ok(checked) => checked,
+        // Boxed, like everything rare: otherwise every call would reserve memory for it.
+        Err(fault) => return Err(Box::pin(with_request_id(state, request, fault)).await),
+    };
+    let (parts, body) = request.into_parts();
+    let body = read_message(state, &parts, body).await?;
+    let headers = McpHeaders::read(&parts.headers).map_err(|fault| fault.of_body(&body))?;
+    let context = Context::new(state, endpoint, caller, headers, accepts);
+    let mut context = context.map_err(|fault| fault.of_body(&body))?;
+    context.body = Some(body.clone());
+    let message = match Message::parse(&body) {
+        Ok(message) => message,
+        // Boxed, because it is rare.
+        Err(ParseError::Batch) => return Box::pin(batch::receive(&context, &body, &parts.headers)).await,
+        Err(error) => return Err(Fault::not_a_message(&error)),
+    };
+    let received = match client_trace::parent_of(state, &message) {
+        None => answer(&context, &message, &parts.headers).await,
+        // Boxed, because it is rare.
+        Some(parent) => {
+            let answered = answer(&context, &message, &parts.headers);
+            Box::pin(client_trace::within(state, parent, &message, answered)).await
+        }
+    };
+    received.map_err(|fault| fault.of(&message))
+}
+
+/// Adds the ID of the request to an error that was found before the body was read: SDKs find the waiting caller by the ID.
+async fn with_request_id(state: &McpState, request: Request, fault: Fault) -> Fault {
+    let (parts, body) = request.into_parts();
+    match read_message(state, &parts, body).await {
+        Ok(body) => fault.of_body(&body),
+        Err(_) => fault.closing(),
+    }
+}
+
+async fn answer(
+    context: &Context<'_>,
+    message: &Message<'_>,
+    headers: &HeaderMap,
+) -> Result<Response, Fault> {
+    let meta = era::meta_of(message);
+    match era::era_of(&context.headers, message, &meta) {
+        Era::Legacy => legacy::receive(context, message, headers).await,
+        Era::Modern => modern::receive(context, message, &meta, headers).await,
+    }
+}
+
+/// The complete body, within the limits.
+async fn read_message(state: &McpState, parts: &Parts, body: axum::body::Body) -> Result<WholeBody, Fault> {
+    let limits = BodyLimits {
+        bytes_max: state.config.mcp.body_bytes_max.count(),
+        timeout: state.config.edge.body_timeout_ms.millis(),
+        timeout_setting: "edge.body_timeout_ms",
+        because: "mcp.body_bytes_max",
+        budget: &state.bodies,
+    };
+    read_body_of(&parts.headers, body, &limits)
+        .await
+        .map_err(|error: ApiError| Fault::of_problem(error.problem()))
+}
+
+/// The formats that the client accepts. Its message must be JSON.
+fn accepted_forms(state: &McpState, headers: &HeaderMap) -> Result<Accepts, Fault> {
+    let accepts = Accepts::read(headers);
+    let suffices = match (accepts.json, accepts.event_stream) {
+        (true, true) | (false, true) => true,
+        (true, false) => state.config.mcp.accept_json_only,
+        (false, false) => false,
+    };
+    if !suffices {
+        return Err(Fault::not_acceptable("application/json and text/event-stream"));
+    }
+    match negotiation::is_json(headers) {
+        true => Ok(accepts),
+        false => Err(Fault::not_json()),
+    }
+}
+
+/// GET: a legacy client opens the stream of its session.
+async fn open(
+    State(state): State<McpState>,
+    caller: Caller,
+    At(endpoint): At,
+    all_headers: HeaderMap,
+) -> Result<Response, Fault> {
+    let context = Context::of_stream(&state, endpoint, caller, &all_headers)?;
+    match forward::hand_on(&context, Method::GET, &all_headers, None).await? {
+        Some(answer) => Ok(answer),
+        None => legacy::open_stream(&context, &all_headers).await,
+    }
+}
+
+/// DELETE: a legacy client ends its session.
+async fn end(
+    State(state): State<McpState>,
+    caller: Caller,
+    At(endpoint): At,
+    all_headers: HeaderMap,
+) -> Result<Response, Fault> {
+    let context = Context::of_session(&state, endpoint, caller, &all_headers)?;
+    match forward::hand_on(&context, Method::DELETE, &all_headers, None).await? {
+        Some(answer) => Ok(answer),
+        None => legacy::end_session(&context).await,
+    }
+}

@@ -1,0 +1,542 @@
+//! One client of the Realtime API: its events, the response in progress, and speech recognition.
+
+use std::{future::pending, time::Duration};
+
+use axum::extract::ws::{CloseFrame, Message, Utf8Bytes, WebSocket, close_code};
+use futures::{StreamExt, future::BoxFuture, stream::FuturesOrdered};
+use serde::Deserialize;
+use tokio::time::{Instant, MissedTickBehavior, interval};
+use troupe_models::speech::{Priority, SpeechError, Transcript};
+use troupe_models::speech::listener::Heard;
+use troupe_runtime::trace::new_correlation_id;
+use troupe_protocol::{
+    conversation::ConversationEvent,
+    error::Code,
+    id::CorrelationId,
+    openai::realtime::{
+        ClientEvent, GivenItem, ResponseWish,
+        server::{AudioUsage, EventBody, RealtimeError, ServerEvent},
+    },
+    routing::ModelState,
+    trace::Outcome,
+};
+use troupe_edge::{Caller, };
+use troupe_edge::body::BodyPermit;
+use troupe_edge::state::LiveClient;
+
+use super::{
+    answer::{Spoken, Stop},
+    ears::{Ears, hold, whole},
+    pending::PendingAnswer,
+    talk::{Talk, new_id},
+};
+use crate::state::OpenAiState;
+use crate::error::{Answer, Refusal};
+use crate::turn::InHand;
+use crate::voices;
+
+const PING_INTERVAL: Duration = Duration::from_secs(20);
+/// A client that has sent nothing for this time, not even a pong, is disconnected.
+const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// Maximum number of recordings that wait for transcription; further ones are rejected.
+const UTTERANCES_MAX: usize = 8;
+
+/// One client.
+pub struct Client {
+    state: OpenAiState,
+    caller: Caller,
+    talk: Talk,
+    /// Present after the first audio.
+    ears: Option<Ears>,
+    /// The ID of the next recording.
+    next_item: String,
+    understanding: FuturesOrdered<BoxFuture<'static, Understood>>,
+    /// The trace of the next turn, from speech recognition to speech output.
+    next_trace: CorrelationId,
+    /// The next response, which waits for all transcripts and for the current response.
+    pending: PendingAnswer,
+    answering: Option<Answering>,
+    /// When the client last sent something.
+    heard: Instant,
+    _place: LiveClient,
+}
+
+/// The response in progress. Dropping it cancels the turn.
+struct Answering {
+    /// Present until the text is complete.
+    turn: Option<InHand>,
+    trace: CorrelationId,
+    spoken: Spoken,
+    /// The sentence that is being synthesised.
+    saying: Option<BoxFuture<'static, Result<Vec<f32>, SpeechError>>>,
+}
+
+/// A recording of speech.
+struct Understood {
+    item_id: String,
+    transcript: Result<Transcript, SpeechError>,
+}
+
+/// The next event for a client.
+enum Next {
+    Stopping,
+    Ping,
+    /// Keys, users or rules have changed.
+    RightsChanged,
+    Received(Option<Result<Message, axum::Error>>),
+    Understood(Understood),
+    Turn(Box<Answer<ConversationEvent>>),
+    Said(Result<Vec<f32>, SpeechError>),
+}
+
+/// Why the node closes a connection.
+type Ended = Option<(u16, &'static str)>;
+
+impl Client {
+    /// A client without input.
+    pub fn new(state: OpenAiState, caller: Caller, model: String, place: LiveClient) -> Self {
+        let voice = state.speech.speaks();
+        let mute = (voice.state != ModelState::Ready).then_some(voice.detail);
+        Self {
+            talk: Talk::new(model, mute),
+            ears: None,
+            next_item: new_id("item"),
+            next_trace: new_correlation_id(),
+            understanding: FuturesOrdered::new(),
+            pending: PendingAnswer::default(),
+            answering: None,
+            heard: Instant::now(),
+            state,
+            caller,
+            _place: place,
+        }
+    }
+
+    /// Serves the client until either side closes the connection.
+    pub async fn run(mut self, mut socket: WebSocket) {
+        if let Some(reason) = self.converse(&mut socket).await {
+            let (code, reason) = troupe_edge::withdrawals::close_reason(&self.state, reason);
+            let reason = Utf8Bytes::from_static(reason);
+            let frame = CloseFrame { code, reason };
+            let _ = socket.send(Message::Close(Some(frame))).await;
+        }
+    }
+
+    async fn converse(&mut self, socket: &mut WebSocket) -> Ended {
+        let mut ping = interval(PING_INTERVAL);
+        ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let stopping = self.state.stopping.clone();
+        let mut changes = self.state.access.policy().changes();
+        let session = Box::new(self.talk.session.clone());
+        let mut events = vec![EventBody::SessionCreated { session }];
+        loop {
+            if !self.tell(socket, events).await {
+                return None;
+            }
+            let next = tokio::select! {
+                () = stopping.cancelled() => Next::Stopping,
+                _ = ping.tick() => Next::Ping,
+                Ok(()) = changes.changed() => Next::RightsChanged,
+                received = socket.recv() => Next::Received(received),
+                Some(understood) = self.understanding.next() => Next::Understood(understood),
+                next = next_of(&mut self.answering) => next,
+            };
+            events = match next {
+                Next::Stopping => return Some((close_code::AWAY, "the node is stopping")),
+                Next::Ping if self.heard.elapsed() > SILENCE_MAX => {
+                    return Some((close_code::POLICY, "ping timeout"));
+                }
+                Next::Ping | Next::RightsChanged if !self.may_stay() => {
+                    return Some((
+                        close_code::POLICY,
+                        "the key was revoked or has expired, or the user is deactivated",
+                    ));
+                }
+                Next::RightsChanged => Vec::new(),
+                Next::Ping => match self.send(socket, Message::Ping(Default::default())).await {
+                    true => Vec::new(),
+                    false => return None,
+                },
+                Next::Received(Some(Ok(message))) => self.received(message).await,
+                Next::Received(_) => return None,
+                Next::Understood(understood) => self.understood(understood),
+                Next::Turn(event) => self.on_turn(*event).await,
+                Next::Said(sound) => self.said(sound),
+            };
+            events.extend(self.go_on().await);
+        }
+    }
+
+    async fn received(&mut self, message: Message) -> Vec<EventBody> {
+        self.heard = Instant::now();
+        let text = match message {
+            Message::Text(text) => text,
+            Message::Binary(_) => {
+                let detail = "binary messages are not supported; send events as JSON text";
+                return vec![refused(&Refusal::new(Code::MalformedJson, detail), None)];
+            }
+            Message::Ping(_) | Message::Pong(_) | Message::Close(_) => return Vec::new(),
+        };
+        let done = match read(&text) {
+            Ok(event) => self.on_event(event).await,
+            Err(refusal) => Err(refusal),
+        };
+        done.unwrap_or_else(|refusal| vec![refused(&refusal, event_id(&text))])
+    }
+
+    async fn on_event(&mut self, event: ClientEvent) -> Answer<Vec<EventBody>> {
+        match event {
+            ClientEvent::ResponseCreate { response } => {
+                if let Some(answering) = &self.answering {
+                    let id = answering.spoken.id();
+                    let detail = format!(
+                        "response {id} is still in progress; wait for its end, or send `response.cancel`"
+                    );
+                    return Err(Refusal::new(Code::TurnInProgress, detail));
+                }
+                self.pending.ask(response.unwrap_or_default());
+                Ok(Vec::new())
+            }
+            ClientEvent::ResponseCancel { response_id } => self.cancel(response_id.as_deref()),
+            ClientEvent::AudioAppend { audio } => self.hear(&audio).await,
+            ClientEvent::AudioCommit {} => {
+                let sound = self.ears()?.take()?;
+                self.commit(sound, false)
+            }
+            ClientEvent::AudioClear {} => {
+                self.ears()?.clear();
+                Ok(vec![EventBody::AudioCleared {}])
+            }
+            ClientEvent::ItemCreate { item, .. } if sound_in(&item).is_some() => {
+                let sound = whole("item.content", sound_in(&item).unwrap_or_default())?;
+                let id = item.id.unwrap_or_else(|| new_id("item"));
+                self.listen_to(id, sound, false)
+            }
+            ClientEvent::SessionUpdate { session } => {
+                let voice = session.audio.output.voice.as_ref().and_then(voices::known);
+                if let Some(better) = voice.map(|_| self.state.speech.embedded().has_voices())
+                    && better.state != ModelState::Ready
+                {
+                    return Err(Refusal::new(Code::ModelMissing, better.detail));
+                }
+                self.talk.on(ClientEvent::SessionUpdate { session })
+            }
+            other => self.talk.on(other),
+        }
+    }
+
+    fn ears(&mut self) -> Answer<&mut Ears> {
+        if self.ears.is_none() {
+            let hearing = self.state.speech.hears(self.talk.spoken());
+            if hearing.state != ModelState::Ready {
+                return Err(Refusal::new(Code::ModelMissing, hearing.detail));
+            }
+        }
+        match &mut self.ears {
+            Some(ears) => Ok(ears),
+            none => {
+                let (speech, budget) = (self.state.speech.clone(), self.state.budgets.sound.clone());
+                Ok(none.insert(Ears::new(speech, budget)?))
+            }
+        }
+    }
+
+    async fn hear(&mut self, audio: &str) -> Answer<Vec<EventBody>> {
+        let detection = self.talk.session.audio.input.turn_detection.clone();
+        let heard = self.ears()?.hear(audio, detection.as_ref()).await?;
+        let detection = detection.unwrap_or_default();
+        let mut events = Vec::new();
+        for heard in heard {
+            match heard {
+                Heard::Started { at_ms } => {
+                    events.push(EventBody::SpeechStarted {
+                        item_id: self.next_item.clone(),
+                        audio_start_ms: at_ms,
+                    });
+                    if detection.interrupt_response
+                        && let Some(answering) = self.answering.take()
+                    {
+                        events.extend(self.stopped(answering, Stop::Speech));
+                    }
+                }
+                Heard::Stopped { at_ms, sound } => {
+                    events.push(EventBody::SpeechStopped {
+                        item_id: self.next_item.clone(),
+                        audio_end_ms: at_ms,
+                    });
+                    // The other events are sent whatever the result.
+                    let committed = self.commit(sound, detection.create_response);
+                    events.extend(committed.unwrap_or_else(|refusal| vec![refused(&refusal, None)]));
+                }
+            }
+        }
+        Ok(events)
+    }
+
+    /// Commits the recorded audio as a message.
+    fn commit(&mut self, sound: Vec<f32>, wants_answer: bool) -> Answer<Vec<EventBody>> {
+        let previous_item_id = self.talk.last_id();
+        let item_id = std::mem::replace(&mut self.next_item, new_id("item"));
+        let listened = self.listen_to(item_id.clone(), sound, wants_answer)?;
+        let mut events = vec![EventBody::AudioCommitted {
+            item_id,
+            previous_item_id,
+        }];
+        events.extend(listened);
+        Ok(events)
+    }
+
+    fn listen_to(&mut self, item_id: String, sound: Vec<f32>, wants_answer: bool) -> Answer<Vec<EventBody>> {
+        if self.understanding.len() >= UTTERANCES_MAX {
+            let detail = format!(
+                "the limit of {UTTERANCES_MAX} utterances that wait for transcription is reached; retry later"
+            );
+            return Err(Refusal::new(Code::TooManyRequests, detail));
+        }
+        let mut held = BodyPermit::default();
+        hold(&mut held, sound.len(), &self.state.budgets.sound)?;
+        let events = self.talk.add_sound(item_id.clone())?;
+        let (state, trace, spoken) = (self.state.clone(), self.next_trace, self.talk.spoken());
+        self.understanding.push_back(Box::pin(async move {
+            let listening = state.speech.transcribe(sound.into(), spoken, Priority::Live);
+            let transcript = traced(&state, "transcribe", trace, listening).await;
+            drop(held);
+            Understood { item_id, transcript }
+        }));
+        self.pending.heard(wants_answer);
+        Ok(events)
+    }
+
+    fn understood(&mut self, understood: Understood) -> Vec<EventBody> {
+        let item_id = understood.item_id;
+        let has_words = |transcript: &Transcript| !transcript.text.is_empty();
+        self.pending
+            .understood(understood.transcript.as_ref().is_ok_and(has_words));
+        let transcript = match understood.transcript {
+            Ok(transcript) => transcript,
+            Err(error) => {
+                let error = Refusal::from(error).body().error;
+                return vec![EventBody::NotTranscribed {
+                    item_id,
+                    content_index: 0,
+                    error,
+                }];
+            }
+        };
+        self.talk.understood(&item_id, &transcript.text);
+        vec![EventBody::Transcribed {
+            item_id,
+            content_index: 0,
+            transcript: transcript.text,
+            usage: AudioUsage {
+                kind: "duration",
+                seconds: transcript.seconds,
+            },
+        }]
+    }
+
+    /// Starts what can start: the next sentence, or the requested response.
+    async fn go_on(&mut self) -> Vec<EventBody> {
+        if let Some(answering) = &mut self.answering {
+            if answering.saying.is_none()
+                && let Some(sentence) = answering.spoken.next_sentence()
+            {
+                let (state, trace) = (self.state.clone(), answering.trace);
+                let output = &self.talk.session.audio.output;
+                let (voice, speed) = (output.voice.parse().ok(), output.speed);
+                answering.saying = Some(Box::pin(async move {
+                    let saying = state.speech.say(sentence, voice, speed, Priority::Live);
+                    traced(&state, "speak", trace, saying).await
+                }));
+            }
+            return Vec::new();
+        }
+        match self.pending.take() {
+            None => Vec::new(),
+            Some(wish) => match self.answer(wish).await {
+                Ok(events) => events,
+                Err(refusal) => vec![refused(&refusal, None)],
+            },
+        }
+    }
+
+    /// Starts the response to the last message.
+    async fn answer(&mut self, wish: ResponseWish) -> Answer<Vec<EventBody>> {
+        let modality = self.talk.modality(&wish)?;
+        let said = self.talk.said(&wish)?;
+        let bytes = said.bytes;
+        let model = &self.talk.session.model;
+        let trace = std::mem::replace(&mut self.next_trace, new_correlation_id());
+        let begun = InHand::begin(&self.state, &self.caller.principal, model, said);
+        let turn = traced(&self.state, "response.create", trace, begun).await?;
+        let conversation = turn.conversation_id().to_string();
+        let spoken = Spoken::new(modality, conversation, wish.metadata, bytes, self.talk.last_id());
+        let events = spoken.opening();
+        self.answering = Some(Answering {
+            turn: Some(turn),
+            trace,
+            spoken,
+            saying: None,
+        });
+        Ok(events)
+    }
+
+    fn cancel(&mut self, id: Option<&str>) -> Answer<Vec<EventBody>> {
+        let is_it = |answering: &mut Answering| id.is_none_or(|id| id == answering.spoken.id());
+        match self.answering.take_if(is_it) {
+            Some(answering) => Ok(self.stopped(answering, Stop::Client)),
+            // The response that is about to start has no ID yet.
+            None if id.is_none() && self.pending.cancel() => Ok(Vec::new()),
+            None => Err(Refusal::at(
+                "response_id",
+                "must be the ID of a response that is in progress",
+            )),
+        }
+    }
+
+    /// The events for a response that ends early. Its text becomes part of the conversation.
+    fn stopped(&mut self, mut answering: Answering, why: Stop) -> Vec<EventBody> {
+        let events = answering.spoken.stop(why);
+        self.talk.take_in(answering.spoken.into_output());
+        events
+    }
+
+    async fn on_turn(&mut self, event: Answer<ConversationEvent>) -> Vec<EventBody> {
+        let Some(mut answering) = self.answering.take() else {
+            return Vec::new();
+        };
+        let event = match event {
+            Ok(event) => event,
+            Err(refusal) => return self.stopped(answering, Stop::Failed(refusal.body().error)),
+        };
+        if let ConversationEvent::TurnEnded { turn } = &event
+            && let Some(written) = answering.turn.take()
+            && let Err(refusal) = written.ended(turn).await
+        {
+            return self.stopped(answering, Stop::Failed(refusal.body().error));
+        }
+        let events = answering.spoken.on(&event);
+        self.keep(answering);
+        events
+    }
+
+    fn said(&mut self, sound: Result<Vec<f32>, SpeechError>) -> Vec<EventBody> {
+        let Some(mut answering) = self.answering.take() else {
+            return Vec::new();
+        };
+        answering.saying = None;
+        let events = match sound {
+            Ok(sound) => answering.spoken.said(&sound),
+            Err(error) => return self.stopped(answering, Stop::Failed(Refusal::from(error).body().error)),
+        };
+        self.keep(answering);
+        events
+    }
+
+    /// Continues a response, or stores its result.
+    fn keep(&mut self, answering: Answering) {
+        match answering.spoken.is_over() {
+            true => self.talk.take_in(answering.spoken.into_output()),
+            false => self.answering = Some(answering),
+        }
+    }
+
+    /// Whether the client received all events in time.
+    async fn tell(&mut self, socket: &mut WebSocket, events: Vec<EventBody>) -> bool {
+        for what in events {
+            let event_id = new_id("event");
+            // The event has only text keys, so it can always be serialised.
+            let json = serde_json::to_string(&ServerEvent { event_id, what }).unwrap_or_default();
+            if !self.send(socket, Message::Text(json.into())).await {
+                return false;
+            }
+        }
+        true
+    }
+
+    async fn send(&mut self, socket: &mut WebSocket, message: Message) -> bool {
+        let limit = self.state.config.edge.write_stall_timeout_ms.millis();
+        let sent = tokio::time::timeout(limit, socket.send(message)).await;
+        matches!(sent, Ok(Ok(())))
+    }
+
+    fn may_stay(&self) -> bool {
+        self.state.still_knows(&self.caller.principal)
+    }
+}
+
+/// Runs a future as a step of this trace.
+async fn traced<T, E>(
+    state: &OpenAiState,
+    title: &'static str,
+    trace: CorrelationId,
+    step: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
+    let outcome_of = |result: &Result<T, E>| match result {
+        Ok(_) => Outcome::Done,
+        Err(_) => Outcome::Failed {
+            error: format!("{title} failed"),
+        },
+    };
+    let system = &state.system;
+    system
+        .trace(&state.edge_path, "websocket", title, trace, step, outcome_of)
+        .await
+}
+
+/// The next event of a response. Cancel-safe.
+async fn next_of(answering: &mut Option<Answering>) -> Next {
+    let Some(Answering { turn, saying, .. }) = answering else {
+        return pending().await;
+    };
+    let written = async {
+        match turn {
+            Some(turn) => turn.next().await,
+            None => pending().await,
+        }
+    };
+    let said = async {
+        match saying {
+            Some(saying) => saying.await,
+            None => pending().await,
+        }
+    };
+    tokio::select! {
+        event = written => Next::Turn(Box::new(event)),
+        sound = said => Next::Said(sound),
+    }
+}
+
+/// The audio of an item that has audio but no transcript.
+fn sound_in(item: &GivenItem) -> Option<&str> {
+    let [part] = item.content.as_slice() else {
+        return None;
+    };
+    part.audio.as_deref().filter(|_| part.transcript.is_none())
+}
+
+fn read(text: &str) -> Answer<ClientEvent> {
+    serde_json::from_str(text).map_err(|error| {
+        let code = match error.is_data() {
+            true => Code::InvalidField,
+            false => Code::MalformedJson,
+        };
+        Refusal::new(code, error.to_string())
+    })
+}
+
+/// The ID that the client gave its event, if any.
+fn event_id(text: &str) -> Option<String> {
+    #[derive(Deserialize)]
+    struct Named {
+        event_id: Option<String>,
+    }
+    serde_json::from_str::<Named>(text).ok()?.event_id
+}
+
+fn refused(refusal: &Refusal, event_id: Option<String>) -> EventBody {
+    let error = refusal.body().error;
+    EventBody::Error {
+        error: RealtimeError { error, event_id },
+    }
+}

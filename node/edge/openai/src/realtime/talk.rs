@@ -1,0 +1,461 @@
+//! Settings and items of a session. Pure.
+
+use serde_json::Value;
+use troupe_models::speech::language::{Language, NoLanguage, Spoken};
+use troupe_protocol::{
+    error::Code,
+    openai::{
+        question::{ChatQuestion, Speaker, joined},
+        realtime::{
+            ClientEvent, GivenItem, GivenPart, ResponseWish,
+            server::{EventBody, Item, Part, Status},
+            session::{
+                Audio, AudioFormat, AudioInput, AudioOutput, Modality, SAMPLE_RATE_HZ, Session,
+                SessionChange, TurnDetection,
+            },
+        },
+    },
+};
+
+use crate::error::{Answer, Refusal};
+use crate::voices;
+
+/// Maximum number of items of a session.
+const ITEMS_MAX: usize = 2_048;
+/// Maximum size of all messages.
+const MESSAGES_BYTES_MAX: usize = 1024 * 1024;
+/// Memory of a part of a message besides its text.
+const PART_BYTES: usize = size_of::<Part>();
+/// Speeds of speech.
+const SPEED: std::ops::RangeInclusive<f32> = 0.25..=1.5;
+
+/// The name of the default voice.
+const USUAL_VOICE: &str = "heart";
+
+/// A unique ID.
+pub fn new_id(kind: &str) -> String {
+    format!("{kind}_{}", ulid::Ulid::generate())
+}
+
+fn spoken(transcription: Option<&Value>) -> Answer<Spoken> {
+    let stated = transcription.and_then(|wanted| wanted.get("language")?.as_str());
+    let Some(language) = stated.filter(|language| !language.is_empty()) else {
+        return Ok(Spoken::Usual);
+    };
+    let language: Result<Language, _> = language.parse();
+    let refused =
+        |error: NoLanguage| Refusal::at("session.audio.input.transcription.language", error.to_string());
+    language.map(Spoken::In).map_err(refused)
+}
+
+/// A session.
+#[derive(Debug)]
+pub struct Talk {
+    /// The settings.
+    pub session: Session,
+    /// Why speech output is unavailable, if so.
+    mute: Option<String>,
+    items: Vec<Item>,
+    /// Size of all messages.
+    held_bytes: usize,
+    /// The last item that was a question.
+    asked: Option<String>,
+}
+
+impl Talk {
+    /// A session with this model, without items. Answers are spoken unless speech output is unavailable.
+    pub fn new(model: String, mute: Option<String>) -> Self {
+        let modality = match mute {
+            None => Modality::Audio,
+            Some(_) => Modality::Text,
+        };
+        let session = Session {
+            kind: "realtime",
+            object: "realtime.session",
+            id: new_id("sess"),
+            model,
+            output_modalities: [modality],
+            instructions: String::new(),
+            tools: [],
+            tool_choice: "auto",
+            max_output_tokens: "inf",
+            audio: Audio {
+                input: AudioInput {
+                    format: AudioFormat::default(),
+                    transcription: None,
+                    noise_reduction: None,
+                    turn_detection: Some(TurnDetection::default()),
+                },
+                output: AudioOutput {
+                    format: AudioFormat::default(),
+                    voice: USUAL_VOICE.to_owned(),
+                    speed: 1.0,
+                },
+            },
+        };
+        Self {
+            session,
+            mute,
+            items: Vec::new(),
+            held_bytes: 0,
+            asked: None,
+        }
+    }
+
+    /// Applies an event that concerns only the session; returns the events for the client.
+    pub fn on(&mut self, event: ClientEvent) -> Answer<Vec<EventBody>> {
+        match event {
+            ClientEvent::SessionUpdate { session } => {
+                self.set(*session)?;
+                let session = Box::new(self.session.clone());
+                Ok(vec![EventBody::SessionUpdated { session }])
+            }
+            ClientEvent::ItemCreate {
+                item,
+                previous_item_id,
+            } => self.add(&item, previous_item_id.as_deref()),
+            ClientEvent::ItemDelete { item_id } => {
+                let place = self.place_of(&item_id)?;
+                self.held_bytes -= held_by(&self.items.remove(place));
+                Ok(vec![EventBody::ItemDeleted { item_id }])
+            }
+            ClientEvent::ItemRetrieve { item_id } => {
+                let item = self.items[self.place_of(&item_id)?].clone();
+                Ok(vec![EventBody::ItemRetrieved { item }])
+            }
+            // Answered messages stay unchanged, because they identify the conversation.
+            ClientEvent::ItemTruncate {
+                item_id,
+                content_index,
+                audio_end_ms,
+            } => {
+                self.place_of(&item_id)?;
+                Ok(vec![EventBody::ItemTruncated {
+                    item_id,
+                    content_index,
+                    audio_end_ms,
+                }])
+            }
+            _ => Ok(Vec::new()),
+        }
+    }
+
+    /// The language that people speak.
+    pub fn spoken(&self) -> Spoken {
+        // Invalid values were rejected earlier.
+        spoken(self.session.audio.input.transcription.as_ref()).unwrap_or_default()
+    }
+
+    /// The ID of the last item.
+    pub fn last_id(&self) -> Option<String> {
+        self.items.last().map(|item| item.id().to_owned())
+    }
+
+    /// Adds the items of a response.
+    pub fn take_in(&mut self, items: Vec<Item>) {
+        self.held_bytes += items.iter().map(held_by).sum::<usize>();
+        self.items.extend(items);
+    }
+
+    /// The format of the response.
+    pub fn modality(&self, wish: &ResponseWish) -> Answer<Modality> {
+        let wanted = wish.output_modalities.as_deref();
+        wanted.map_or(Ok(self.session.output_modalities[0]), |wanted| {
+            self.able("response.output_modalities", wanted)
+        })
+    }
+
+    /// The question, which counts as asked from now on, and the messages before it.
+    pub fn said(&mut self, wish: &ResponseWish) -> Answer<ChatQuestion> {
+        if wish.conversation.as_deref() == Some("none") || wish.input.is_some() {
+            let reason = "must be \"auto\", and `response.input` must be left out";
+            return Err(Refusal::at("response.conversation", reason));
+        }
+        // The answer will need memory, too.
+        self.check_room_for(0)?;
+        let mut before = Vec::new();
+        let mut instructions = vec![self.session.instructions.clone()];
+        let mut question = None;
+        for item in &self.items {
+            let Item::Message { id, role, .. } = item else {
+                continue;
+            };
+            let text = text_of(item);
+            let by = match *role {
+                "user" => Speaker::User,
+                "assistant" => Speaker::Assistant,
+                _ => {
+                    instructions.push(text);
+                    continue;
+                }
+            };
+            let is_user = by == Speaker::User;
+            if text.trim().is_empty() {
+                // A noise does not repeat the last question, because that would repeat its calls.
+                question = question.filter(|(_, id)| !is_user || self.asked.as_ref() != Some(*id));
+                continue;
+            }
+            if is_user {
+                question = Some((before.len(), id));
+            }
+            before.push((by, text));
+        }
+        let Some((place, id)) = question else {
+            let reason = "requires a user message; add a message with `conversation.item.create`";
+            return Err(Refusal::at("response", reason));
+        };
+        self.asked = Some(id.clone());
+        let bytes = before.iter().map(|(_, text)| text.len() as u64).sum();
+        let (_, question) = before.swap_remove(place);
+        before.truncate(place);
+        Ok(ChatQuestion {
+            before,
+            question,
+            instructions: joined(&instructions),
+            files: Vec::new(),
+            earlier_files: Vec::new(),
+            bytes,
+            functions: 0,
+        })
+    }
+
+    /// Adds a message after the named item, at the beginning (`root`), or at the end.
+    pub fn add(&mut self, given: &GivenItem, after: Option<&str>) -> Answer<Vec<EventBody>> {
+        let item = item_of(given)?;
+        self.check_room(&item)?;
+        let place = match after {
+            None => self.items.len(),
+            Some("root") => 0,
+            Some(id) => self.place_of(id)? + 1,
+        };
+        let previous_item_id = place
+            .checked_sub(1)
+            .map(|before| self.items[before].id().to_owned());
+        self.held_bytes += held_by(&item);
+        self.items.insert(place, item.clone());
+        Ok(added(item, previous_item_id))
+    }
+
+    fn check_room(&self, item: &Item) -> Answer<()> {
+        self.check_room_for(held_by(item))?;
+        let id = item.id();
+        match self.place_of(id) {
+            Ok(_) => Err(Refusal::at(
+                "item.id",
+                format!("must be unique, but {id:?} already exists"),
+            )),
+            Err(_) => Ok(()),
+        }
+    }
+
+    /// Whether there is room for another item of this size.
+    fn check_room_for(&self, bytes: usize) -> Answer<()> {
+        if self.items.len() < ITEMS_MAX && self.held_bytes + bytes <= MESSAGES_BYTES_MAX {
+            return Ok(());
+        }
+        let detail = format!(
+            "the session is full (limits: {ITEMS_MAX} items, {MESSAGES_BYTES_MAX} bytes of messages); delete \
+             some items, or open another session"
+        );
+        Err(Refusal::new(Code::BodyTooLarge, detail))
+    }
+
+    /// Adds a recording, whose transcript is not known yet.
+    pub fn add_sound(&mut self, id: String) -> Answer<Vec<EventBody>> {
+        let previous_item_id = self.last_id();
+        let heard = Part {
+            kind: "input_audio",
+            ..Part::default()
+        };
+        let item = Item::Message {
+            id,
+            object: "realtime.item",
+            status: Status::Completed,
+            role: "user",
+            content: vec![heard],
+        };
+        self.check_room(&item)?;
+        self.held_bytes += held_by(&item);
+        self.items.push(item.clone());
+        Ok(added(item, previous_item_id))
+    }
+
+    /// Sets the transcript of a recording.
+    pub fn understood(&mut self, id: &str, text: &str) {
+        let item = self.items.iter_mut().find(|item| item.id() == id);
+        if let Some(Item::Message { content, .. }) = item
+            && let Some(part) = content.first_mut()
+        {
+            let before = part.transcript.replace(text.to_owned());
+            self.held_bytes = self.held_bytes + text.len() - before.map_or(0, |before| before.len());
+        }
+    }
+
+    fn able(&self, param: &str, wanted: &[Modality]) -> Answer<Modality> {
+        match (wanted, &self.mute) {
+            ([Modality::Text], _) => Ok(Modality::Text),
+            ([Modality::Audio], None) => Ok(Modality::Audio),
+            ([Modality::Audio], Some(reason)) => Err(Refusal::new(Code::ModelMissing, reason.clone())),
+            _ => Err(Refusal::at(param, "must be [\"text\"] or [\"audio\"]")),
+        }
+    }
+
+    fn place_of(&self, id: &str) -> Answer<usize> {
+        let place = self.items.iter().position(|item| item.id() == id);
+        place.ok_or_else(|| Refusal::at("item_id", format!("is {id:?}, but this item does not exist")))
+    }
+
+    fn set(&mut self, change: SessionChange) -> Answer<()> {
+        let mut session = self.session.clone();
+        if let Some(kind) = change.kind.filter(|kind| kind != "realtime") {
+            let reason = format!("must be \"realtime\", not {kind:?}");
+            return Err(Refusal::at("session.type", reason));
+        }
+        if let Some(model) = change.model.filter(|model| *model != session.model) {
+            let reason = format!(
+                "cannot change from `{}` to `{model}`; open another session",
+                session.model
+            );
+            return Err(Refusal::at("session.model", reason));
+        }
+        if let Some(wanted) = &change.output_modalities {
+            session.output_modalities = [self.able("session.output_modalities", wanted)?];
+        }
+        if change
+            .tool_choice
+            .is_some_and(|choice| choice != "auto" && choice != "none")
+        {
+            let reason = "must be \"auto\" or \"none\", because client-side functions are not supported";
+            return Err(Refusal::at("session.tool_choice", reason));
+        }
+        if let Some(instructions) = change.instructions {
+            session.instructions = instructions;
+        }
+        let (input, output) = (change.audio.input, change.audio.output);
+        if let Some(format) = input.format {
+            session.audio.input.format = pcm("session.audio.input.format", format)?;
+        }
+        if let Some(transcription) = input.transcription {
+            spoken(transcription.as_ref())?;
+            session.audio.input.transcription = transcription;
+        }
+        if let Some(detection) = input.turn_detection {
+            session.audio.input.turn_detection = detection;
+        }
+        if let Some(format) = output.format {
+            session.audio.output.format = pcm("session.audio.output.format", format)?;
+        }
+        if let Some(stated) = output.voice {
+            session.audio.output.voice =
+                voices::known(&stated).map_or_else(|| USUAL_VOICE.to_owned(), |voice| voice.to_string());
+        }
+        if let Some(speed) = output.speed {
+            if !SPEED.contains(&speed) {
+                let reason = format!("must be {} to {}, not {speed}", SPEED.start(), SPEED.end());
+                return Err(Refusal::at("session.audio.output.speed", reason));
+            }
+            session.audio.output.speed = speed;
+        }
+        self.session = session;
+        Ok(())
+    }
+}
+
+fn added(item: Item, previous_item_id: Option<String>) -> Vec<EventBody> {
+    vec![
+        EventBody::ItemAdded {
+            item: item.clone(),
+            previous_item_id: previous_item_id.clone(),
+        },
+        EventBody::ItemDone {
+            item,
+            previous_item_id,
+        },
+    ]
+}
+
+fn pcm(param: &str, format: AudioFormat) -> Answer<AudioFormat> {
+    match format.kind == "audio/pcm" && format.rate == SAMPLE_RATE_HZ {
+        true => Ok(format),
+        false => {
+            let reason = format!(
+                "must be `audio/pcm` at {SAMPLE_RATE_HZ} Hz, not `{}` at {} Hz",
+                format.kind, format.rate
+            );
+            Err(Refusal::at(param, reason))
+        }
+    }
+}
+
+fn item_of(given: &GivenItem) -> Answer<Item> {
+    if given.kind != "message" {
+        let reason = format!("must be \"message\", not {:?}", given.kind);
+        return Err(Refusal::at("item.type", reason));
+    }
+    let role = match given.role.as_deref() {
+        Some("user") => "user",
+        Some("assistant") => "assistant",
+        Some("system") => "system",
+        _ => {
+            return Err(Refusal::at(
+                "item.role",
+                "must be \"user\", \"assistant\" or \"system\"",
+            ));
+        }
+    };
+    let parts = given.content.iter().enumerate();
+    let content: Vec<Part> = parts
+        .map(|(place, part)| part_of(place, part))
+        .collect::<Answer<_>>()?;
+    Ok(Item::Message {
+        id: given.id.clone().unwrap_or_else(|| new_id("item")),
+        object: "realtime.item",
+        status: Status::Completed,
+        role,
+        content,
+    })
+}
+
+fn part_of(place: usize, part: &GivenPart) -> Answer<Part> {
+    let kind = match part.kind.as_str() {
+        "input_text" | "text" => "input_text",
+        "output_text" => "output_text",
+        "output_audio" => "output_audio",
+        "input_audio" if part.transcript.is_some() => "input_audio",
+        other => {
+            let reason = format!("has the unsupported type {other:?}; only text is supported");
+            return Err(Refusal::at(format!("item.content[{place}]"), reason));
+        }
+    };
+    Ok(Part {
+        kind,
+        text: part.text.clone(),
+        transcript: part.transcript.clone(),
+    })
+}
+
+/// Size of a message with all of its texts. The router limits the size of calls.
+fn held_by(item: &Item) -> usize {
+    let Item::Message { id, content, .. } = item else {
+        return 0;
+    };
+    let length = |text: &Option<String>| text.as_ref().map_or(0, String::len);
+    let parts = content
+        .iter()
+        .map(|part| PART_BYTES + length(&part.text) + length(&part.transcript));
+    id.len() + parts.sum::<usize>()
+}
+
+/// The text of a message.
+fn text_of(item: &Item) -> String {
+    let Item::Message { content, .. } = item else {
+        return String::new();
+    };
+    let texts = content
+        .iter()
+        .filter_map(|part| part.text.as_deref().or(part.transcript.as_deref()));
+    texts.collect::<Vec<_>>().join("\n")
+}
+
+#[cfg(test)]
+mod tests;

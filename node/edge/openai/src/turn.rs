@@ -1,0 +1,207 @@
+//! A question in progress, for chats and realtime sessions.
+
+use tokio::time::{Instant, timeout_at};
+use troupe_assistant::conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
+use troupe_assistant::conversation::handle::TEXT_BYTES_MAX;
+use troupe_assistant::documents::NewDocument;
+use troupe_protocol::{
+    access::Principal,
+    conversation::{ConversationEvent, Turn, TurnStatus},
+    document::{ATTACHMENTS_MAX, Attachment, CollectionName},
+    error::Code,
+    id::{ConversationId, TurnId},
+    openai::{content::SentFile, context::main_question, question::ChatQuestion},
+};
+use troupe_edge::audited::Audited;
+
+use super::{
+    error::{Answer, Refusal},
+    models, thread,
+};
+use crate::state::OpenAiState;
+
+/// File name of a message that is too long for a question.
+const MESSAGE_NAME: &str = "message.txt";
+
+/// What a question continues, and whether its answer is kept for clients that name it later.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Continuation {
+    /// The previous turn. Without one, the earlier messages identify the conversation.
+    pub after: Option<TurnPosition>,
+    /// Whether the turn can be read later.
+    pub is_stored: bool,
+}
+
+/// A turn in progress. Dropping it before its end cancels the turn.
+pub struct InHand {
+    stream: TurnStream,
+    turn_id: TurnId,
+    model: String,
+    said: ChatQuestion,
+    continuation: Continuation,
+    until: Instant,
+    state: OpenAiState,
+}
+
+impl InHand {
+    /// Asks the question in the conversation that the earlier messages identify, else in a new one.
+    pub async fn begin(
+        state: &OpenAiState,
+        principal: &Principal,
+        model: &str,
+        said: ChatQuestion,
+    ) -> Answer<Self> {
+        Self::begin_after(state, principal, model, said, Continuation::default()).await
+    }
+
+    /// As [`begin`](Self::begin), after a given turn.
+    pub async fn begin_after(
+        state: &OpenAiState,
+        principal: &Principal,
+        model: &str,
+        mut said: ChatQuestion,
+        continuation: Continuation,
+    ) -> Answer<Self> {
+        let selected = models::select(state, model)?;
+        let text = asked(&mut said);
+        let instructions = std::mem::take(&mut said.instructions);
+        let attachments = attached(state, std::mem::take(&mut said.files), principal).await?;
+        let mut earlier_files = std::mem::take(&mut said.earlier_files);
+        earlier_files.drain(..(earlier_files.len() + attachments.len()).saturating_sub(ATTACHMENTS_MAX));
+        let mut earlier_attachments = Vec::new();
+        for file in earlier_files {
+            // A file that is refused must not end the chat.
+            earlier_attachments.extend(attached(state, vec![file], principal).await.unwrap_or_default());
+        }
+        let new = NewTurn {
+            text,
+            instructions: Some(instructions).filter(|text| !text.is_empty()),
+            attachments,
+            earlier_attachments,
+            history: said.before.clone(),
+            model: selected.language_model,
+            scope: selected.scope,
+            thread: thread::before(model, &said),
+        };
+        let until = Instant::now() + state.config.conversation.turn_timeout_ms.millis();
+        let Continuation { after, is_stored } = continuation;
+        let begun = match after {
+            Some(after) => state.conversations.begin_after(after, new, principal).await,
+            None if is_stored => state.conversations.begin_stored(new, principal).await,
+            None => state.conversations.begin(new, principal).await,
+        };
+        let stream = begun.map_err(|error| not_begun(&error))?;
+        let turn_id = stream.turn_id().ok_or_else(|| {
+            let detail = "an internal error interrupted the question; ask the question again";
+            Refusal::new(Code::Internal, detail)
+        })?;
+        Ok(Self {
+            stream,
+            turn_id,
+            model: model.to_owned(),
+            said,
+            continuation,
+            until,
+            state: state.clone(),
+        })
+    }
+
+    /// The conversation.
+    pub fn conversation_id(&self) -> ConversationId {
+        self.stream.conversation_id()
+    }
+
+    /// The turn.
+    pub fn turn_id(&self) -> TurnId {
+        self.turn_id
+    }
+
+    /// The next event. Cancel-safe.
+    pub async fn next(&mut self) -> Answer<ConversationEvent> {
+        tokio::select! {
+            () = self.state.stopping.cancelled() => {
+                let detail = "the node is stopping and cancelled this question; ask the question again";
+                Err(Refusal::new(Code::ShuttingDown, detail))
+            }
+            event = timeout_at(self.until, self.stream.next()) => match event {
+                Ok(event) => Ok(event?),
+                Err(_) => {
+                    let limit_ms = self.state.config.conversation.turn_timeout_ms.millis().as_millis();
+                    let detail = format!("no answer within {limit_ms} ms (conversation.turn_timeout_ms); \
+                        the question was cancelled");
+                    Err(Refusal::new(Code::DeadlineExceeded, detail))
+                }
+            },
+        }
+    }
+
+    /// Lets the next question continue from this answer, before a client can ask it.
+    pub async fn ended(&self, turn: &Turn) -> Answer<()> {
+        if turn.status == TurnStatus::Cancelled {
+            return Err(Refusal::new(Code::CallCancelled, "the question was cancelled"));
+        }
+        if self.continuation.after.is_some() {
+            return Ok(()); // the client names this turn with its next question
+        }
+        let thread = thread::after(&self.model, &self.said, &turn.answer);
+        if let Err(error) = self.stream.keep_as(thread).await {
+            tracing::warn!(%error, "cannot save the thread of a chat; its next question starts a new conversation");
+        }
+        Ok(())
+    }
+
+    /// The complete turn.
+    pub async fn until_ended(&mut self) -> Answer<Turn> {
+        loop {
+            if let ConversationEvent::TurnEnded { turn } = self.next().await? {
+                self.ended(&turn).await?;
+                return Ok(turn);
+            }
+        }
+    }
+}
+
+/// The text that is asked. A longer message becomes an attached file, and its main question is asked about this file.
+fn asked(said: &mut ChatQuestion) -> String {
+    if said.question.len() <= TEXT_BYTES_MAX {
+        return said.question.clone();
+    }
+    said.files.push(SentFile::text(MESSAGE_NAME, &said.question));
+    main_question(&said.question, TEXT_BYTES_MAX).to_owned()
+}
+
+/// Stores the files of a question for a day, as documents of the caller. Equal files are stored once.
+async fn attached(state: &OpenAiState, files: Vec<SentFile>, principal: &Principal) -> Answer<Vec<Attachment>> {
+    if files.len() > ATTACHMENTS_MAX {
+        let reason = format!(
+            "must have at most {ATTACHMENTS_MAX} images and files in the question, not {}",
+            files.len()
+        );
+        return Err(Refusal::at("messages", reason));
+    }
+    let mut ids = Vec::with_capacity(files.len());
+    for file in files {
+        let new = NewDocument {
+            name: file.name,
+            media_type: file.media_type,
+            encoding: None,
+            collection: CollectionName::default(),
+            file: file.bytes.into(),
+            is_passing: true,
+        };
+        let audited = Audited::begin(&state.audit_log, principal, "document.add", &new.name);
+        let added = state.documents.add(new, principal).await;
+        audited.ended(&added);
+        ids.push(added?.id);
+    }
+    Ok(state.documents.attachments(&ids, principal).await?)
+}
+
+/// Whether the turn has started is unknown, unless the request was rejected because of load.
+fn not_begun(error: &ConversationError) -> Refusal {
+    let refusal = Refusal::new(error.code(), error.to_string());
+    match error.code().is_for_load() {
+        true => refusal,
+        false => refusal.after_beginning(),
+    }
+}

@@ -1,0 +1,56 @@
+//! Every tree that a node stores.
+//!
+//! [`open`] opens them all, so that the store knows each record format from the start: it then checks records of any tree,
+//! whichever actor runs. A new tree belongs into this list; a debug build refuses to open another afterwards.
+
+use std::net::SocketAddr;
+
+use troupe_protocol::id::NodeId;
+use troupe_identity::access;
+use troupe_policy::{approvals, audit, guards};
+use troupe_assistant::{conversation, documents, router, screen};
+use troupe_monitoring::{events, history};
+use troupe_adapters::openapi;
+use troupe_secrets::vault;
+use troupe_store::{Store, StoreError};
+
+/// The node's port for other nodes, under `address`.
+pub const NODE_PORT_TREE: &str = "node_port";
+/// The id of a node whose data folder is older than clusters, under `node_id`.
+pub const NODE_ID_TREE: &str = "node";
+/// The schema version of both.
+pub const NODE_SCHEMA: u16 = 1;
+
+/// Opens every tree.
+///
+/// # Errors
+/// When the engine cannot open one.
+pub fn open(store: &Store) -> Result<(), StoreError> {
+    store.tree::<SocketAddr>(NODE_PORT_TREE, NODE_SCHEMA)?;
+    store.tree::<NodeId>(NODE_ID_TREE, NODE_SCHEMA)?;
+    access::open_trees(store)?;
+    troupe_certificates::open_trees(store);
+    approvals::open_trees(store);
+    audit::open_trees(store)?;
+    troupe_catalog::open_trees(store);
+    troupe_cluster::open_trees(store)?;
+    conversation::storage::ConversationTrees::open(store)?;
+    documents::open_trees(store)?;
+    events::open_trees(store);
+    guards::open_trees(store);
+    history::open_trees(store);
+    screen::open_trees(store)?;
+    troupe_language_model::open_trees(store);
+    troupe_limits::open_trees(store);
+    openapi::Documents::new(store);
+    troupe_registry::open_trees(store);
+    router::open_trees(store);
+    troupe_calls::open_trees(store);
+    troupe_setup::open_trees(store);
+    vault::open_trees(store)?;
+    store.close_declarations();
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,126 @@
+//! The actors that take a question to its answer, and the health checks by which the router judges servers.
+
+use std::sync::Arc;
+
+use troupe_assistant::chat::connected::ConnectedModels;
+use troupe_assistant::conversation::{ConversationServices, ConversationsHandle, model_services::ModelServices};
+use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
+use troupe_assistant::{documents::DocumentsHandle, screen::GlazyrHandle};
+use troupe_config::Config;
+use troupe_connections::health::{self, HealthHandle};
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_language_model::{LanguageModelHandle, LanguageModelParts};
+use troupe_models::vision::Vision;
+use troupe_policy::CallSource;
+use troupe_runtime::ChildSpec;
+
+use super::{Children, ServiceDependencies, records::Records};
+use crate::tree::{StartError, builtin, documents, introductions, media, routing, screen, settings};
+
+pub struct Assistant {
+    pub health: HealthHandle,
+    pub outcomes: Outcomes,
+    pub router: RouterHandle,
+    pub language_model: LanguageModelHandle,
+    pub vision: Vision,
+    pub glazyr: GlazyrHandle,
+    pub documents: DocumentsHandle,
+    pub conversations: ConversationsHandle,
+}
+
+pub(super) fn build(config: &Config, ground: &ServiceDependencies<'_>, records: &Records, upstreams: &UpstreamsHandle, children: &mut Children) -> Result<Assistant, StartError> {
+    let ServiceDependencies { system, top, store, cluster, .. } = ground;
+    let Records { access, registry, .. } = records;
+    let (health_child, health) = health::child(
+        system,
+        top.child("health"),
+        settings::health(config),
+        store,
+        registry.clone(),
+        upstreams.clone(),
+        cluster.clone(),
+    );
+    let outcomes = Outcomes::new(store, cluster.node_id());
+    let planner = routing::planner(&media::model_folders(config, store.folder()));
+    let connected = ConnectedModels::new(planner.kind());
+    let (language_model, language_model_child) = language_model(config, ground, records, &connected)?;
+    let sources = routing::Sources {
+        language_models: connected,
+        registry,
+        upstreams,
+        health: &health,
+        cluster,
+        outcomes: &outcomes,
+        policy: access.policy(),
+    };
+    let (router, router_child) = routing::build(system, top.child("router"), config, store, &sources)?;
+    let vision = media::vision(config, store)?;
+    let (glazyr_child, glazyr) = screen::build(
+        system,
+        top.child("glazyr"),
+        config,
+        screen::ScreenDependencies {
+            store,
+            router: &router,
+            caller: Arc::new(upstreams.clone()),
+            vision: vision.clone(),
+            node: cluster.node_id(),
+        },
+    )?;
+    let (documents, documents_child) = documents::build(
+        system,
+        top.child("documents"),
+        config,
+        store,
+        &router,
+        &vision,
+        cluster,
+    )?;
+    let calculator = builtin::calculator();
+    let services = ConversationServices {
+        store: ground.store.clone(),
+        router: router.clone(),
+        caller: Arc::new(upstreams.through(CallSource::Chat)),
+        eyes: Arc::new(glazyr.clone()),
+        settings: settings::conversations(config, access.policy().clone()),
+        virtual_servers: records.virtual_servers.clone(),
+        cluster: cluster.clone(),
+        phrasebook: Arc::new(troupe_phrasebook::Phrasebook::new(planner)),
+        for_tools: builtin::for_tools(&documents, &calculator),
+        for_model: ModelServices {
+            attachments: Some(Arc::new(documents.clone())),
+            meter: Some(Arc::new(language_model.clone())),
+            introduction: Some(introductions::lookup(registry.clone(), upstreams, store)),
+        },
+    };
+    let (conversations, conversations_child) =
+        ConversationsHandle::build(system, top.child("conversations"), services)?;
+    let fares = health.clone();
+    let looked_at = builtin::LookedAt {
+        registry,
+        router: &router,
+        upstreams,
+        documents: &documents,
+        conversations: &conversations,
+        screens: &glazyr,
+        calculator: &calculator,
+        policy: access.policy(),
+    };
+    builtin::register(system, looked_at, move || fares.view())?;
+    children.in_order.extend([glazyr_child, health_child, router_child, language_model_child, documents_child, conversations_child]);
+    Ok(Assistant { health, outcomes, router, language_model, vision, glazyr, documents, conversations })
+}
+
+fn language_model(config: &Config, ground: &ServiceDependencies<'_>, records: &Records, connected: &Arc<ConnectedModels>) -> Result<(LanguageModelHandle, ChildSpec), StartError> {
+    let parts = LanguageModelParts {
+        store: ground.store.clone(),
+        vault: records.vault.clone(),
+        cluster: ground.cluster.clone(),
+        limits: records.limits.clone(),
+        policy: records.access.policy().clone(),
+        connected: Arc::clone(connected),
+        from_file: routing::model_from_file(&config.router)?,
+        timeout: config.router.planner_timeout_ms.millis(),
+    };
+    Ok(troupe_language_model::actor(ground.system, ground.top.child("language_model"), parts))
+}

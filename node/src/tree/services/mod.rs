@@ -1,0 +1,106 @@
+//! The actors that do a node's work, in the order of their start. Each one gets the handles of the actors that it uses.
+//!
+//! # Layout
+//! - `records`: the actors that follow what administrators store: users, secrets, servers, limits, guards
+//! - `servers`: connections to servers, and the gate before them
+//! - `assistant`: from a question to its answer
+//! - `edge`: the routes, and the port for people and clients
+
+mod assistant;
+mod edge;
+mod records;
+mod servers;
+
+use std::{net::TcpListener as StdListener, sync::Arc};
+
+use tokio::sync::mpsc;
+use troupe_backup::{Backups, BackupsHandle};
+use troupe_cluster::{ClusterHandle, identity::ClusterKey, link::HttpStream};
+use troupe_config::Config;
+use troupe_edge_api::ApiState;
+use troupe_protocol::cluster::{Generation, NodeName};
+use troupe_runtime::{ActorPath, ChildSpec, System};
+use troupe_store::Store;
+
+use super::{StartError, settings, telemetry};
+use assistant::Assistant;
+pub use edge::port;
+use records::Records;
+
+/// The dependencies of the services.
+pub struct ServiceDependencies<'a> {
+    pub system: &'a System,
+    /// Their path in the supervision tree.
+    pub top: &'a ActorPath,
+    pub store: &'a Store,
+    pub cluster: ClusterHandle,
+    /// With which the vault's key is sealed.
+    pub cluster_key: &'a ClusterKey,
+    /// The name of this node.
+    pub node_name: NodeName,
+    /// The number of this start of the node.
+    pub generation: Generation,
+    /// The bound port for people and clients.
+    pub listener: Arc<StdListener>,
+}
+
+/// The actors in their start order.
+#[derive(Default)]
+struct Children {
+    in_order: Vec<ChildSpec>,
+    /// Those that start after the port has opened.
+    last: Vec<ChildSpec>,
+}
+
+/// Creates all services, and the actors in their start order. `peer_streams` carry the HTTP requests of other nodes.
+pub async fn build(
+    config: Config,
+    ground: &ServiceDependencies<'_>,
+    peer_streams: mpsc::Receiver<HttpStream>,
+) -> Result<(ApiState, Vec<ChildSpec>), StartError> {
+    let ServiceDependencies { system, top, .. } = *ground;
+    let mut children = Children::default();
+    let named = (ground.cluster.node_id(), &ground.node_name);
+    let (exporter, telemetry_child) = telemetry::child(system, top, &config.telemetry, named)?.unzip();
+    // First, so that it stops last and exports the data of the others.
+    children.in_order.extend(telemetry_child);
+    let records = records::build(&config, ground, &mut children).await?;
+    let servers = servers::build(&config, ground, &records, &mut children)?;
+    let assistant = assistant::build(&config, ground, &records, &servers.upstreams, &mut children)?;
+    let catalogs_child = servers.catalogs.child(system, top.child("catalogs"));
+    let (backups, backups_child) = backups(&config, ground, &records, &assistant)?;
+    let steps = assistant.conversations.clone();
+    let outcomes_child = assistant.outcomes.child(system, top.child("outcomes"), move || steps.flow());
+    children.in_order.extend([catalogs_child, backups_child, outcomes_child]);
+    let state = edge::state(config, ground, records, servers, assistant, backups, &mut children)?;
+    if let Some(exporter) = &exporter {
+        telemetry::read_metrics(exporter, &state);
+    }
+    children.in_order.extend(edge::children(&state, ground, peer_streams));
+    children.in_order.append(&mut children.last);
+    Ok((state, children.in_order))
+}
+
+fn backups(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    records: &Records,
+    assistant: &Assistant,
+) -> Result<(BackupsHandle, ChildSpec), StartError> {
+    let no_cluster = || StartError::Tree("this node does not belong to a cluster".to_owned());
+    let parts = Backups {
+        store: ground.store.clone(),
+        log: ground.cluster.log().cloned().ok_or_else(no_cluster)?,
+        authority: ground.cluster.authority().map_err(|_| no_cluster())?,
+        documents: assistant.documents.clone(),
+        vault: records.vault.clone(),
+        access: records.access.clone(),
+    };
+    Ok(troupe_backup::actor(
+        ground.system,
+        ground.top.child("backups"),
+        parts,
+        settings::scheduled_backups(config)?,
+        ground.node_name.as_str(),
+    ))
+}

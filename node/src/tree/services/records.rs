@@ -1,0 +1,119 @@
+//! The actors that follow what administrators store, and those that record what happens.
+
+use std::sync::Arc;
+
+use troupe_cluster::{ClusterHandle, ServiceError};
+use troupe_config::{Config, ConfigError};
+use troupe_identity::access::{self, AccessHandle};
+use troupe_limits::LimitsHandle;
+use troupe_monitoring::history::HistoryHandle;
+use troupe_policy::audit::{self, AuditHandle, AuditSettings};
+use troupe_policy::call_records::{self, CallRecordsHandle, HashKey};
+use troupe_policy::guards::{self, GuardsHandle};
+use troupe_registry::{RegistryHandle, VirtualServersHandle, virtual_servers};
+use troupe_secrets::secret_sources::SecretSources;
+use troupe_secrets::vault::{self, VaultHandle, VaultKey};
+
+use super::{Children, ServiceDependencies};
+use crate::tree::{StartError, sealer::VaultSealer, settings};
+
+#[derive(Clone)]
+pub struct Records {
+    pub access: AccessHandle,
+    pub audit_log: AuditHandle,
+    pub call_records: Option<CallRecordsHandle>,
+    pub history: HistoryHandle,
+    pub vault: VaultHandle,
+    pub secret_sources: SecretSources,
+    pub sealer: Arc<VaultSealer>,
+    pub registry: RegistryHandle,
+    pub virtual_servers: VirtualServersHandle,
+    pub limits: LimitsHandle,
+    pub guards: GuardsHandle,
+}
+
+pub(super) async fn build(config: &Config, ground: &ServiceDependencies<'_>, children: &mut Children) -> Result<Records, StartError> {
+    let ServiceDependencies { system, top, store, cluster, .. } = ground;
+    let capacity = config.capacity.limits();
+    let (access, access_child) = access::actor(system, top.child("access"), store, capacity)?;
+    let keys = access.clone();
+    cluster.before_removal(Arc::new(move |node| {
+        let keys = keys.clone();
+        Box::pin(async move {
+            let revoked = keys.revoke_keys_of_node(node).await;
+            revoked.map(drop).map_err(|error| ServiceError::from(&error))
+        })
+    }));
+    let events_max = config.audit.entries_max.get();
+    let (audit_log, audit_child) =
+        audit::actor(system, top.child("audit"), store, AuditSettings { events_max })?;
+    audit_log.follow(access.policy().clone());
+    let key_source = settings::vault_key(config, ground.cluster_key.as_bytes())?;
+    let vault_key = VaultKey::open(store, key_source).await?;
+    let (vault, vault_child) =
+        vault::actor(system, top.child("vault"), store, vault_key, capacity.secrets_max)?;
+    let secret_sources = SecretSources::new(config.secret_sources()).map_err(ConfigError::Conflict)?;
+    let vault = vault.with_sources(secret_sources.clone());
+    let sealer = Arc::new(VaultSealer { vault: vault.clone() });
+    let (registry_child, registry) = troupe_registry::child(system, store, sealer.clone(), capacity)?;
+    let (virtual_servers_child, virtual_servers) =
+        virtual_servers::child(system, top.child("virtual_servers"), store);
+    let (limits, limits_child) = troupe_limits::actor(system, top.child("limits"), store, cluster.clone())?;
+    let (guards, guards_child) = guards::actor(
+        system,
+        top.child("guards"),
+        store,
+        cluster.clone(),
+        vault.clone(),
+        access.policy().clone(),
+    )?;
+    let (call_records, call_records_child) = match config.call_records.settings() {
+        None => (None, None),
+        Some(settings) => {
+            let hash_key = HashKey::derive(ground.cluster_key.as_bytes());
+            let path = top.child("call_records");
+            let data = store.folder();
+            call_records::actor(system, path, data, settings, hash_key, cluster.clone())
+                .map(|(records, child)| (Some(records), Some(child)))?
+        }
+    };
+    let history = HistoryHandle::new(
+        store,
+        cluster.clone(),
+        call_records.clone(),
+        config.console.error_messages,
+    );
+    children.in_order.extend([
+        audit_child,
+        access_child,
+        history.child(system, top.child("history"), access.clone()),
+        vault_child,
+        registry_child,
+        virtual_servers_child,
+        limits_child,
+        guards_child,
+    ]);
+    children.last.extend(call_records_child);
+    let records = Records { access, audit_log, call_records, history, vault, secret_sources, sealer, registry, virtual_servers, limits, guards };
+    refresh_views(cluster, &records);
+    Ok(records)
+}
+
+/// A change at another node counts as visible here once these views contain it.
+fn refresh_views(cluster: &ClusterHandle, records: &Records) {
+    let views = records.clone();
+    cluster.refresh_with(Arc::new(move || {
+        let views = views.clone();
+        Box::pin(async move {
+            // The registry itself reports that it cannot be read.
+            let _ = tokio::join!(
+                views.access.refresh(),
+                views.vault.refresh(),
+                views.registry.refresh(),
+                views.virtual_servers.refresh(),
+                views.limits.refresh(),
+                views.guards.refresh()
+            );
+        })
+    }));
+}

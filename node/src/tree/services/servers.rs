@@ -1,0 +1,86 @@
+//! Connections to servers, and the gate that calls pass on their way.
+
+use std::sync::Arc;
+
+use troupe_adapters::openapi::Documents;
+use troupe_catalog::{CatalogParts, Catalogs};
+use troupe_config::Config;
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle};
+use troupe_registry::RegistryHandle;
+use troupe_secrets::secret_sources::{self, SecretsInUse};
+
+use super::{Children, ServiceDependencies, records::Records};
+use crate::tree::sources::{KeptSecrets, RegisteredServers};
+use crate::tree::{StartError, settings};
+
+pub struct Servers {
+    pub upstreams: UpstreamsHandle,
+    pub catalogs: Arc<Catalogs>,
+    pub approvals: ApprovalsHandle,
+}
+
+pub(super) fn build(config: &Config, ground: &ServiceDependencies<'_>, records: &Records, children: &mut Children) -> Result<Servers, StartError> {
+    let ServiceDependencies { system, top, store, cluster, .. } = ground;
+    let Records { access, audit_log, vault, registry, guards, .. } = records;
+    let (upstreams, upstreams_child) = UpstreamsHandle::build(
+        system,
+        top.child("upstreams"),
+        settings::upstreams(config, store.folder()),
+        Arc::new(RegisteredServers(registry.clone())),
+        Arc::new(KeptSecrets {
+            vault: vault.clone(),
+            documents: Documents::new(store),
+        }),
+        cluster.clone(),
+    );
+    let catalogs = Catalogs::new(CatalogParts {
+        store: ground.store.clone(),
+        cluster: cluster.clone(),
+        vault: vault.clone(),
+        registry: registry.clone(),
+        upstreams: upstreams.clone(),
+    });
+    children.in_order.push(upstreams_child);
+    if !records.secret_sources.is_empty() {
+        let in_use = secrets_in_use(registry.clone(), guards.clone(), Arc::clone(&catalogs));
+        let (path, sources) = (top.child("secret_sources"), records.secret_sources.clone());
+        children.last.push(secret_sources::child(system, path, sources, in_use));
+    }
+    upstreams.gate().follow(access.policy().clone());
+    if let Some(exchange) = settings::token_exchange(config)? {
+        upstreams.exchange_tokens(exchange);
+    }
+    upstreams.gate().limit_by(Arc::new(records.limits.clone()));
+    let approvals = ApprovalsHandle::new(
+        store,
+        cluster.clone(),
+        access.policy().clone(),
+        audit_log.clone(),
+        guards.clone(),
+    );
+    upstreams.gate().approve_with(approvals.clone());
+    upstreams.gate().guard_with(guards.clone());
+    guards.tag_uris_with(ground.cluster_key.as_bytes());
+    let (offered, registered) = (upstreams.downgrade(), registry.clone());
+    guards.on_offers(Box::new(move |server| match (offered.upgrade(), server) {
+        (Some(upstreams), Some(server)) => upstreams.tools_changed(server),
+        (Some(upstreams), None) => registered
+            .view()
+            .enabled()
+            .for_each(|entry| upstreams.tools_changed(&entry.name)),
+        (None, _) => {}
+    }));
+    upstreams.gate().record_to(Arc::new(records.history.clone()));
+    Ok(Servers { upstreams, catalogs, approvals })
+}
+
+/// The secrets to which servers, guards and catalogues refer.
+fn secrets_in_use(registry: RegistryHandle, guards: GuardsHandle, catalogs: Arc<Catalogs>) -> SecretsInUse {
+    Arc::new(move || {
+        let of_servers = registry.view().servers_by_secret().into_keys();
+        let guards = guards.list().into_iter();
+        let of_guards = guards.filter_map(|guard| guard.definition.webhook?.secret);
+        of_servers.chain(of_guards).chain(catalogs.secrets()).collect()
+    })
+}
