@@ -1,5 +1,6 @@
 //! The invariants of ARCHITECTURE.md, as far as they can be read off the sources.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -10,26 +11,22 @@ fn root() -> PathBuf {
         .to_owned()
 }
 
-/// The crates of the actors, and the crate that puts them together.
-const ACTORS: [&str; 10] = [
-    "actors",
-    "actors/assistant",
-    "actors/cluster",
-    "actors/gateway",
-    "actors/models",
-    "actors/phrasebook",
-    "actors/reading",
-    "actors/runtime",
-    "actors/sandbox",
-    "actors/telemetry",
-];
+/// The folders of the workspace's crates that begin with this.
+fn crates(beginning: &str) -> Vec<String> {
+    let manifest = fs::read_to_string(root().join("Cargo.toml")).expect("a manifest");
+    let manifest: toml::Table = manifest.parse().expect("TOML");
+    let members = manifest["workspace"]["members"].as_array().expect("members");
+    let folders = members.iter().filter_map(toml::Value::as_str);
+    let folders = folders.filter(|folder| folder.starts_with(beginning) && *folder != "tests");
+    let folders: Vec<String> = folders.map(str::to_owned).collect();
+    assert!(!folders.is_empty(), "no crate begins with {beginning}");
+    folders
+}
 
-/// The sources of all actors, as [`sources`] gives them.
-fn actor_sources() -> Vec<(PathBuf, String)> {
-    ACTORS
-        .iter()
-        .flat_map(|folder| sources(&format!("{folder}/src")))
-        .collect()
+/// The sources of these [`crates`], as [`sources`] gives them.
+fn sources_of_crates(beginning: &str) -> Vec<(PathBuf, String)> {
+    let crates = crates(beginning).into_iter();
+    crates.flat_map(|folder| sources(&format!("{folder}/src"))).collect()
 }
 
 /// The names of a crate's dependencies, those for tests left out.
@@ -49,16 +46,6 @@ fn dependencies(crate_folder: &str) -> Vec<String> {
         .collect()
 }
 
-/// The crates of a node: its settings, its port for people and clients, the program, and the benchmarks.
-const NODE: [&str; 4] = ["node", "node/bench", "node/config", "node/edge"];
-
-/// The sources of the node's crates, as [`sources`] gives them.
-fn node_sources() -> Vec<(PathBuf, String)> {
-    NODE.iter()
-        .flat_map(|folder| sources(&format!("{folder}/src")))
-        .collect()
-}
-
 /// Every source file below a folder with its text, tests left out.
 fn sources(folder: &str) -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
@@ -74,13 +61,13 @@ fn sources(folder: &str) -> Vec<(PathBuf, String)> {
                 folders.push(path);
             } else if path.extension().is_some_and(|extension| extension == "rs") {
                 let text = fs::read_to_string(&path).expect("a readable file");
-                let code = text.split("#[cfg(test)]").next().unwrap_or_default().to_owned();
-                found.push((path, code));
+                let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
+                found.push((path, code.to_owned()));
             }
         }
     }
     assert!(
-        found.len() > 3,
+        !found.is_empty(),
         "no sources below {folder}: the test would hold nothing"
     );
     found
@@ -91,6 +78,12 @@ fn without_comments(code: &str) -> String {
         .filter(|line| !line.trim_start().starts_with("//"))
         .collect::<Vec<_>>()
         .join("\n")
+}
+
+/// What size limits count: neither comments nor blank lines.
+fn lines_of_code(text: &str, comment: &str) -> usize {
+    let lines = text.lines().map(str::trim);
+    lines.filter(|line| !line.is_empty() && !line.starts_with(comment)).count()
 }
 
 fn assert_absent(folder: &str, forbidden: &[&str], why: &str) {
@@ -112,7 +105,7 @@ fn the_protocol_does_no_io_and_knows_no_actor_library() {
         "axum",
         "sled",
         "hyper",
-        "troupe-actors",
+        "troupe-runtime",
         "troupe",
     ] {
         assert!(
@@ -137,9 +130,9 @@ fn the_protocol_does_no_io_and_knows_no_actor_library() {
 
 #[test]
 fn the_actors_know_nothing_of_http_servers() {
-    for folder in ACTORS {
-        let dependencies = dependencies(folder);
-        for forbidden in ["axum", "tower", "tower-http", "utoipa", "troupe", "troupe-web"] {
+    for folder in crates("actors") {
+        let dependencies = dependencies(&folder);
+        for forbidden in ["axum", "tower", "tower-http", "utoipa", "troupe", "troupe-config", "troupe-edge", "troupe-web"] {
             assert!(
                 !dependencies.iter().any(|name| name == forbidden),
                 "{folder} depends on {forbidden}"
@@ -161,7 +154,9 @@ fn the_phrasebook_only_responds() {
         "tokio",
         "reqwest",
         "troupe-runtime",
-        "troupe-gateway",
+        "troupe-calls",
+        "troupe-connections",
+        "troupe-store",
         "troupe-cluster",
     ] {
         assert!(
@@ -185,69 +180,156 @@ fn the_phrasebook_only_responds() {
     );
 }
 
-/// Rules grow one failing sentence at a time unless something stops them. Free wording is the job of a language model.
+/// A larger crate is too slow to compile, and does more than one job.
 #[test]
-fn the_assistant_and_the_phrasebook_stay_small() {
-    for (folder, lines_max) in [
-        ("actors/assistant/src", 42_000),
-        ("actors/phrasebook/src", 20_000),
-    ] {
-        let sources = sources(folder);
-        let text = |path| fs::read_to_string(path).expect("a readable file");
-        let before_tests = |text: String| {
-            text.split("#[cfg(test)]\nmod tests {")
-                .next()
-                .map_or(0, |code| code.lines().count())
-        };
-        let lines: usize = sources.iter().map(|(path, _)| before_tests(text(path))).sum();
-        assert!(lines <= lines_max, "{folder} has {lines} lines");
-        for (path, _) in &sources {
-            let beside = sources
-                .iter()
-                .filter(|(other, _)| other.parent() == path.parent());
-            assert!(
-                beside.count() <= 26,
-                "the folder of {} wants subfolders",
-                path.display()
-            );
-        }
+fn crates_stay_small() {
+    for folder in crates("") {
+        // Rules grow one failing sentence at a time unless something stops them. Free wording is the job of a language model.
+        let lines_max = if folder == "actors/phrasebook" { 16_900 } else { 32_000 };
+        let sources = sources(&format!("{folder}/src"));
+        let lines: usize = sources.iter().map(|(_, code)| lines_of_code(code, "//")).sum();
+        assert!(lines <= lines_max, "{folder} has {lines} lines of code");
     }
-    let data = fs::read_dir(root().join("actors/phrasebook/sentences"))
-        .expect("a folder")
-        .flatten();
-    let lines: usize = data
-        .map(|file| fs::read_to_string(file.path()).expect("a text").lines().count())
-        .sum();
-    assert!(lines <= 4_000, "the sentences have {lines} lines");
+    let data = fs::read_dir(root().join("actors/phrasebook/sentences")).expect("a folder");
+    let texts = data.flatten().map(|file| fs::read_to_string(file.path()).expect("a text"));
+    let lines: usize = texts.map(|text| lines_of_code(&text, "#")).sum();
+    assert!(lines <= 3_400, "the sentences have {lines} lines");
 }
 
 #[test]
-fn modules_of_the_assistant_and_the_phrasebook_use_only_those_below_them() {
-    let assistant = "words tools chat calls router screen responder conversation documents builtin";
-    let phrasebook = "english matcher asking results sums dates talk files notes git screen tables databases quotes routing answering";
-    for (folder, order) in [
-        ("actors/assistant/src", assistant),
-        ("actors/phrasebook/src", phrasebook),
-    ] {
-        let order: Vec<&str> = order.split(' ').collect();
-        for (path, code) in sources(folder) {
-            let relative = path
-                .strip_prefix(root().join(folder))
-                .expect("a path in the folder");
-            let module = relative.with_extension("");
-            let above = order.iter().skip_while(|name| !module.starts_with(name)).skip(1);
-            for name in above {
-                let uses = without_comments(&code).contains(&format!("crate::{name}"));
-                assert!(!uses, "{} uses {name}, which is above it", path.display());
+fn folders_of_actors_stay_readable() {
+    let sources = sources_of_crates("actors");
+    for (path, _) in &sources {
+        let beside = sources.iter().filter(|(other, _)| other.parent() == path.parent());
+        assert!(beside.count() <= 26, "the folder of {} wants subfolders", path.display());
+    }
+}
+
+/// The first names of the paths in a text that begins with one path, or with several in braces.
+fn first_names(paths: &str) -> Vec<&str> {
+    fn name(path: &str) -> &str {
+        let mut words = path.trim_start().split(|c: char| !c.is_alphanumeric() && c != '_');
+        words.next().unwrap_or_default()
+    }
+    if !paths.starts_with('{') {
+        return vec![name(paths)];
+    }
+    let mut names = Vec::new();
+    let mut depth = 0;
+    for (at, character) in paths.char_indices() {
+        match character {
+            '{' => depth += 1,
+            '}' if depth == 1 => break,
+            '}' => depth -= 1,
+            _ => {}
+        }
+        if depth == 1 && matches!(character, '{' | ',') {
+            names.push(name(&paths[at + 1..]));
+        }
+    }
+    names
+}
+
+/// For each top-level module of a crate, the other ones that it uses. `files` have paths below `src`. A name that `lib.rs`
+/// imports stands for its module.
+fn uses_of_modules(files: &[(&Path, &str)]) -> BTreeMap<String, BTreeSet<String>> {
+    let mut uses = BTreeMap::<String, BTreeSet<String>>::new();
+    let mut imported = BTreeMap::new();
+    for (path, code) in files {
+        let code = without_comments(code);
+        let path = path.with_extension("");
+        let modules: Vec<_> = path.iter().filter(|name| *name != "mod").collect();
+        let module = modules[0].to_string_lossy().into_owned();
+        if module == "lib" {
+            for import in code.split("use ").skip(1) {
+                let import = import.split(';').next().unwrap_or_default();
+                let mut words = import.split(|c: char| !c.is_alphanumeric() && c != '_');
+                let from = words.find(|word| !["crate", "self"].contains(word)).unwrap_or_default();
+                imported.extend(words.map(|word| (word.to_owned(), from.to_owned())));
+            }
+        } else if module != "testkit" {
+            let used = uses.entry(module).or_default();
+            for crate_root in ["crate::".to_owned(), "super::".repeat(modules.len())] {
+                used.extend(code.split(&crate_root).skip(1).flat_map(first_names).map(str::to_owned));
             }
         }
+    }
+    let modules: BTreeSet<String> = uses.keys().cloned().collect();
+    let module_of = |name: &String| modules.get(name).or_else(|| modules.get(imported.get(name)?));
+    for (module, used) in &mut uses {
+        *used = used.iter().filter_map(module_of).cloned().collect();
+        used.remove(module);
+    }
+    uses
+}
+
+/// The modules in circles, and those between two circles.
+fn circles(files: &[(&Path, &str)]) -> BTreeMap<String, BTreeSet<String>> {
+    let mut uses = uses_of_modules(files);
+    loop {
+        let before = uses.clone();
+        uses.retain(|module, used| {
+            used.retain(|other| before.contains_key(other));
+            !used.is_empty() && before.values().any(|others| others.contains(module))
+        });
+        if uses == before {
+            return uses;
+        }
+    }
+}
+
+#[test]
+fn the_top_level_modules_of_every_crate_are_free_of_circles() {
+    for folder in crates("") {
+        let folder = format!("{folder}/src");
+        let sources = sources(&folder);
+        let mut files = Vec::new();
+        for (path, code) in &sources {
+            let below = path.strip_prefix(root().join(&folder)).expect("a path in the folder");
+            files.push((below, code.as_str()));
+        }
+        let circles = circles(&files);
+        assert!(circles.is_empty(), "modules of {folder} use each other: {circles:#?}");
+    }
+}
+
+#[test]
+fn circles_are_found_however_they_are_written() {
+    let in_circles = |back: &str| {
+        let files = [
+            (Path::new("lib.rs"), "pub use first::{One, Other};"),
+            (Path::new("first.rs"), "use super::second::Two;"),
+            (Path::new("second/mod.rs"), "use crate::{second::inner::{a, b}, third};"),
+            (Path::new("third/inner.rs"), back),
+            (Path::new("user.rs"), "use crate::first;"),
+        ];
+        circles(&files).into_keys().collect::<Vec<_>>()
+    };
+    for back in ["crate::first::run();", "use crate::Other;", "use super::super::{Root, first::One};"] {
+        assert_eq!(in_circles(back), ["first", "second", "third"], "{back}");
+    }
+    for harmless in ["use super::first;", "// crate::first", "use crate::Root;"] {
+        assert!(in_circles(harmless).is_empty(), "{harmless}");
+    }
+}
+
+#[test]
+fn the_commands_for_a_running_node_know_no_actor() {
+    for (folder, allowed) in [
+        ("node/client", &["troupe-machine", "troupe-protocol"][..]),
+        ("node/machine", &["troupe-protocol"]),
+    ] {
+        let mut ours = dependencies(folder);
+        ours.retain(|name| name.starts_with("troupe"));
+        assert_eq!(ours, allowed, "{folder}");
     }
 }
 
 #[test]
 fn the_node_reaches_actors_only_through_their_handles() {
-    for folder in ["node", "node/config", "node/edge"] {
-        let dependencies = dependencies(folder);
+    // The benchmarks compare links with ractor's own.
+    for folder in crates("node").into_iter().filter(|folder| folder != "node/bench") {
+        let dependencies = dependencies(&folder);
         for forbidden in ["ractor", "sled", "fastembed", "ort"] {
             assert!(
                 !dependencies.iter().any(|name| name == forbidden),
@@ -260,7 +342,7 @@ fn the_node_reaches_actors_only_through_their_handles() {
 /// All actors go through the runtime, except the sessions between nodes: they are ractor_cluster's and cannot be wrapped.
 #[test]
 fn only_the_runtime_and_the_sessions_between_nodes_speak_to_ractor() {
-    for (path, code) in actor_sources() {
+    for (path, code) in sources_of_crates("actors") {
         let is_runtime = path.components().any(|part| part.as_os_str() == "runtime");
         if !is_runtime && !path.ends_with("actors/cluster/src/link/session.rs") {
             let code = without_comments(&code);
@@ -277,7 +359,7 @@ fn only_the_runtime_and_the_sessions_between_nodes_speak_to_ractor() {
 
 #[test]
 fn no_task_is_without_an_owner() {
-    for (path, code) in actor_sources().into_iter().chain(node_sources()) {
+    for (path, code) in sources_of_crates("") {
         let code = without_comments(&code);
         let lines: Vec<&str> = code.lines().collect();
         for (number, line) in lines
@@ -300,7 +382,7 @@ fn no_task_is_without_an_owner() {
 
 #[test]
 fn only_the_wire_format_uses_bincode() {
-    for (path, code) in [sources("protocol/src"), actor_sources(), node_sources()].concat() {
+    for (path, code) in sources_of_crates("") {
         let is_wire = path.ends_with("protocol/src/wire.rs");
         assert!(
             is_wire || !without_comments(&code).contains("bincode::"),
@@ -314,7 +396,7 @@ fn only_the_wire_format_uses_bincode() {
 #[test]
 fn no_two_replicated_trees_have_one_name() {
     let mut named: Vec<(String, PathBuf)> = Vec::new();
-    for (path, code) in actor_sources() {
+    for (path, code) in sources_of_crates("actors") {
         let declared = code.lines().filter_map(|line| {
             let (name, value) = line.split_once("const ")?.1.split_once(": &str = \"")?;
             name.ends_with("TREE").then(|| value.split('"').next())?
@@ -334,15 +416,12 @@ fn no_two_replicated_trees_have_one_name() {
 
 #[test]
 fn files_stay_readable() {
-    for (path, _) in [sources("protocol/src"), actor_sources(), node_sources()].concat() {
-        let lines = fs::read_to_string(&path)
-            .expect("a readable file")
-            .lines()
-            .count();
+    for (path, code) in sources_of_crates("") {
+        let lines = lines_of_code(&code, "//");
         let is_table = path.ends_with("protocol/src/error.rs");
         assert!(
-            is_table || lines <= 600,
-            "{} has {lines} lines: split it",
+            is_table || lines <= 550,
+            "{} has {lines} lines of code: split it",
             path.display()
         );
     }
@@ -351,7 +430,7 @@ fn files_stay_readable() {
 /// The convention is in docs/development.md.
 #[test]
 fn unit_tests_are_in_modules_named_tests() {
-    for (path, _) in [sources("protocol/src"), actor_sources(), node_sources()].concat() {
+    for (path, _) in sources_of_crates("") {
         let text = fs::read_to_string(&path).expect("a readable file");
         for test_only in text.split("#[cfg(test)]\n").skip(1) {
             let mut items = test_only.lines().map(str::trim_start);

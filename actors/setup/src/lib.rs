@@ -202,10 +202,18 @@ impl Setups {
             setup.access.take_if(|access| !access.closed);
             setup.assistant.take_if(|assistant| *assistant == Default::default());
             for (name, _) in this.parts.catalogs.export().iter().filter(|(_, catalog)| catalog.is_none()) {
-                notes.push(format!("the catalogue {name} is left out, because it was added as a file"));
+                notes.push(format!(
+"the catalogue {name} is left out, because it was added as a file"
+));
             }
-            for entry in draft.registry.entries().filter(|entry| entry.operation.transport.as_ref().is_some_and(|own| own.has_clear_credentials())) {
-                notes.push(format!("the URL or command of {} seems to contain a credential; replace it with ${{secret:NAME}}", entry.name));
+            for entry in draft.registry.entries() {
+                if let Some(transport) = &entry.operation.transport && transport.has_clear_credentials() {
+                    notes.push(format!(
+                        "the URL or command of {} seems to contain a credential; replace it with \
+                         ${{secret:NAME}}",
+                        entry.name
+                    ));
+                }
             }
             let objects = difference::objects_of(&setup);
             let mut names = names::Names::new(objects.keys(), draft.directory.key_names());

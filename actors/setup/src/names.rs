@@ -79,98 +79,91 @@ impl<'a> Names<'a> {
 
     /// The names of servers are not checked in objects that stay as they are: single commands accept servers that come later.
     pub fn check(&mut self, wanted: &'a Setup, current: &Setup) {
+        self.check_users_and_rules(wanted, current);
+        for (name, server) in &wanted.virtual_servers {
+            if current.virtual_servers.get(name) == Some(server) {
+                continue;
+            }
+            for item in &server.items {
+                let path = ["virtual_servers", name, "items"];
+                self.require(path, "server", &["servers"], item.server.as_str());
+            }
+        }
+        self.check_limits_and_guards(wanted, current);
+        for server in wanted.access.iter().flat_map(|access| &access.open_servers) {
+            self.require(["access", "open_servers", ""], "server", &["servers"], server);
+        }
+        if let Some(assistant) = &wanted.assistant {
+            let models = [("default_model", &assistant.default_model), ("fallback_model", &assistant.fallback_model)];
+            for (field, model) in models {
+                if let Some(model) = model {
+                    let path = ["assistant", field, ""];
+                    self.require(path, "language model", &["language_models"], model);
+                }
+            }
+        }
+        self.check_expectations(wanted);
+    }
+
+    fn check_users_and_rules(&mut self, wanted: &'a Setup, current: &Setup) {
         for (name, group) in &wanted.groups {
             for server in &group.owns {
                 self.require(["groups", name, "owns"], "single server", &["servers"], server);
             }
         }
         for (name, user) in &wanted.users {
-            user.groups
-                .iter()
-                .for_each(|group| self.require(["users", name, "groups"], "group", &["groups"], group));
+            for group in &user.groups {
+                self.require(["users", name, "groups"], "group", &["groups"], group);
+            }
         }
         for (name, rule) in &wanted.rules {
-            rule.callers
-                .iter()
-                .for_each(|caller| self.caller(["rules", name, "callers"], caller));
+            for caller in &rule.callers {
+                self.caller(["rules", name, "callers"], caller);
+            }
             for approver in &rule.approvers {
                 if let RuleApprover::Other(caller) = approver {
                     self.caller(["rules", name, "approvers"], caller);
                 }
             }
             if current.rules.get(name) != Some(rule) {
-                rule.servers
-                    .iter()
-                    .for_each(|server| self.server(["rules", name, "servers"], server));
+                for server in &rule.servers {
+                    self.server(["rules", name, "servers"], server);
+                }
             }
         }
-        for (name, server) in wanted
-            .virtual_servers
-            .iter()
-            .filter(|(name, server)| current.virtual_servers.get(*name) != Some(server))
-        {
-            for item in &server.items {
-                self.require(
-                    ["virtual_servers", name, "items"],
-                    "server",
-                    &["servers"],
-                    item.server.as_str(),
-                );
-            }
-        }
+    }
+
+    fn check_limits_and_guards(&mut self, wanted: &'a Setup, current: &Setup) {
         for (name, limit) in &wanted.limits {
             // Keys and accounts without a user count as users of their own.
-            let user = limit
-                .user
-                .as_deref()
-                .filter(|user| !user.contains(':') && *user != "anonymous");
-            user.into_iter()
-                .for_each(|user| self.require(["limits", name, "user"], "user", &["users"], user));
-            limit
-                .group
-                .iter()
-                .for_each(|group| self.require(["limits", name, "group"], "group", &["groups"], group));
-            limit.key.iter().for_each(|key| self.key(key));
-            if current.limits.get(name) != Some(limit) {
-                limit
-                    .server
-                    .iter()
-                    .for_each(|server| self.server(["limits", name, "server"], server));
+            if let Some(user) = &limit.user && !user.contains(':') && user != "anonymous" {
+                self.require(["limits", name, "user"], "user", &["users"], user);
+            }
+            if let Some(group) = &limit.group {
+                self.require(["limits", name, "group"], "group", &["groups"], group);
+            }
+            if let Some(key) = &limit.key {
+                self.key(key);
+            }
+            if let Some(server) = &limit.server && current.limits.get(name) != Some(limit) {
+                self.server(["limits", name, "server"], server);
             }
         }
-        for (name, guard) in wanted
-            .guards
-            .iter()
-            .filter(|(name, guard)| current.guards.get(*name) != Some(guard))
-        {
-            let tables: &[&str] = if guard.hold_changed_tools {
-                &["servers"]
-            } else {
-                &["servers", "virtual_servers"]
+        for (name, guard) in &wanted.guards {
+            if current.guards.get(name) == Some(guard) {
+                continue;
+            }
+            let tables: &[&str] = match guard.hold_changed_tools {
+                true => &["servers"],
+                false => &["servers", "virtual_servers"],
             };
-            guard
-                .servers
-                .iter()
-                .for_each(|server| self.require(["guards", name, "servers"], "server", tables, server));
+            for server in &guard.servers {
+                self.require(["guards", name, "servers"], "server", tables, server);
+            }
         }
-        for server in wanted.access.iter().flat_map(|access| &access.open_servers) {
-            self.require(["access", "open_servers", ""], "server", &["servers"], server);
-        }
-        for (field, model) in wanted.assistant.iter().flat_map(|all| {
-            [
-                ("default_model", &all.default_model),
-                ("fallback_model", &all.fallback_model),
-            ]
-        }) {
-            model.iter().for_each(|model| {
-                self.require(
-                    ["assistant", field, ""],
-                    "language model",
-                    &["language_models"],
-                    model,
-                )
-            });
-        }
+    }
+
+    fn check_expectations(&mut self, wanted: &'a Setup) {
         for (name, expectation) in &wanted.expectations {
             let path = |field| ["expectations", name.as_str(), field];
             self.caller(path("caller"), &expectation.caller);

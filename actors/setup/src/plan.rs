@@ -15,9 +15,13 @@ use crate::files::{Fault, Files};
 use crate::names::Names;
 use crate::tools::Tools;
 use crate::{Id, SetupError, Setups, SourceRecord};
+use troupe_policy::Known;
 
 /// Failed expectations, and doubtful names.
 const FINDINGS_SHOWN_MAX: usize = 20;
+
+/// The source of each object.
+type Sources = BTreeMap<Id, SourceRecord>;
 
 /// Who applies which files, and how.
 pub(super) struct Order {
@@ -56,8 +60,10 @@ impl Setups {
         let Order {
             files, source, by, ..
         } = order;
-        let (before, sources) = (draft.export(), self.stored_sources()?);
-        let (objects, former_policy) = (objects_of(&before), draft.directory.policy());
+        let before = draft.export();
+        let sources = self.stored_sources()?;
+        let objects = objects_of(&before);
+        let former_policy = draft.directory.policy();
         let is_left_over = |(id, record): &(&Id, &SourceRecord)| {
             record.source == *source && !files.has(id) && objects.contains_key(*id)
         };
@@ -91,24 +97,9 @@ impl Setups {
         let after = draft.export();
         let objects_after = objects_of(&after);
         report.changes = between(&objects, &objects_after);
-        for change in report
-            .changes
-            .iter()
-            .filter(|change| change.action == SetupAction::Change)
-        {
-            let id = (change.table.clone(), change.name.clone());
-            if let Some(other) = sources
-                .get(&id)
-                .filter(|record| record.source != *source && files.has(&id))
-            {
-                let text = format!(
-                    "belongs to the source {0}; change it there, or apply with --source {0}",
-                    other.source
-                );
-                faults.push(Fault::at(&[&id.0, &id.1], text));
-            }
-        }
-        let (tools, mut expectations) = (Tools::new(&order.tools, &before, &after), Vec::new());
+        faults.extend(changes_of_other_sources(order, &sources, &report));
+        let tools = Tools::new(&order.tools, &before, &after);
+        let mut expectations = Vec::new();
         for (name, expectation) in &wanted.expectations {
             match tools.resolved(name, expectation) {
                 Ok(resolved) => expectations.push(resolved),
@@ -127,50 +118,22 @@ impl Setups {
         );
         report.notes.extend(notes_on_sources(order, &sources, &pruned));
 
-        let (policy, mut known) = (draft.directory.policy(), draft.known());
+        let policy = draft.directory.policy();
+        let mut known = draft.known();
         let contradictions = policy.contradictions(&Vec::from_iter(&expectations), &known);
-        let failed = wanted
-            .expectations
-            .keys()
-            .zip(contradictions)
-            .filter_map(|(name, reason)| {
-                Some(Fault::at(
-                    &["expectations", name],
-                    format!("does not hold: {}", reason?),
-                ))
-            });
-        report.failed_expectations = failed
-            .take(FINDINGS_SHOWN_MAX)
-            .map(|fault| files.in_words(&fault))
-            .collect();
-        for change in &report.changes {
-            match (change.table.as_str(), change.action) {
-                ("servers", SetupAction::Add) => known.new_servers.extend([change.name.clone()]),
-                ("virtual_servers", SetupAction::Add) => {
-                    known.new_servers.extend([format!("virtual/{}", change.name)])
-                }
-                ("users" | "groups", _) => known.has_changed_callers = true,
-                _ => {}
+        for (name, reason) in wanted.expectations.keys().zip(contradictions) {
+            if let Some(reason) = reason && report.failed_expectations.len() < FINDINGS_SHOWN_MAX {
+                let fault = Fault::at(&["expectations", name], format!("does not hold: {reason}"));
+                report.failed_expectations.push(files.in_words(&fault));
             }
         }
         if !report.changes.is_empty() {
+            note_changes(&mut known, &report);
             report.access = policy.impact_since(&former_policy, known);
         }
 
         let mut batch = draft.take_batch()?;
-        let mut owned: BTreeMap<Id, SourceRecord> = sources.clone();
-        owned.retain(|id, _| objects_after.contains_key(id));
-        for id in files
-            .ids()
-            .filter(|id| !id.1.is_empty() && objects_after.contains_key(*id))
-        {
-            let other = sources.get(id).filter(|_| objects.contains_key(id));
-            let record = SourceRecord {
-                source: other.map_or(source, |other| &other.source).clone(),
-                waits_for_secrets: id.0 == "servers" && draft.waiting.contains_key(&id.1),
-            };
-            owned.insert(id.clone(), record);
-        }
+        let owned = sources_after(order, &draft, &sources, &objects, &objects_after);
         let adopted = owned
             .keys()
             .filter(|id| objects.contains_key(*id) && !sources.contains_key(*id))
@@ -180,13 +143,7 @@ impl Setups {
                 "existing objects that the source {source} manages from now on: {adopted}"
             ));
         }
-        for id in sources.keys().chain(owned.keys()).collect::<BTreeSet<_>>() {
-            match (owned.get(id), format!("{}/{}", id.0, id.1)) {
-                (record, _) if record == sources.get(id) => {}
-                (Some(record), key) => self.sources.put_into(&mut batch, &key, record)?,
-                (None, key) => self.sources.remove_into(&mut batch, &key),
-            }
-        }
+        self.store_sources(&mut batch, &sources, &owned)?;
         self.note_secrets(wanted, &draft, &mut report);
         Ok(Plan {
             report,
@@ -195,6 +152,18 @@ impl Setups {
             draft,
             batch,
         })
+    }
+
+    /// Adds the differences between the stored sources and the wanted ones to a batch.
+    fn store_sources(&self, batch: &mut RecordBatch, sources: &Sources, owned: &Sources) -> Result<(), SetupError> {
+        for id in sources.keys().chain(owned.keys()).collect::<BTreeSet<_>>() {
+            match (owned.get(id), format!("{}/{}", id.0, id.1)) {
+                (record, _) if record == sources.get(id) => {}
+                (Some(record), key) => self.sources.put_into(batch, &key, record)?,
+                (None, key) => self.sources.remove_into(batch, &key),
+            }
+        }
+        Ok(())
     }
 
     fn note_secrets(&self, wanted: &Setup, draft: &Draft, report: &mut SetupReport) {
@@ -273,4 +242,57 @@ fn notes_on_sources(
         ));
     }
     notes
+}
+
+/// The changes of objects that another source manages.
+fn changes_of_other_sources(order: &Order, sources: &Sources, report: &SetupReport) -> Vec<Fault> {
+    let mut faults = Vec::new();
+    for change in &report.changes {
+        let id = (change.table.clone(), change.name.clone());
+        if let Some(other) = sources.get(&id)
+            && change.action == SetupAction::Change
+            && other.source != order.source
+            && order.files.has(&id)
+        {
+            let text = format!(
+                "belongs to the source {0}; change it there, or apply with --source {0}",
+                other.source
+            );
+            faults.push(Fault::at(&[&id.0, &id.1], text));
+        }
+    }
+    faults
+}
+
+/// Notes the changes that matter for the impact on access.
+fn note_changes(known: &mut Known, report: &SetupReport) {
+    for change in &report.changes {
+        match (change.table.as_str(), change.action) {
+            ("servers", SetupAction::Add) => known.new_servers.extend([change.name.clone()]),
+            ("virtual_servers", SetupAction::Add) => {
+                known.new_servers.extend([format!("virtual/{}", change.name)])
+            }
+            ("users" | "groups", _) => known.has_changed_callers = true,
+            _ => {}
+        }
+    }
+}
+
+/// The source of each object after the change.
+fn sources_after<T>(order: &Order, draft: &Draft, sources: &Sources, objects: &BTreeMap<Id, T>, objects_after: &BTreeMap<Id, T>) -> Sources {
+    let Order { files, source, .. } = order;
+        let mut owned = sources.clone();
+        owned.retain(|id, _| objects_after.contains_key(id));
+        for id in files
+            .ids()
+            .filter(|id| !id.1.is_empty() && objects_after.contains_key(*id))
+        {
+            let other = sources.get(id).filter(|_| objects.contains_key(id));
+            let record = SourceRecord {
+                source: other.map_or(source, |other| &other.source).clone(),
+                waits_for_secrets: id.0 == "servers" && draft.waiting.contains_key(&id.1),
+            };
+            owned.insert(id.clone(), record);
+        }
+    owned
 }

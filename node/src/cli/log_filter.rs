@@ -1,6 +1,6 @@
 //! Converts the log filter of the settings for the logger.
 
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::{EnvFilter, filter::LevelFilter};
 
 /// Libraries that log only if the filter names them. openraft repeats several errors per second while a follower is down, without
 /// the reason, which [`troupe_cluster`] logs once; ractor_cluster warns about each connection that a stopping node
@@ -12,60 +12,97 @@ const LIBRARIES_FILTER: &str =
 /// Overrides the settings: this module logs whole messages between nodes, with the arguments and results of calls.
 const PRIVACY_FILTER: &str = "ractor_cluster::net::session=error";
 
-/// The crate that contained all actors in version 0.1. Filters may still name its modules.
-const FORMER_CRATE: &str = "troupe_actors";
-
-/// The current names of the modules of [`FORMER_CRATE`].
-const PRESENT_MODULES: [(&str, &str); 17] = [
-    ("access", "troupe_gateway::access"),
-    ("audit", "troupe_gateway::audit"),
-    ("builtin", "troupe_assistant::builtin"),
-    ("cluster", "troupe_cluster"),
-    ("conversation", "troupe_assistant::conversation"),
-    ("documents", "troupe_assistant::documents"),
-    ("glazyr", "troupe_assistant::screen"),
-    ("health", "troupe_gateway::health"),
-    ("openapi", "troupe_gateway::openapi"),
-    ("pipeline", "troupe_models"),
-    ("registry", "troupe_gateway::registry"),
-    ("router", "troupe_assistant::router"),
-    ("runtime", "troupe_runtime"),
-    ("session", "troupe_gateway::session"),
-    ("store", "troupe_runtime::store"),
-    ("upstream", "troupe_gateway::upstream"),
-    ("vault", "troupe_gateway::vault"),
+/// Modules that write log lines, by their names in earlier releases and their later names. Filters may use either.
+const MOVED_MODULES: &[(&str, &str)] = &[
+    ("troupe::cli::connect", "troupe_client::mcp_clients::connect"),
+    ("troupe_actors::access", "troupe_gateway::access"),
+    ("troupe_actors::acme", "troupe_certificates"),
+    ("troupe_actors::audit", "troupe_gateway::audit"),
+    ("troupe_actors::backup", "troupe_backup"),
+    ("troupe_actors::builtin", "troupe_assistant::builtin"),
+    ("troupe_actors::catalog", "troupe_catalog"),
+    ("troupe_actors::cluster", "troupe_cluster"),
+    ("troupe_actors::conversation", "troupe_assistant::conversation"),
+    ("troupe_actors::documents", "troupe_assistant::documents"),
+    ("troupe_actors::events", "troupe_monitoring::events"),
+    ("troupe_actors::glazyr", "troupe_assistant::screen"),
+    ("troupe_actors::health", "troupe_gateway::health"),
+    ("troupe_actors::history", "troupe_monitoring::history"),
+    ("troupe_actors::language_model", "troupe_language_model"),
+    ("troupe_actors::pipeline", "troupe_models"),
+    ("troupe_actors::registry", "troupe_gateway::registry"),
+    ("troupe_actors::router", "troupe_assistant::router"),
+    ("troupe_actors::runtime", "troupe_runtime"),
+    ("troupe_actors::session", "troupe_gateway::session"),
+    ("troupe_actors::setup", "troupe_setup"),
+    ("troupe_actors::store", "troupe_store"),
+    ("troupe_actors::upstream", "troupe_gateway::upstream"),
+    ("troupe_actors::vault", "troupe_gateway::vault"),
+    ("troupe_assistant::conversation::unwritten", "troupe_assistant::conversation::write_failures"),
+    ("troupe_cluster::dispatcher::host", "troupe_cluster::host"),
+    ("troupe_edge::api", "troupe_edge_api::rest"),
+    ("troupe_edge::everywhere", "troupe_edge_api::everywhere"),
+    ("troupe_edge::listener", "troupe_edge::port::listener"),
+    ("troupe_edge::live", "troupe_edge_api::live"),
+    ("troupe_edge::openai", "troupe_edge_openai"),
+    ("troupe_edge::peer", "troupe_edge::port::peers"),
+    ("troupe_edge::tls", "troupe_edge::certificates"),
+    ("troupe_edge::tls", "troupe_edge::port::tls"),
+    ("troupe_gateway::access", "troupe_identity::access"),
+    ("troupe_gateway::access::issuer", "troupe_identity::issuer"),
+    ("troupe_gateway::approvals", "troupe_policy::approvals"),
+    ("troupe_gateway::audit", "troupe_policy::audit"),
+    ("troupe_gateway::call_records", "troupe_policy::call_records"),
+    ("troupe_gateway::grpc", "troupe_adapters::grpc"),
+    ("troupe_gateway::guards", "troupe_policy::guards"),
+    ("troupe_gateway::health", "troupe_connections::health"),
+    ("troupe_gateway::limits", "troupe_limits"),
+    ("troupe_gateway::registry", "troupe_registry"),
+    ("troupe_gateway::secret_sources", "troupe_secrets::secret_sources"),
+    ("troupe_gateway::session", "troupe_calls::gateway"),
+    ("troupe_gateway::session", "troupe_calls::sessions"),
+    ("troupe_gateway::upstream", "troupe_connections::upstream"),
+    ("troupe_gateway::vault", "troupe_secrets::vault"),
+    ("troupe_runtime::directory", "troupe_runtime::actor::directory"),
+    ("troupe_runtime::metrics", "troupe_runtime::actor::record"),
+    ("troupe_runtime::supervisor", "troupe_runtime::actor::supervisor"),
+    ("troupe_runtime::store", "troupe_store"),
 ];
 
 /// The filter for this text of the settings.
 pub fn parse(settings: &str) -> EnvFilter {
-    // The later of two directives for one module counts.
-    let settings: Vec<String> = settings.split(',').flat_map(present_directives).collect();
-    let filter = format!("{LIBRARIES_FILTER},{},{PRIVACY_FILTER}", settings.join(","));
-    EnvFilter::try_new(filter).unwrap_or_else(|_| EnvFilter::new("info"))
+    // The later of two directives for one module counts. Two former names may lead to one module: the longer name must win.
+    let mut directives: Vec<(&str, &str)> = settings.split(',').map(split_after_module).collect();
+    directives.sort_by_key(|(module, _)| module.len());
+    let mut filter = LIBRARIES_FILTER.to_owned();
+    for (module, rest) in directives {
+        for name in later_names(module) {
+            filter.push_str(&format!(",{name}{rest}"));
+        }
+    }
+    EnvFilter::try_new(format!("{filter},{PRIVACY_FILTER}")).unwrap_or_else(|_| EnvFilter::new("info"))
 }
 
-/// A directive, or those that mean the same since the crate was split.
-fn present_directives(directive: &str) -> Vec<String> {
-    let Some(rest) = directive.trim().strip_prefix(FORMER_CRATE) else {
-        return vec![directive.to_owned()];
-    };
-    if let Some(path) = rest.strip_prefix("::") {
-        let end = path
-            .find(|c: char| !c.is_alphanumeric() && c != '_')
-            .unwrap_or(path.len());
-        let (module, rest) = path.split_at(end);
-        let present = PRESENT_MODULES.iter().find(|(former, _)| *former == module);
-        return vec![present.map_or_else(|| directive.to_owned(), |(_, present)| format!("{present}{rest}"))];
+/// The module of a directive, and the rest. A level alone has no module.
+fn split_after_module(directive: &str) -> (&str, &str) {
+    let directive = directive.trim();
+    if directive.parse::<LevelFilter>().is_ok() {
+        return ("", directive);
     }
-    let crates = [
-        FORMER_CRATE,
-        "troupe_assistant",
-        "troupe_cluster",
-        "troupe_gateway",
-        "troupe_models",
-        "troupe_runtime",
-    ];
-    crates.iter().map(|name| format!("{name}{rest}")).collect()
+    directive.split_at(directive.find(['=', '[']).unwrap_or(directive.len()))
+}
+
+/// This name, and the later names of the modules that it covered.
+fn later_names(module: &str) -> Vec<String> {
+    let mut names = vec![module.to_owned()];
+    for (former, later) in MOVED_MODULES {
+        if let Some(inner) = module.strip_prefix(former) {
+            names.extend(later_names(&format!("{later}{inner}")));
+        } else if former.starts_with(module) && !later.starts_with(module) {
+            names.extend(later_names(later));
+        }
+    }
+    names
 }
 
 #[cfg(test)]
@@ -122,15 +159,15 @@ mod tests {
             "rmcp::transport::auth",
             Level::DEBUG
         ));
-        assert!(is_logged!("debug", "troupe_gateway::upstream", Level::DEBUG));
-        assert!(!is_logged!("info", "troupe_gateway::upstream", Level::DEBUG));
+        assert!(is_logged!("debug", "troupe_connections::upstream", Level::DEBUG));
+        assert!(!is_logged!("info", "troupe_connections::upstream", Level::DEBUG));
     }
 
     #[test]
     fn module_names_of_version_0_1_still_work() {
         let health = "info,troupe_connections::health=debug";
-        assert!(is_logged!(health, "troupe_gateway::health::probe", Level::DEBUG));
-        assert!(!is_logged!(health, "troupe_gateway::upstream", Level::DEBUG));
+        assert!(is_logged!(health, "troupe_connections::health::prober", Level::DEBUG));
+        assert!(!is_logged!(health, "troupe_connections::upstream", Level::DEBUG));
         assert!(is_logged!(
             "troupe_actors::cluster::link=debug",
             "troupe_cluster::link",
@@ -143,8 +180,30 @@ mod tests {
         ));
         assert!(!is_logged!(
             "info,troupe_actors=off",
-            "troupe_runtime::store",
+            "troupe_store",
             Level::ERROR
         ));
+    }
+
+    #[test]
+    fn module_names_of_version_0_3_still_work() {
+        let gateway = "info,troupe_gateway=debug";
+        assert!(is_logged!(gateway, "troupe_limits::owner", Level::DEBUG));
+        assert!(!is_logged!(gateway, "troupe_edge::auth", Level::DEBUG));
+        let access = "info,troupe_gateway::access=debug";
+        assert!(is_logged!(access, "troupe_identity::issuer::keys", Level::DEBUG));
+        let calls = "info,troupe_gateway::upstream::call=debug";
+        assert!(is_logged!(calls, "troupe_connections::upstream::call", Level::DEBUG));
+        assert!(!is_logged!(calls, "troupe_connections::upstream::log", Level::DEBUG));
+        let edge = "info,troupe_edge=debug,troupe_edge::openai=off";
+        assert!(is_logged!(edge, "troupe_edge_api::rest", Level::DEBUG));
+        assert!(!is_logged!(edge, "troupe_edge_openai::turn", Level::ERROR));
+    }
+
+    #[test]
+    fn the_longer_of_two_former_names_wins_in_any_order() {
+        let filter = "troupe_gateway::vault=off,troupe_gateway=debug";
+        assert!(!is_logged!(filter, "troupe_secrets::vault", Level::ERROR));
+        assert!(is_logged!(filter, "troupe_registry", Level::DEBUG));
     }
 }

@@ -9,7 +9,7 @@ use troupe_edge::rules::{Access, RULES, Rule};
 use super::*;
 
 const MARK: &str =
-    "<!-- generated from node/edge/src/rules.rs: TROUPE_TEST_WRITE=1 cargo test -p troupe roles_page -->\n";
+    "<!-- generated from node/edge/core/src/rules.rs: TROUPE_TEST_WRITE=1 cargo test -p troupe roles_page -->\n";
 
 /// What a route does: the first sentence of its summary in the OpenAPI document, or the purpose of all paths like it.
 fn purpose(rule: &Rule, document: &Value) -> String {
@@ -80,7 +80,7 @@ fn the_page_lists_every_route_with_its_role() {
     }
     assert!(
         listed == table,
-        "docs/access.md differs from node/edge/src/rules.rs"
+        "docs/access.md differs from node/edge/core/src/rules.rs"
     );
 }
 

@@ -123,14 +123,22 @@ fn texts_use_standard_terms() {
     }
     let mut sources = Vec::new();
     for folder in [
-        "actors/src",
+        "actors/access",
         "actors/assistant/src",
+        "actors/calls",
+        "actors/certificates",
         "actors/cluster/src",
-        "actors/gateway/src",
+        "actors/language_model",
         "actors/models/src",
+        "actors/monitoring",
+        "actors/servers",
+        "actors/setup",
+        "actors/storage/backup",
         "actors/telemetry/src",
+        "node/client",
         "node/config/src",
-        "node/edge/src",
+        "node/edge",
+        "node/machine",
         "node/src",
         "web/src",
     ] {
@@ -140,7 +148,7 @@ fn texts_use_standard_terms() {
         let text = std::fs::read_to_string(&path).unwrap();
         let text = text.split("#[cfg(test)]").next().unwrap();
         let is_rust = path.extension().is_some_and(|extension| extension == "rs");
-        let is_help = path.components().any(|part| part.as_os_str() == "cli");
+        let is_help = ["node/client", "node/src/cli"].iter().any(|folder| path.starts_with(root().join(folder)));
         texts.extend(numbered(&path, text).map(|(path, number, line)| {
             let read = match line.trim_start() {
                 help if is_help && help.starts_with("///") => help.to_owned(),

@@ -29,7 +29,7 @@ fn metrics_in(text: &str) -> BTreeSet<String> {
 
 /// The names in the sources, also of metrics that only some nodes have.
 fn known_metrics() -> BTreeSet<String> {
-    let folder = "node/edge/src/metrics";
+    let folder = "node/edge/api/src/metrics";
     let files = std::fs::read_dir(root().join(folder))
         .expect("the sources")
         .flatten();

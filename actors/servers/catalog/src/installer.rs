@@ -38,17 +38,13 @@ fn not_installable(reason: String) -> CatalogError {
 impl Catalogs {
     fn claim(&self, name: &ServerName) -> Result<Claim<'_>, CatalogError> {
         let mut installing = self.installing.lock();
-        match installing
-            .first()
-            .filter(|_| installing.len() >= INSTALLATIONS_AT_ONCE_MAX)
-            .or(installing.get(name))
-        {
-            Some(other) => Err(CatalogError::Busy(other.clone())),
-            None => {
-                installing.insert(name.clone());
-                Ok(Claim(self, name.clone()))
-            }
+        if let Some(other) = installing.first() && installing.len() >= INSTALLATIONS_AT_ONCE_MAX {
+            return Err(CatalogError::Busy(other.clone()));
         }
+        if !installing.insert(name.clone()) {
+            return Err(CatalogError::Busy(name.clone()));
+        }
+        Ok(Claim(self, name.clone()))
     }
 
     async fn installable(

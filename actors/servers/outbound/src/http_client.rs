@@ -76,7 +76,13 @@ pub fn check_decoded(headers: &HeaderMap) -> Result<(), String> {
     let encoding = headers
         .get(CONTENT_ENCODING)
         .and_then(|encoding| encoding.to_str().ok());
-    encoding.filter(is_compression).map_or(Ok(()), |encoding| Err(format!("the response is compressed with {encoding}, which Troupe has not requested; use gzip or no compression")))
+    match encoding.filter(is_compression) {
+        Some(encoding) => Err(format!(
+            "the response is compressed with {encoding}, which Troupe has not requested; use gzip or no \
+             compression"
+        )),
+        None => Ok(()),
+    }
 }
 
 fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) -> Result<Client, String> {

@@ -81,7 +81,7 @@ mod tests {
     /// `TROUPE_TEST_WRITE=1 cargo test -p troupe-edge errors_page` writes the page.
     #[test]
     fn the_page_matches_the_table_of_codes() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../ERRORS.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../ERRORS.md");
         if std::env::var_os("TROUPE_TEST_WRITE").is_some() {
             std::fs::write(path, reference()).unwrap();
         }

@@ -34,7 +34,7 @@ fn the_help_names_every_format() {
     let mut command = DocumentCommand::augment_subcommands(clap::Command::new("document"));
     let add = command.find_subcommand_mut("add").unwrap();
     let help = add.render_long_help().to_string().to_lowercase();
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/documents.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/documents.md");
     let page = std::fs::read_to_string(path).unwrap();
     let (_, files) = page.split_once("\n| Kind | Read |").unwrap();
     let (files, _) = files.split_once("\n\n").unwrap();

@@ -193,17 +193,7 @@ async fn answer(
         }
         Question::Watch { uris, connection_key } => {
             let uris = raw(Some(uris))?.map(text_of).unwrap_or_default();
-            let uris = serde_json::from_str(&uris).unwrap_or_default();
-            let watching = watch_for_node(
-                connection_pool,
-                server,
-                &connection_key,
-                context.from,
-                uris,
-                deadline,
-            );
-            let refused = serde_json::to_string(&watching.await?).unwrap_or_default();
-            return Ok(Answer::Text(pieces(refused, &context.parts).await));
+            return watch(connection_pool, server, &connection_key, &uris, context).await;
         }
         other => other,
     };
@@ -213,26 +203,8 @@ async fn answer(
         host_state.uploads.discard(params.as_ref());
         return Err(moving_away(server));
     }
-    let connection_key = match &question {
-        Question::Request {
-            connection_key,
-            client,
-            ..
-        }
-        | Question::ReadyFor {
-            connection_key,
-            client,
-        } => of_process(ConnectionKey {
-            profile: connection_key.profile.with_extensions_in(client),
-            ..connection_key.clone()
-        }),
-        Question::Notify { connection_key, .. } | Question::List { connection_key, .. } => {
-            of_process(connection_key.clone())
-        }
-        _ => ConnectionKey::SHARED,
-    };
     let pooled_server = connection_pool
-        .server_for(server, &connection_key, deadline)
+        .server_for(server, &connection_key_of(&question), deadline)
         .await?;
     match question {
         Question::Ready | Question::ReadyFor { .. } => {
@@ -255,12 +227,7 @@ async fn answer(
                 .map(ClientCapabilities::new)
                 .unwrap_or_default();
             let (sender, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
-            // The key of a process for all clients has no capabilities.
-            let profile = match connection_key.profile.is_none() {
-                true => Profile::of(&client),
-                false => connection_key.profile,
-            };
-            let (to, questions) = QuestionsTo::channel(profile);
+            let (to, questions) = QuestionsTo::channel(profile_of(&connection_key, &client));
             let options = CallOptions {
                 deadline,
                 principal: principal.0.map(Arc::new),
@@ -444,5 +411,43 @@ impl Uploads {
             reason: error.to_string(),
         });
         raw.map(Some)
+    }
+}
+
+/// Subscribes to resources for the asking node, and answers with the refused ones. `uris` is a JSON array.
+async fn watch(connection_pool: &OpaqueArc<UpstreamConnectionPool>, server: &ServerName, connection_key: &ConnectionKey, uris: &str, context: &EntityContext) -> Answered {
+    let uris = serde_json::from_str(uris).unwrap_or_default();
+    let watching = watch_for_node(connection_pool, server, connection_key, context.from, uris, context.deadline);
+    let refused = serde_json::to_string(&watching.await?).unwrap_or_default();
+    Ok(Answer::Text(pieces(refused, &context.parts).await))
+}
+
+/// The connection that answers a question.
+fn connection_key_of(question: &Question) -> ConnectionKey {
+    match question {
+        Question::Request {
+            connection_key,
+            client,
+            ..
+        }
+        | Question::ReadyFor {
+            connection_key,
+            client,
+        } => of_process(ConnectionKey {
+            profile: connection_key.profile.with_extensions_in(client),
+            ..connection_key.clone()
+        }),
+        Question::Notify { connection_key, .. } | Question::List { connection_key, .. } => {
+            of_process(connection_key.clone())
+        }
+        _ => ConnectionKey::SHARED,
+    }
+}
+
+/// The capabilities of a request's client. The key of a process for all clients has none.
+fn profile_of(connection_key: &ConnectionKey, client: &ClientCapabilities) -> Profile {
+    match connection_key.profile.is_none() {
+        true => Profile::of(client),
+        false => connection_key.profile,
     }
 }

@@ -15,123 +15,107 @@ fn received(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_files_of_all_clients_are_read() {
-    let stdio: &[&str] = &["npx", "-y", "x-mcp", "KEY=abc"];
-    let http: &[&str] = &["https://x.example/mcp", "Authorization=Bearer abc"];
-    for (client, text, expected) in [
+fn the_commands_of_all_clients_are_read() {
+    for (client, text) in [
         (
             "Claude Desktop",
             r#"{"mcpServers": {"x": {"command": "npx", "args": ["-y", "x-mcp"], "env": {"KEY": "abc"}}}, "scale": 1}"#,
-            stdio,
-        ),
-        (
-            "Claude Code, with projects",
-            r#"{"numStartups": 5, "projects": {"/p": {"allowedTools": [], "mcpServers": {
-                "x": {"type": "http", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}}"#,
-            http,
         ),
         (
             "VS Code",
             "{\n// team\n\"servers\": {\"x\": {\"type\": \"stdio\", \"command\": \"npx\", \"args\": [\"-y\", \"x-mcp\",], \"env\": {\"KEY\": \"abc\"}}}}",
-            stdio,
-        ),
-        (
-            "settings of VS Code",
-            r#"{"editor.fontSize": 12, "mcp": {"inputs": [], "servers": {"x": {"url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}"#,
-            http,
         ),
         (
             "Cline",
             r#"{"mcpServers": {"x": {"transportType": "stdio", "autoApprove": [], "command": "npx", "args": ["-y", "x-mcp"], "env": {"KEY": "abc"}}}}"#,
-            stdio,
-        ),
-        (
-            "Windsurf",
-            r#"{"mcpServers": {"x": {"serverUrl": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}"#,
-            http,
         ),
         (
             "Zed",
             r#"{"theme": "One", "context_servers": {"x": {"source": "custom", "command": {"path": "npx", "args": ["-y", "x-mcp"], "env": {"KEY": "abc"}}, "settings": {}}}}"#,
-            stdio,
-        ),
-        (
-            "Gemini CLI",
-            r#"{"mcp": {"allowed": ["x"]}, "mcpServers": {"x": {"httpUrl": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}"#,
-            http,
         ),
         (
             "opencode",
             r#"{"$schema": "https://opencode.ai/config.json", "mcp": {"x": {"type": "local", "command": ["npx", "-y", "x-mcp"], "environment": {"KEY": "abc"}}}}"#,
-            stdio,
-        ),
-        (
-            "opencode 2",
-            r#"{"mcp": {"servers": {"x": {"type": "remote", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}"#,
-            http,
         ),
         (
             "Codex",
             "model = \"o\"\n[mcp_servers.x]\ncommand = \"npx\"\nargs = [\"-y\", \"x-mcp\"]\n[mcp_servers.x.env]\nKEY = \"abc\"",
-            stdio,
-        ),
-        (
-            "Continue",
-            "name: Mine\nversion: 1.0.0\nschema: v1\nmcpServers:\n  - name: x\n    type: streamable-http\n    url: https://x.example/mcp\n    requestOptions:\n      headers:\n        Authorization: Bearer abc",
-            http,
         ),
         (
             "Goose",
             "GOOSE_MODE: auto\nextensions:\n  x:\n    type: stdio\n    cmd: npx\n    args: [-y, x-mcp]\n    envs: {KEY: abc}\n    enabled: true",
-            stdio,
-        ),
-        (
-            "managed servers of Claude",
-            r#"{"managedMcpServers": [{"name": "x", "transport": "http", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}]}"#,
-            http,
-        ),
-        (
-            "GitHub Copilot in JetBrains",
-            r#"{"servers": {"x": {"url": "https://x.example/mcp", "requestInit": {"headers": {"Authorization": "Bearer abc"}}}}}"#,
-            http,
-        ),
-        (
-            "Continue, with a key",
-            "mcpServers:\n  - {name: x, type: sse, url: 'https://x.example/mcp', apiKey: abc}",
-            http,
         ),
         (
             "one server alone",
             r#"{"command": "npx", "args": ["-y", "x-mcp"], "env": {"KEY": "abc"}}"#,
-            stdio,
         ),
         (
             "agents of Claude Code",
             "mcpServers:\n  - x: {command: npx, args: [-y, x-mcp], env: {KEY: abc}}",
-            stdio,
         ),
         (
             "Goose, with settings below config",
             "extensions:\n  developer: {enabled: true, config: {type: builtin}}\n  x: {enabled: true, config: {type: stdio, cmd: npx, args: [-y, x-mcp], envs: {KEY: abc}}}",
-            stdio,
         ),
         (
             "copied from Windows",
             r#"{"mcpServers": {"x": {"command": "cmd", "args": ["/c", "npx", "-y", "x-mcp"], "env": {"KEY": "abc"}}}}"#,
-            stdio,
-        ),
-        (
-            "one level deeper",
-            r#"{"mcpServers": {"x": {"transport": {"type": "http", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}"#,
-            http,
         ),
         (
             "servers alone",
             r#""x": {"command": "npx", "args": ["-y", "x-mcp"], "env": {"KEY": "abc"}},"#,
-            stdio,
         ),
     ] {
-        assert_eq!(received(text), expected, "{client}");
+        assert_eq!(received(text), ["npx", "-y", "x-mcp", "KEY=abc"], "{client}");
+    }
+}
+
+#[test]
+fn the_urls_of_all_clients_are_read() {
+    for (client, text) in [
+        (
+            "Claude Code, with projects",
+            r#"{"numStartups": 5, "projects": {"/p": {"allowedTools": [], "mcpServers": {
+                "x": {"type": "http", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}}"#,
+        ),
+        (
+            "settings of VS Code",
+            r#"{"editor.fontSize": 12, "mcp": {"inputs": [], "servers": {"x": {"url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}"#,
+        ),
+        (
+            "Windsurf",
+            r#"{"mcpServers": {"x": {"serverUrl": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}"#,
+        ),
+        (
+            "Gemini CLI",
+            r#"{"mcp": {"allowed": ["x"]}, "mcpServers": {"x": {"httpUrl": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}"#,
+        ),
+        (
+            "opencode 2",
+            r#"{"mcp": {"servers": {"x": {"type": "remote", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}"#,
+        ),
+        (
+            "Continue",
+            "name: Mine\nversion: 1.0.0\nschema: v1\nmcpServers:\n  - name: x\n    type: streamable-http\n    url: https://x.example/mcp\n    requestOptions:\n      headers:\n        Authorization: Bearer abc",
+        ),
+        (
+            "managed servers of Claude",
+            r#"{"managedMcpServers": [{"name": "x", "transport": "http", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}]}"#,
+        ),
+        (
+            "GitHub Copilot in JetBrains",
+            r#"{"servers": {"x": {"url": "https://x.example/mcp", "requestInit": {"headers": {"Authorization": "Bearer abc"}}}}}"#,
+        ),
+        (
+            "Continue, with a key",
+            "mcpServers:\n  - {name: x, type: sse, url: 'https://x.example/mcp', apiKey: abc}",
+        ),
+        (
+            "one level deeper",
+            r#"{"mcpServers": {"x": {"transport": {"type": "http", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}"#,
+        ),
+    ] {
+        assert_eq!(received(text), ["https://x.example/mcp", "Authorization=Bearer abc"], "{client}");
     }
 }
 

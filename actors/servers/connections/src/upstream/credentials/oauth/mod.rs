@@ -237,19 +237,13 @@ impl Logins {
             request.client_id = Some(client.id);
             request.client_secret = client.secret.map(Into::into);
         }
-        let scopes = if request.scopes.is_empty() {
-            let mut scopes = manager.select_initial_scopes(&[]).await;
-            let missed = self.scopes_missed(&owner, server, server_url).await;
-            scopes.extend(
-                missed
-                    .into_iter()
-                    .filter(|scope| !scopes.contains(scope))
-                    .collect::<Vec<_>>(),
-            );
-            scopes
-        } else {
-            request.scopes
-        };
+        let mut scopes = request.scopes;
+        if scopes.is_empty() {
+            scopes = manager.select_initial_scopes(&[]).await;
+            let mut missed = self.scopes_missed(&owner, server, server_url).await;
+            missed.retain(|scope| !scopes.contains(scope));
+            scopes.extend(missed);
+        }
         let wanted: Vec<&str> = scopes.iter().map(String::as_str).collect();
         let own_document = match client_document::address(redirect_uri) {
             _ if !reads_documents || request.register || request.client_id.is_some() => None,
@@ -267,34 +261,14 @@ impl Logins {
                     .map_err(|error| refused(&error))?;
                 client
             }
-            None => {
-                // The only way to set the type of application for the registration.
-                let unregistered = OAuthClientConfig::new(String::new(), redirect_uri);
-                manager
-                    .configure_client(unregistered.with_application_type(application_type(redirect_uri)))
-                    .map_err(|error| refused(&error))?;
-                let registered = manager.register_client(CLIENT_NAME, redirect_uri, &wanted).await;
-                registered.map_err(|error| LoginError::Refused {
-                    server: server.clone(),
-                    reason: match is_assumed {
-                        true => no_authorization_server(server, &error),
-                        false => not_registered(server, redirect_uri, &error),
-                    },
-                })?
-            }
+            None => register(&mut manager, server, redirect_uri, &wanted, is_assumed).await?,
         };
         let url = manager.get_authorization_url(&wanted).await;
         let mut url = url.map_err(|error| refused(&error))?;
         if omits_resource {
             url = manager::without_resource(&url);
         }
-        let state = Url::parse(&url).ok().and_then(|url| {
-            let mut pairs = url.query_pairs();
-            pairs
-                .find(|(name, _)| name == "state")
-                .map(|(_, state)| state.into_owned())
-        });
-        let state = state.ok_or_else(|| refused(&"the login URL has no parameter `state`"))?;
+        let state = state_in(&url).ok_or_else(|| refused(&"the login URL has no parameter `state`"))?;
         let begun = Begun {
             owner,
             server: server.clone(),
@@ -427,4 +401,26 @@ impl Logins {
         let kept = secrets.keep_login(server, login.sealed(), None).await;
         kept.map_err(|SecretFailure { reason, .. }| LoginError::NotKept(reason))
     }
+}
+
+/// Registers Troupe as a client. `is_assumed`: the server has not named its authorization server.
+async fn register(manager: &mut AuthorizationManager, server: &ServerName, redirect_uri: &str, scopes: &[&str], is_assumed: bool) -> Result<OAuthClientConfig, LoginError> {
+    let refused = |reason: String| LoginError::Refused { server: server.clone(), reason };
+    // The only way to set the type of application for the registration.
+    let unregistered = OAuthClientConfig::new(String::new(), redirect_uri);
+    manager
+        .configure_client(unregistered.with_application_type(application_type(redirect_uri)))
+        .map_err(|error| refused(in_short(&error)))?;
+    let registered = manager.register_client(CLIENT_NAME, redirect_uri, scopes).await;
+    registered.map_err(|error| match is_assumed {
+        true => refused(no_authorization_server(server, &error)),
+        false => refused(not_registered(server, redirect_uri, &error)),
+    })
+}
+
+/// The parameter `state` of a login URL.
+fn state_in(url: &str) -> Option<String> {
+    let url = Url::parse(url).ok()?;
+    let (_, state) = url.query_pairs().find(|(name, _)| name == "state")?;
+    Some(state.into_owned())
 }

@@ -121,13 +121,7 @@ async fn answer(
     headers: HeaderMap,
     body: Bytes,
 ) -> Response {
-    let header = |name: &str| {
-        headers
-            .get(name)
-            .and_then(|value| value.to_str().ok())
-            .unwrap_or("-")
-            .to_owned()
-    };
+    let header = |name: &str| header_in(&headers, name);
     let message: Value = serde_json::from_slice(&body).unwrap_or_default();
     let (id, method) = (
         message["id"].clone(),
@@ -143,63 +137,16 @@ async fn answer(
         header("mcp-param-region"),
         String::from_utf8_lossy(&body),
     ));
-    let result = |result: Value| json!({"jsonrpc": "2.0", "id": id, "result": result});
     if fake.era == Era::Legacy {
-        let current = format!("s{}", fake.session.load(Ordering::SeqCst));
-        match (http.as_str(), method.as_str(), header("mcp-session-id")) {
-            ("POST", "server/discover", _) => {
-                let error = json!({"code": -32000, "message": "Bad Request: Server not initialized"});
-                return json_answer(
-                    StatusCode::BAD_REQUEST,
-                    json!({"jsonrpc": "2.0", "id": null, "error": error}),
-                );
-            }
-            ("POST", "initialize", _) => {
-                let session = fake.session.fetch_add(1, Ordering::SeqCst) + 1;
-                let info = json!({"name": "fake", "version": "1"});
-                let body = result(
-                    json!({"protocolVersion": "2025-11-25", "capabilities": {"tools": {}}, "serverInfo": info}),
-                );
-                let mut response = json_answer(StatusCode::OK, body);
-                response
-                    .headers_mut()
-                    .insert("mcp-session-id", format!("s{session}").parse().unwrap());
-                return response;
-            }
-            (_, _, session) if session != current => {
-                let (status, body) = *fake.rejection.lock();
-                let status = StatusCode::from_u16(status).unwrap();
-                let body = body.replace("$ID", &id.to_string());
-                return (status, [("content-type", "application/json")], body).into_response();
-            }
-            ("GET", ..)
-                if header("last-event-id") == "busy" && fake.refused.fetch_add(1, Ordering::SeqCst) == 0 =>
-            {
-                return StatusCode::SERVICE_UNAVAILABLE.into_response();
-            }
-            ("GET", ..) if ["e1", "away", "busy"].contains(&header("last-event-id").as_str()) => {
-                let id = fake.interrupted.load(Ordering::SeqCst);
-                let content = json!({"content": [{"type": "text", "text": "resumed"}]});
-                let response = json!({"jsonrpc": "2.0", "id": id, "result": content});
-                return (
-                    [("content-type", "text/event-stream")],
-                    format!("data: {response}\n\n"),
-                )
-                    .into_response();
-            }
-            ("GET", ..) => return StatusCode::METHOD_NOT_ALLOWED.into_response(),
-            ("DELETE", ..) => return StatusCode::OK.into_response(),
-            (_, method, _) if method.starts_with("notifications/") => {
-                return StatusCode::ACCEPTED.into_response();
-            }
-            _ => {}
+        if let Some(response) = answer_about_session(&fake, &http, &headers, &method, &id) {
+            return response;
         }
     } else if method == "server/discover" {
         if fake.is_starting.load(Ordering::SeqCst) {
             return std::future::pending().await;
         }
         let body = json!({"resultType": "complete", "supportedVersions": ["2026-07-28"], "capabilities": {"tools": {}}});
-        return json_answer(StatusCode::OK, result(body));
+        return json_answer(StatusCode::OK, response_to(&id, body));
     } else if header("mcp-method") != method {
         fake.is_starting.store(false, Ordering::SeqCst);
         let error = json!({"code": -32020, "message": "Header mismatch"});
@@ -214,8 +161,76 @@ async fn answer(
             json!({"name": "regional", "inputSchema": {"type": "object", "properties": {"region": region}}});
         let wrong = json!({"name": "wrong", "inputSchema": {"anyOf": [{"x-mcp-header": "A"}]}});
         let body = json!({"resultType": "complete", "tools": [good, wrong], "ttlMs": 60000});
-        return json_answer(StatusCode::OK, result(body));
+        return json_answer(StatusCode::OK, response_to(&id, body));
     }
+    answer_call(&fake, &headers, &message)
+}
+
+fn header_in(headers: &HeaderMap, name: &str) -> String {
+    let value = headers.get(name).and_then(|value| value.to_str().ok());
+    value.unwrap_or("-").to_owned()
+}
+
+fn response_to(id: &Value, result: Value) -> Value {
+    json!({"jsonrpc": "2.0", "id": id, "result": result})
+}
+
+/// The handshake, the streams and the end of a legacy session; `None` for other requests within it.
+fn answer_about_session(fake: &Fake, http: &axum::http::Method, headers: &HeaderMap, method: &str, id: &Value) -> Option<Response> {
+    let header = |name: &str| header_in(headers, name);
+        let current = format!("s{}", fake.session.load(Ordering::SeqCst));
+        match (http.as_str(), method, header("mcp-session-id")) {
+            ("POST", "server/discover", _) => {
+                let error = json!({"code": -32000, "message": "Bad Request: Server not initialized"});
+                Some(json_answer(
+                    StatusCode::BAD_REQUEST,
+                    json!({"jsonrpc": "2.0", "id": null, "error": error}),
+                ))
+            }
+            ("POST", "initialize", _) => {
+                let session = fake.session.fetch_add(1, Ordering::SeqCst) + 1;
+                let info = json!({"name": "fake", "version": "1"});
+                let body = response_to(id, 
+                    json!({"protocolVersion": "2025-11-25", "capabilities": {"tools": {}}, "serverInfo": info}),
+                );
+                let mut response = json_answer(StatusCode::OK, body);
+                response
+                    .headers_mut()
+                    .insert("mcp-session-id", format!("s{session}").parse().unwrap());
+                Some(response)
+            }
+            (_, _, session) if session != current => {
+                let (status, body) = *fake.rejection.lock();
+                let status = StatusCode::from_u16(status).unwrap();
+                let body = body.replace("$ID", &id.to_string());
+                Some((status, [("content-type", "application/json")], body).into_response())
+            }
+            ("GET", ..)
+                if header("last-event-id") == "busy" && fake.refused.fetch_add(1, Ordering::SeqCst) == 0 =>
+            {
+                Some(StatusCode::SERVICE_UNAVAILABLE.into_response())
+            }
+            ("GET", ..) if ["e1", "away", "busy"].contains(&header("last-event-id").as_str()) => {
+                let id = fake.interrupted.load(Ordering::SeqCst);
+                let content = json!({"content": [{"type": "text", "text": "resumed"}]});
+                let response = json!({"jsonrpc": "2.0", "id": id, "result": content});
+                Some((
+                    [("content-type", "text/event-stream")],
+                    format!("data: {response}\n\n"),
+                )
+                    .into_response())
+            }
+            ("GET", ..) => Some(StatusCode::METHOD_NOT_ALLOWED.into_response()),
+            ("DELETE", ..) => Some(StatusCode::OK.into_response()),
+            (_, method, _) if method.starts_with("notifications/") => {
+                Some(StatusCode::ACCEPTED.into_response())
+            }
+            _ => None,
+        }
+}
+
+fn answer_call(fake: &Arc<Fake>, headers: &HeaderMap, message: &Value) -> Response {
+    let id = &message["id"];
     match message["params"]["name"].as_str().unwrap_or("") {
         "stream" => {
             let token = message["params"]["_meta"]["progressToken"].clone();
@@ -224,7 +239,7 @@ async fn answer(
             let content = json!({"content": [{"type": "text", "text": "streamed"}]});
             let events = format!(
                 ": hello\n\nevent: ping\ndata: 1\n\ndata: alive\n\nevent: message\ndata: {progress}\n\ndata: {}\n\n",
-                result(content)
+                response_to(id, content)
             );
             ([("content-type", "text/event-stream")], events).into_response()
         }
@@ -232,7 +247,7 @@ async fn answer(
             let content = json!({"content": [{"type": "text", "text": "streamed"}]});
             let log =
                 json!({"jsonrpc": "2.0", "method": "notifications/message", "params": {"data": "hello"}});
-            let batch = json!([log, result(content)]);
+            let batch = json!([log, response_to(id, content)]);
             let event = format!("data: {batch}\n\n");
             ([("content-type", "text/event-stream")], event).into_response()
         }
@@ -244,11 +259,11 @@ async fn answer(
             )
                 .into_response()
         }
-        "broken away" => broken_after(&fake, &id, "id: away\nretry: 60000\ndata: \n\n"),
-        "broken busy" => broken_after(&fake, &id, "id: busy\nretry: 200\ndata: \n\n"),
+        "broken away" => broken_after(fake, id, "id: away\nretry: 60000\ndata: \n\n"),
+        "broken busy" => broken_after(fake, id, "id: busy\nretry: 200\ndata: \n\n"),
         "broken forgotten" => {
             fake.session.fetch_add(1, Ordering::SeqCst);
-            broken_after(&fake, &id, "id: forgotten\nretry: 60000\ndata: \n\n")
+            broken_after(fake, id, "id: forgotten\nretry: 60000\ndata: \n\n")
         }
         "hang" => {
             let dropped = CountDrop(Arc::clone(&fake.dropped));
@@ -264,7 +279,7 @@ async fn answer(
             tokio::time::sleep(Duration::from_millis(300)).await;
             json_answer(
                 StatusCode::OK,
-                result(json!({"content": [{"type": "text", "text": "late"}]})),
+                response_to(id, json!({"content": [{"type": "text", "text": "late"}]})),
             )
         }
         "regional" if !headers.contains_key(format!("mcp-param-{}", fake.mirrored_into.lock())) => {
@@ -290,7 +305,7 @@ async fn answer(
         }
         _ => json_answer(
             StatusCode::OK,
-            result(json!({"content": [{"type": "text", "text": "hello"}]})),
+            response_to(id, json!({"content": [{"type": "text", "text": "hello"}]})),
         ),
     }
 }
