@@ -1,6 +1,6 @@
-//! Actors, and what runs them. The parts are one module because each needs the others: an actor works through its context, which
-//! holds its mailbox; a mailbox belongs to the system, whose directory commands each actor through its mailbox or its supervisor; and a
-//! supervisor is an actor itself.
+//! Actors, and what runs them. The parts are one module because each needs the others: an actor works through its
+//! context, which holds its mailbox; a mailbox belongs to the system, whose directory commands each actor through its mailbox or
+//! its supervisor; and a supervisor is an actor itself.
 //!
 //! # Layout
 //! - here: [`Actor`], what an actor implements

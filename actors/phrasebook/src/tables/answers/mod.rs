@@ -330,13 +330,8 @@ fn with_memo(
     };
     finding.memo.things = found.rows.iter().filter_map(thing).collect();
     if let [row] = found.rows.as_slice() {
-        let fields = || {
-            places
-                .iter()
-                .map(|at| &table.columns[*at])
-                .zip(row)
-                .take(COLUMNS_MAX)
-        };
+        let columns = places.iter().take(COLUMNS_MAX).map(|at| &table.columns[*at]);
+        let fields = || columns.clone().zip(row);
         finding.memo.fields = fields()
             .filter(|(_, value)| !value.is_null())
             .map(|(column, value)| (column.name.clone(), plain(value)))
