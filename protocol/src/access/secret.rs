@@ -1,4 +1,4 @@
-//! Names of secrets, and templates that refer to them. The clear text is nowhere in this crate.
+//! Names of secrets, templates that refer to them, and values as users enter them.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,6 +1,7 @@
 //! What a user sends to register, change or import servers.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -18,7 +18,7 @@ use crate::lease::LeaseTiming;
 use crate::lease::grantor::{Effect, LeaseGrantor, TurnBegin};
 use crate::lease::holder::LeaseHolder;
 use crate::lease::wire::{Renewal, Verdict};
-use crate::placement::{ActorLocation, View};
+use crate::view::{ActorLocation, View};
 use event::Event;
 
 mod disturbance;
