@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 
 use crate::access::{RuleApprover, RuleId};
 use crate::id::{InvalidId, travels_as_string, ulid_id};
-use crate::server::{RawJson, ServerName};
+use crate::server::ServerName;
 use crate::time::Timestamp;
 
 ulid_id!(
@@ -68,7 +68,7 @@ pub struct CallApproval {
     /// Name of the tool at the server.
     pub tool: String,
     /// Arguments of the call, with secrets masked.
-    #[cfg_attr(test, ts(as = "RawJson"))]
+    #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub arguments: Value,
     /// Access rule that requires the approval; one of `requirements` if there are several.

@@ -10,7 +10,6 @@ use utoipa::{IntoParams, ToSchema};
 
 use crate::id::{CorrelationId, InvalidId, NodeId, travels_as_string, ulid_id};
 use crate::pattern::matches;
-use crate::server::RawJson;
 use crate::time::Timestamp;
 
 ulid_id!(
@@ -100,7 +99,7 @@ pub struct CallRecord {
     pub correlation_id: Option<CorrelationId>,
     /// Arguments with secrets masked. Only with `call_records.arguments = "full"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[cfg_attr(test, ts(optional, as = "Option<RawJson>"))]
+    #[cfg_attr(test, ts(optional, as = "Option<crate::raw_json::RawJson>"))]
     pub arguments: Option<Value>,
     /// Keyed hash of the arguments: equal arguments have equal hashes in one cluster. Only with `call_records.arguments
     /// = "hashed"`, or if the arguments are too long to be recorded.

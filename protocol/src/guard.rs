@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use crate::access::SecretName;
 use crate::limits::WhenUnavailable;
-use crate::server::{RawJson, ServerName};
+use crate::server::ServerName;
 use crate::time::Timestamp;
 
 /// The definition of a guard: the body of a `PUT`. Exactly one of `find`, `webhook`, `keep_results_over_bytes` and
@@ -182,11 +182,11 @@ pub struct ToolChange {
     /// The tool, by its name at the server.
     pub tool: String,
     /// The accepted definition: title, description, schemas and annotations.
-    #[cfg_attr(test, ts(as = "RawJson"))]
+    #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub accepted: Value,
     /// The changed definition, which is not accepted yet.
-    #[cfg_attr(test, ts(as = "RawJson"))]
+    #[cfg_attr(test, ts(as = "crate::raw_json::RawJson"))]
     #[schema(value_type = Object)]
     pub changed: Value,
     /// Digest of the new definition. Send it to accept the definition.

@@ -10,7 +10,6 @@ use serde_json::Value;
 use utoipa::ToSchema;
 
 use crate::mcp::ListKind;
-use crate::raw_json::RawJson;
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
 
@@ -60,7 +59,7 @@ pub struct VirtualItem {
     pub description: Option<String>,
     /// Arguments with fixed values. Clients neither see nor set them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, RawJson>>"))]
+    #[cfg_attr(test, ts(as = "Option<BTreeMap<String, crate::raw_json::RawJson>>"))]
     pub fixed: BTreeMap<String, Value>,
     /// Hidden arguments, which calls leave out. Clients neither see nor set them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]

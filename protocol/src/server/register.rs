@@ -13,7 +13,7 @@ use super::name::ServerName;
 use super::operation::{Accounts, Sharing};
 use super::sandbox::SandboxChange;
 pub use crate::access::ClearText;
-use crate::access::{SecretName, SecretTemplate};
+use crate::access::SecretName;
 
 /// Request to register a server. Set `url`, `command`, `openapi`, `grpc` or `manifest`. With only a manifest, Troupe
 /// uses its remotes and packages.
