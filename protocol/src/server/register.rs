@@ -1,6 +1,7 @@
 //! What a user sends to register, change or import servers.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -12,7 +13,7 @@ use super::name::ServerName;
 use super::operation::{Accounts, Sharing};
 use super::sandbox::SandboxChange;
 pub use crate::access::ClearText;
-use crate::access::{SecretName, SecretTemplate};
+use crate::access::SecretName;
 
 /// Request to register a server. Set `url`, `command`, `openapi`, `grpc` or `manifest`. With only a manifest, Troupe
 /// uses its remotes and packages.
