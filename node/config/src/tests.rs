@@ -6,7 +6,7 @@ use troupe_models::embedding::OwnModel;
 use troupe_protocol::text::nearest;
 
 use crate::{Config, ConfigError, Flags, read_secret_file};
-use crate::load::{self, parse};
+use crate::load::{ parse};
 
 const SHIPPED: &str = include_str!("../../../cluster.toml");
 const SIGN_IN_PAGE: &str = include_str!("../../../docs/sign-in.md");

@@ -35,7 +35,7 @@ use super::url_elicitation::{self, Declined};
 pub(super) const NOTIFICATIONS_WAITING_MAX: usize = 1_024;
 
 /// A request on its way.
-pub(super) struct Exchange<'a> {
+pub(crate) struct Exchange<'a> {
     pub server: &'a ServerName,
     pub upstream: UpstreamHandle,
     pub client: &'a Client,

@@ -18,7 +18,7 @@ const SHOWN_FOR: Duration = Duration::from_secs(60);
 
 /// Cached: a node that has not listed a server yet has no list of it. Lists for single callers are not kept.
 #[derive(Default)]
-pub(super) struct LastLists(Mutex<HashMap<(ServerName, ListKind), LastList>>);
+pub(crate) struct LastLists(Mutex<HashMap<(ServerName, ListKind), LastList>>);
 
 struct LastList {
     items: Arc<Vec<Descriptor>>,

@@ -33,7 +33,7 @@ type Items = Result<(Arc<Vec<Descriptor>>, Option<Duration>), Missing>;
 
 /// The lists that are still being read after a client stopped waiting for them. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub(super) struct LateLists(Arc<Mutex<HashSet<(ServerName, ListKind)>>>);
+pub(crate) struct LateLists(Arc<Mutex<HashSet<(ServerName, ListKind)>>>);
 
 impl LateLists {
     fn contains(&self, server: &ServerName, kind: ListKind) -> bool {

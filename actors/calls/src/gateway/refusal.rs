@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::jsonrpc::{ErrorObject, code as jsonrpc_code, edit};
+use troupe_protocol::jsonrpc::{ code as jsonrpc_code, edit};
 use troupe_protocol::mcp::{Era, code as mcp_code, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::VirtualKind;

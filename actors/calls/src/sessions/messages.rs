@@ -79,11 +79,11 @@ impl Coded for SessionError {
 ///
 /// It lives outside the actor so that finding a session costs no hop through a mailbox, and so that the sessions of
 /// clients outlive a restart of the actor.
-pub(super) struct SharedSessions {
+pub(crate) struct SharedSessions {
     pub(super) table: RwLock<Sessions>,
     /// The sessions as all nodes know them.
     pub(super) records: ReplicatedTree<SessionRecord>,
-    pub(super) cluster: ClusterHandle,
+    pub(crate) cluster: ClusterHandle,
     started: Instant,
 }
 
@@ -108,7 +108,7 @@ impl SharedSessions {
     }
 
     /// The open sessions of all nodes, as servers know them.
-    pub(super) fn open_in_cluster(&self) -> HashSet<CallerId> {
+    pub(crate) fn open_in_cluster(&self) -> HashSet<CallerId> {
         let table = self.table.read();
         let here = table.ids().map(|id| CallerId::of_session(id.as_str()));
         // A record that cannot be read costs only its own session.
@@ -133,7 +133,7 @@ pub struct FoundSession {
 #[derive(Clone)]
 pub struct SessionsHandle {
     pub(super) mailbox: Mailbox<SessionMessage>,
-    pub(super) shared: Arc<SharedSessions>,
+    pub(crate) shared: Arc<SharedSessions>,
 }
 
 impl SessionsHandle {

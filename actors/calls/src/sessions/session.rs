@@ -60,7 +60,7 @@ pub struct Session {
     /// What `initialize` settled.
     pub settled: NewSession,
     /// What the client can do for servers, in short.
-    pub(super) profile: Profile,
+    pub(crate) profile: Profile,
     /// Whether the session ends with its stream, and cannot move to another node.
     is_bound: bool,
     last_used_ms: AtomicU64,
@@ -108,7 +108,7 @@ struct Calls {
 }
 
 impl Session {
-    pub(super) fn new(id: SessionId, settled: NewSession, now_ms: u64) -> Self {
+    pub(crate) fn new(id: SessionId, settled: NewSession, now_ms: u64) -> Self {
         Self {
             address: address_of(id.as_str()),
             id,
@@ -137,7 +137,7 @@ impl Session {
     }
 
     /// In whose name the session asks.
-    pub(super) fn on_behalf_of(&self) -> OnBehalfOf<'_> {
+    pub(crate) fn on_behalf_of(&self) -> OnBehalfOf<'_> {
         OnBehalfOf {
             profile: self.profile,
             owner: Owner::Identity(&self.settled.owner),
@@ -180,12 +180,12 @@ impl Session {
     }
 
     /// Whether all nodes know the session as it is.
-    pub(super) fn is_kept(&self) -> bool {
+    pub(crate) fn is_kept(&self) -> bool {
         self.kept.load(Ordering::Acquire) >= self.revision()
     }
 
     /// Whether other nodes may know of the session, if not as it is.
-    pub(super) fn has_record(&self) -> bool {
+    pub(crate) fn has_record(&self) -> bool {
         self.has_record.load(Ordering::Acquire)
     }
 
@@ -246,22 +246,22 @@ impl Session {
     }
 
     /// Notes from which level on the client wants log messages.
-    pub(super) fn set_log_level(&self, level: LogLevel) {
+    pub(crate) fn set_log_level(&self, level: LogLevel) {
         *self.log_level.lock() = Some(level);
     }
 
     /// From which level on the client wants log messages. One that has not said so leaves it to the server.
-    pub(super) fn log_level(&self) -> LogLevel {
+    pub(crate) fn log_level(&self) -> LogLevel {
         self.log_level.lock().unwrap_or(LogLevel::Info)
     }
 
     /// From which level on the client has said that it wants log messages.
-    pub(super) fn wanted_log_level(&self) -> Option<LogLevel> {
+    pub(crate) fn wanted_log_level(&self) -> Option<LogLevel> {
         *self.log_level.lock()
     }
 
     /// Prepares a request to the client; nothing if it has too many before it.
-    pub(super) fn ask(&self) -> Option<ClientRequest<'_>> {
+    pub(crate) fn ask(&self) -> Option<ClientRequest<'_>> {
         let (sender, answer) = oneshot::channel();
         let mut questions = self.questions.lock();
         if questions.open.len() >= QUESTIONS_MAX || self.ended.is_cancelled() {
@@ -340,7 +340,7 @@ impl Session {
     }
 
     /// What was subscribed to at another node is watched from here now, unless it has been given up meanwhile.
-    pub(super) fn watched_again(&self, uri: &str, watch: Watch) {
+    pub(crate) fn watched_again(&self, uri: &str, watch: Watch) {
         if let Some(of_uri) = self.subscriptions.lock().get_mut(uri) {
             *of_uri = Some(watch);
         }
@@ -493,7 +493,7 @@ impl Drop for CallInSession {
 
 /// A request to the client; dropping it gives up the wait for the response.
 #[derive(Debug)]
-pub(super) struct ClientRequest<'a> {
+pub(crate) struct ClientRequest<'a> {
     session: &'a Session,
     id: Box<str>,
     answer: oneshot::Receiver<RawReply>,

@@ -39,7 +39,7 @@ impl SessionId {
     }
 
     #[cfg(test)]
-    pub(super) fn for_test(text: &str) -> Self {
+    pub(crate) fn for_test(text: &str) -> Self {
         Self(text.into())
     }
 }

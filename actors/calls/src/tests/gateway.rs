@@ -28,6 +28,11 @@ use crate::*;
 use troupe_connections::upstream::*;
 use troupe_store::{RecordBatch, Store};
 use troupe_runtime::{Deadline, Root, SystemConfig, testkit};
+use crate::sessions::sessions;
+use crate::translation::merge;
+use troupe_outbound::{BuiltinError, BuiltinServer};
+use troupe_protocol::mcp::names;
+use troupe_runtime::System;
 
 /// How long a list waits for a server: far longer than the servers of the node itself take.
 const LIST_WAIT: Duration = Duration::from_secs(2);

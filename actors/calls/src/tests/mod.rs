@@ -11,6 +11,10 @@ use troupe_runtime::{SystemConfig, testkit};
 
 use crate::sessions::session::settled_for_test as settled;
 use super::*;
+use crate::sessions::sessions;
+use troupe_cluster::ClusterHandle;
+use troupe_runtime::{ActorPath, System};
+use troupe_store::Store;
 
 const LIMITS: SessionLimits = SessionLimits {
     sessions_max: 1_000,

@@ -87,7 +87,7 @@ fn is_cacheable(method: &str) -> bool {
 
 /// The parameters of a legacy client's request for a modern server, which logs only for requests that say from which
 /// level on. What the client itself says there counts.
-pub(super) fn with_log_level(params: Option<Box<RawValue>>, level: &str) -> Option<Box<RawValue>> {
+pub(crate) fn with_log_level(params: Option<Box<RawValue>>, level: &str) -> Option<Box<RawValue>> {
     let empty = || RawValue::from_string("{}".to_owned()).ok();
     let params = params.or_else(empty)?;
     let meta = edit::member(&params, "_meta");

@@ -1,10 +1,9 @@
 //! Errors between a caller and a server.
 
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::server::ServerName;
+use troupe_protocol::server::{Audience, ServerName, Transport};
 
 use crate::programs::install_hint;
 
@@ -372,7 +371,7 @@ impl UpstreamError {
     }
 
     /// The error as this audience may read it.
-    pub(super) fn for_audience(mut self, audience: Audience, transport: Option<&Transport>) -> Self {
+    pub fn for_audience(mut self, audience: Audience, transport: Option<&Transport>) -> Self {
         if let Self::CommandNotFound { command, .. } = &mut self
             && audience == Audience::Others
         {
@@ -383,7 +382,7 @@ impl UpstreamError {
     }
 
     /// The error with its free text changed, which can quote the server.
-    pub(super) fn with_text(mut self, change: impl FnOnce(String) -> String) -> Self {
+    pub fn with_text(mut self, change: impl FnOnce(String) -> String) -> Self {
         if let Self::Unreachable { reason, .. }
         | Self::Secret { reason, .. }
         | Self::Died { reason, .. }

@@ -16,7 +16,7 @@ use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
 
 use crate::error::RegistryError;
 use crate::import::ImportContext;
-use crate::Installation;
+use crate::state::Installation;
 use crate::view::RegistryView;
 
 /// How many changes wait in the mailbox at most.

@@ -18,7 +18,7 @@ use troupe_protocol::server::catalog::SetupInput;
 use crate::draft::check::{check_accounts, checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout, checked_tool_timeouts, replace_transport};
 use crate::draft::{LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
-use crate::{Installation, process};
+use crate::{ process};
 use crate::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord, version};
 
 /// Removed servers that are remembered for clients that follow the registry.

@@ -16,7 +16,7 @@ use ulid::Ulid;
 
 use crate::engine::{Engine, RawChange, Tree};
 use crate::envelope::{self, RecordAddress};
-use crate::{StoreError, files, sled_engine};
+use crate::{StoreError, files, };
 
 const META_TREE: &str = "store_meta";
 const META_SCHEMA: u16 = 1;
@@ -45,7 +45,7 @@ pub(super) struct CommitCounter {
 
 /// Before the engine opens: a folder that had a database must have one still, or opening would make an empty one.
 pub(super) fn refuse_missing_database(folder: &Path) -> Result<(), StoreError> {
-    let database = sled_engine::database_file(folder);
+    let database = database_file(folder);
     if read_identity_file(folder)?.is_none() || database.is_file() {
         return Ok(());
     }
@@ -238,7 +238,7 @@ impl CommitCounter {
 }
 
 /// The file that holds the database of a data folder.
-pub(super) fn database_file(data_folder: &Path) -> PathBuf {
+pub(crate) fn database_file(data_folder: &Path) -> PathBuf {
     data_folder.join(DATABASE_FOLDER).join(DATABASE_FILE)
 }
 

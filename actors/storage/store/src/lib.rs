@@ -29,7 +29,7 @@ use tokio::sync::watch;
 
 mod record_check;
 mod bounds;
-pub pub mod apply_changes;
+pub mod apply_changes;
 mod blobs;
 mod codec;
 mod commit;

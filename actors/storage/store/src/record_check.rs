@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use base64::Engine as _;
 use parking_lot::Mutex;
 use troupe_protocol::record::TreeScope;
 
@@ -16,13 +15,13 @@ pub const UNREADABLE_RECORDS_MAX: usize = 1_000;
 /// Where a record is.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RecordLocation {
-    scope: TreeScope,
-    tree: String,
-    key: Vec<u8>,
+    pub(crate) scope: TreeScope,
+    pub(crate) tree: String,
+    pub(crate) key: Vec<u8>,
 }
 
 impl RecordLocation {
-    fn key_text(&self) -> String {
+    pub(crate) fn key_text(&self) -> String {
         String::from_utf8_lossy(&self.key).into_owned()
     }
 }
@@ -31,9 +30,9 @@ impl RecordLocation {
 #[derive(Default)]
 pub(super) struct RecordCheck {
     pub(super) formats: Formats,
-    unreadable: Mutex<BTreeSet<RecordLocation>>,
+    pub(crate) unreadable: Mutex<BTreeSet<RecordLocation>>,
     /// Whether every record was inspected since the store was opened.
-    is_complete: AtomicBool,
+    pub(crate) is_complete: AtomicBool,
 }
 
 impl RecordCheck {

@@ -31,7 +31,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::ErrorKind;
 use std::ops::Bound;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::{Path, };
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};

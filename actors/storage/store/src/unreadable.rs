@@ -6,7 +6,6 @@
 //! Trees are read when they are needed. [`Store::inspect_in_background`] reads all of them once after the start, and
 //! whatever the log applies or a snapshot brings is checked as it comes.
 
-use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,7 +20,6 @@ use troupe_protocol::record::{ExportedRecord, TreeScope, UnreadableRecord};
 use troupe_runtime::Deadline;
 
 use crate::engine::{EngineError, RawChange, RawRange};
-use crate::formats::Formats;
 use crate::replicated::{RecordBatch, RecordChange, WRITE_WITHIN, raw_key};
 use crate::{Store, StoreError, WriteError, envelope};
 use crate::record_check::{RecordLocation, RecordCheck};

@@ -190,7 +190,7 @@ fn reply(answer: &Value, approves: bool, output: Output) -> Result<Option<String
 }
 
 /// Reads a line after a prompt.
-pub(super) fn line(prompt: &str) -> Result<String, CliError> {
+pub(crate) fn line(prompt: &str) -> Result<String, CliError> {
     eprint!("{prompt}");
     let mut line = String::new();
     io::stdin()

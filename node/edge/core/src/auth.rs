@@ -1,12 +1,11 @@
 //! Authentication and access checks: a key, token or browser session becomes a principal; the rules are in [`super::rules`].
 
-use std::sync::Arc;
 
 use axum::{
-    extract::{FromRequestParts, Request},
+    extract::{ Request},
     response::{IntoResponse, Response},
 };
-use http::{HeaderMap, HeaderValue, Method, header, request::Parts};
+use http::{HeaderMap, HeaderValue, Method, header, };
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::{
     access::{Principal, Role},

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 #[derive(Debug, Clone, Default)]
 pub struct ConnectionCounts {
     open: Arc<AtomicUsize>,
-    refused: Arc<AtomicUsize>,
+    pub(crate) refused: Arc<AtomicUsize>,
 }
 
 impl ConnectionCounts {

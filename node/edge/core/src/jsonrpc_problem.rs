@@ -10,6 +10,7 @@ use troupe_protocol::error::Problem;
 use troupe_protocol::jsonrpc::code as jsonrpc_code;
 
 use crate::ApiError;
+use axum::response::IntoResponse;
 
 /// A problem document that is a JSON-RPC error response, too.
 #[derive(Serialize)]

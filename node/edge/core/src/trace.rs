@@ -13,7 +13,7 @@ use http::{HeaderMap, HeaderName, HeaderValue, Method, Version};
 use troupe_runtime::trace::{self, new_correlation_id};
 use troupe_protocol::{
     error::{Code, Problem},
-    id::CorrelationId,
+    
     mcp::meta,
     trace::{Outcome, TraceParent},
 };

@@ -24,7 +24,7 @@ pub(crate) enum TokenKind {
 }
 
 impl TokenKind {
-    pub(super) fn prefix(self) -> &'static str {
+    pub(crate) fn prefix(self) -> &'static str {
         match self {
             Self::Key => "trp_",
             Self::LoginCode => "trl_",
@@ -79,7 +79,7 @@ pub struct TokenHash([u8; 32]);
 
 impl TokenHash {
     /// The hash of a presented text.
-    pub(super) fn of(presented: &str) -> Self {
+    pub(crate) fn of(presented: &str) -> Self {
         Self(Sha256::digest(presented.as_bytes()).into())
     }
 

@@ -44,7 +44,7 @@ impl FormAnswer {
 }
 
 /// The parameters of `elicitation/create`.
-pub(crate) fn params(approval: &CallApproval) -> Option<Box<RawValue>> {
+pub fn params(approval: &CallApproval) -> Option<Box<RawValue>> {
     let arguments = shortened(&approval.arguments.to_string(), ARGUMENT_CHARS_MAX);
     let message = format!(
         "Approve the call to the tool {} at server {}?\n\nArguments: {arguments}",
@@ -56,7 +56,7 @@ pub(crate) fn params(approval: &CallApproval) -> Option<Box<RawValue>> {
 }
 
 /// The result that asks a client of 2026-07-28 for the answer.
-pub(crate) fn input_required(approval: ApprovalId, params: &RawValue) -> Option<Box<RawValue>> {
+pub fn input_required(approval: ApprovalId, params: &RawValue) -> Option<Box<RawValue>> {
     let result = format!(
         r#"{{"resultType":"input_required","requestState":"{REQUEST_STATE}{approval}","inputRequests":{{"{INPUT}":{{"method":"elicitation/create","params":{params}}}}}}}"#
     );
@@ -65,7 +65,7 @@ pub(crate) fn input_required(approval: ApprovalId, params: &RawValue) -> Option<
 
 /// Takes the answer out of the parameters of a repeated call, with the approval that it is about; the server gets the parameters as
 /// in the first call.
-pub(crate) fn take_answer(params: &mut Option<Box<RawValue>>) -> Option<(ApprovalId, FormAnswer)> {
+pub fn take_answer(params: &mut Option<Box<RawValue>>) -> Option<(ApprovalId, FormAnswer)> {
     let given = params
         .as_deref()
         .filter(|given| given.get().contains(REQUEST_STATE))?;

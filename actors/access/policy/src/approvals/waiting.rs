@@ -110,7 +110,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// [`ApprovalError`].
-    pub(crate) async fn ask(
+    pub async fn ask(
         &self,
         needed: &ApprovalNeeded,
         context: &CallContext<'_>,
@@ -233,7 +233,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// When the store cannot read the record.
-    pub(crate) async fn decided(
+    pub async fn decided(
         &self,
         mut question: Question,
         call: &CallContext<'_>,
@@ -281,7 +281,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// When the answer cannot be written.
-    pub(crate) async fn answer_form(
+    pub async fn answer_form(
         &self,
         question: &mut Question,
         answer: FormAnswer,
@@ -298,7 +298,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// When the approval cannot be written.
-    pub(crate) async fn answer_chat(
+    pub async fn answer_chat(
         &self,
         question: &mut Question,
         caller: &Principal,
@@ -377,7 +377,7 @@ impl ApprovalsHandle {
     ///
     /// # Errors
     /// When the write fails or its outcome is unknown.
-    pub(crate) async fn use_up(&self, question: &Question) -> Result<Option<Grant>, ApprovalError> {
+    pub async fn use_up(&self, question: &Question) -> Result<Option<Grant>, ApprovalError> {
         let record = &question.known.value;
         if question.is_used || record.approval.state != CallApprovalState::Approved || record.is_over(now()) {
             return Ok(None);
@@ -400,7 +400,7 @@ impl ApprovalsHandle {
     }
 
     /// Restores an approval whose call was certainly not executed.
-    pub(crate) async fn give_back(&self, grant: Grant) {
+    pub async fn give_back(&self, grant: Grant) {
         let Some((key, record)) = grant.used else {
             return;
         };

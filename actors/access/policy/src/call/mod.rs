@@ -80,6 +80,16 @@ impl<'a> CallContext<'a> {
         self.principal.virtual_server()
     }
 
+    /// Whether this is a call of a tool.
+    pub fn is_tool_call(&self) -> bool {
+        self.method == method::TOOLS_CALL
+    }
+
+    /// The arguments of the call.
+    pub fn arguments(&self) -> Option<&'a RawValue> {
+        edit::member(self.params?, "arguments")
+    }
+
     /// The tool, prompt or resource that the request is about.
     pub fn name(&self) -> Option<Cow<'a, str>> {
         let key = match self.method {
@@ -94,7 +104,7 @@ impl<'a> CallContext<'a> {
     ///
     /// # Errors
     /// Why, in words.
-    pub(crate) fn check_unambiguous(&self) -> Result<(), String> {
+    pub fn check_unambiguous(&self) -> Result<(), String> {
         let is_call = matches!(self.method, method::TOOLS_CALL | method::PROMPTS_GET);
         let Some(params) = self.params.filter(|_| is_call) else {
             return Ok(());
@@ -112,7 +122,7 @@ impl<'a> CallContext<'a> {
     }
 
     /// What the request does. An error if that is ambiguous and a decision depends on it.
-    fn action<'b>(&self, tool: Option<&'b str>, is_selective: bool) -> Result<Action<'b>, String>
+    pub(crate) fn action<'b>(&self, tool: Option<&'b str>, is_selective: bool) -> Result<Action<'b>, String>
     where
         'a: 'b,
     {
@@ -168,14 +178,4 @@ pub struct Approved {
     pub rules: Vec<RuleId>,
     /// Who has approved the call.
     pub by: String,
-
-    /// Whether this is a call of a tool.
-    pub fn is_tool_call(&self) -> bool {
-        self.method == method::TOOLS_CALL
-    }
-
-    /// The arguments of the call.
-    pub fn arguments(&self) -> Option<&'a RawValue> {
-        edit::member(self.params?, "arguments")
-    }
 }

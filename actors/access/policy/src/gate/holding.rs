@@ -1,7 +1,7 @@
 //! What may hold a call at the gate, or change what its caller sees: approvals and guards.
 
 use troupe_protocol::access::{RuleId, Principal};
-use troupe_protocol::mcp::{method, Descriptor, ListKind};
+use troupe_protocol::mcp::{ Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
 
 use crate::rules::action::{Action, Arguments};
@@ -11,6 +11,7 @@ use crate::call::CallContext;
 use super::CallGate;
 use crate::approvals::ApprovalsHandle;
 use crate::guards::GuardsHandle;
+use crate::call::{ApprovalNeeded, Approved};
 
 /// The approval that a permitted request still needs.
 pub(super) fn needed(
@@ -64,7 +65,7 @@ impl CallGate {
     }
 
     /// Where approvals are kept, if some call may need one.
-    pub(crate) fn asking(&self) -> Option<&ApprovalsHandle> {
+    pub fn asking(&self) -> Option<&ApprovalsHandle> {
         let approvals = self.approvals.get()?;
         approvals.policy().load().has_asking_rules().then_some(approvals)
     }
@@ -76,12 +77,12 @@ impl CallGate {
     }
 
     /// Whether some requests wait for a person or are looked through by guards.
-    pub(crate) fn is_guarded(&self) -> bool {
+    pub fn is_guarded(&self) -> bool {
         self.guards().is_some() || self.asking().is_some()
     }
 
     /// The guards, if there is one.
-    pub(crate) fn guards(&self) -> Option<&GuardsHandle> {
+    pub fn guards(&self) -> Option<&GuardsHandle> {
         self.guards.get().filter(|guards| !guards.is_empty())
     }
 
@@ -96,7 +97,7 @@ impl CallGate {
 
     /// An item of a server's list as this principal sees it at a virtual server. The names are those of the virtual server's
     /// definition, and stay.
-    pub(crate) fn shown_item(
+    pub fn shown_item(
         &self,
         principal: &Principal,
         server: &ServerName,

@@ -19,25 +19,19 @@ pub(crate) mod limit_check;
 pub(crate) mod interruptions;
 mod holding;
 
-use std::borrow::Cow;
 use std::fmt;
 use std::sync::{Arc, LazyLock, OnceLock};
 
-use serde_json::value::RawValue;
 use tokio::sync::watch;
-use tokio::time::Instant;
 use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
-use troupe_registry::virtual_servers::members;
 use troupe_outbound::UpstreamError;
 
 use crate::rules::action::{Action, Arguments};
-use crate::rules::asking;
-use crate::call::{ApprovalNeeded, Approved, CallContext};
-use crate::call::recorder::{CallOutcome, CallRecorder, CallSource};
+use crate::call::{ApprovalNeeded,  CallContext};
+use crate::call::recorder::{CallOutcome, CallRecorder, };
 use crate::rules::caller::Caller;
 use crate::rules::decision::{Decision, Policy};
 use crate::rules::handle::PolicyHandle;
@@ -89,7 +83,7 @@ impl Coded for CallRefused {
 
 impl CallRefused {
     /// The refusal in the words of the server's callers.
-    pub(crate) fn into_error(self, server: &ServerName, what: String) -> UpstreamError {
+    pub fn into_error(self, server: &ServerName, what: String) -> UpstreamError {
         let server = server.clone();
         match self {
             Self::Denied(reason) => UpstreamError::Denied { server, what, reason },
@@ -143,7 +137,7 @@ impl fmt::Debug for CallGate {
 
 impl CallGate {
     /// The name that servers get. People name their own keys, so a key's name must not pass for a user's.
-    pub(crate) fn caller_name(&self, principal: &Principal) -> String {
+    pub fn caller_name(&self, principal: &Principal) -> String {
         let policy = self.policy.get().map(PolicyHandle::load);
         match policy
             .as_ref()
@@ -177,7 +171,7 @@ impl CallGate {
     }
 
     /// Whether the gate has nothing to ask.
-    pub(crate) fn is_open(&self) -> bool {
+    pub fn is_open(&self) -> bool {
         self.policy.get().is_none()
             && self.limits.get().is_none()
             && self.recorder.get().is_none()

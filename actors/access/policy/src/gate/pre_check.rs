@@ -13,7 +13,7 @@ impl CallGate {
     ///
     /// # Errors
     /// [`CallRefused::Denied`] or [`CallRefused::Limited`].
-    pub(crate) async fn check_before_guards(&self, context: &CallContext<'_>) -> Result<(), CallRefused> {
+    pub async fn check_before_guards(&self, context: &CallContext<'_>) -> Result<(), CallRefused> {
         let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
         let caller = policy.caller(context.principal);
         let name = context.name();

@@ -32,7 +32,7 @@ impl CallContext<'_> {
     }
 
     /// Whether the call only makes another one, which passes gate and guards by itself.
-    pub(crate) fn is_forwarding(&self) -> bool {
+    pub fn is_forwarding(&self) -> bool {
         self.method == method::TOOLS_CALL
             && self.server.is_builtin()
             && self.name().is_some_and(|name| name == FORWARDING_TOOL)
@@ -83,7 +83,7 @@ impl CallGate {
 
     /// Counts and records a call whose server could not be connected to. The result is the call's method; nothing for other
     /// requests.
-    pub(crate) fn record_unsent(
+    pub fn record_unsent(
         &self,
         context: &CallContext<'_>,
         began: Instant,
@@ -98,7 +98,7 @@ impl CallGate {
 
     /// Records a request that was refused before it entered. Arguments that a guard refuses or has not checked are left out, except
     /// for calls that access rules deny.
-    pub(crate) fn record_refusal(
+    pub fn record_refusal(
         &self,
         context: &CallContext<'_>,
         rule: Option<RuleId>,

@@ -15,7 +15,7 @@ const NAMED_MAX: usize = 10;
 
 /// What guards have changed in the arguments of a call.
 #[derive(Debug)]
-pub(crate) struct ChangeNotice {
+pub struct ChangeNotice {
     arguments: Vec<String>,
     text: String,
 }

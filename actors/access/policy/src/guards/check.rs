@@ -85,7 +85,7 @@ impl GuardsHandle {
     ///
     /// # Errors
     /// [`GuardRefusal`] if a guard refuses the call.
-    pub(crate) async fn check_request(
+    pub async fn check_request(
         &self,
         request: &CallContext<'_>,
         deadline: Deadline,
@@ -128,7 +128,7 @@ impl GuardsHandle {
     }
 
     /// Checks the reply of a server, and stores large results.
-    pub(crate) async fn check_reply(
+    pub async fn check_reply(
         &self,
         request: &CallContext<'_>,
         era: Era,

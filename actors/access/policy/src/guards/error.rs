@@ -81,7 +81,7 @@ impl Coded for GuardError {
 
 /// Why a guard refuses a call or withholds its result.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct GuardRefusal {
+pub struct GuardRefusal {
     pub code: Code,
     /// For the caller.
     pub reason: String,

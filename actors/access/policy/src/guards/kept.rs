@@ -39,7 +39,7 @@ pub type FetchBlob =
 
 /// The record of a kept result.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct KeptResult {
+pub struct KeptResult {
     /// A node that has the content: the one that made the call, until it leaves.
     pub node: NodeId,
     /// The node that copies the content.

@@ -261,13 +261,13 @@ impl GuardsHandle {
     }
 
     /// Whether changed tools of the server are held.
-    pub(crate) fn holds_tools_of(&self, server: &ServerName) -> bool {
+    pub fn holds_tools_of(&self, server: &ServerName) -> bool {
         self.context.view.load().holds_tools_of(server)
     }
 
     /// Whether a tool's definition has changed since it was accepted. The first definition counts as accepted once the tool is
     /// called.
-    pub(crate) async fn is_held(
+    pub async fn is_held(
         &self,
         server: &ServerName,
         given: &Arc<Vec<Descriptor>>,
@@ -318,7 +318,7 @@ impl GuardsHandle {
     }
 
     /// The kept result that a request to read a resource is about, and its address. It may have expired.
-    pub(crate) fn kept_at(&self, request: &CallContext<'_>) -> Option<(String, Option<KeptResult>)> {
+    pub fn kept_at(&self, request: &CallContext<'_>) -> Option<(String, Option<KeptResult>)> {
         let uri = request.name().filter(|uri| uri.starts_with(KEPT_SCHEME))?;
         let id = uri.strip_prefix(KEPT_SCHEME)?;
         let kept = self.context.trees.kept.get(id).ok().flatten();
@@ -332,7 +332,7 @@ impl GuardsHandle {
     }
 
     /// The server that gave a kept result to this principal, and its own address for it. `link`: as any endpoint writes it.
-    pub(crate) fn origin_of_kept(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
+    pub fn origin_of_kept(&self, link: &str, principal: &Principal) -> Option<(ServerName, String)> {
         let (_, id) = link.rsplit_once(KEPT_SCHEME)?;
         let kept = self.context.trees.kept.get(id).ok()??;
         let is_own = kept.identity == self.context.policy.load().caller(principal).identity();
@@ -340,7 +340,7 @@ impl GuardsHandle {
     }
 
     /// The answer to a request for a kept result.
-    pub(crate) async fn read_kept(
+    pub async fn read_kept(
         &self,
         uri: &str,
         kept: &KeptResult,

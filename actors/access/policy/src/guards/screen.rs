@@ -144,7 +144,7 @@ impl GuardsHandle {
     }
 
     /// The screen for what a server sends during this request.
-    pub(crate) fn screen(&self, request: &CallContext<'_>) -> Option<Screen> {
+    pub fn screen(&self, request: &CallContext<'_>) -> Option<Screen> {
         let name = request.name();
         let tool = Tool::of(request, name.as_deref());
         Screen::of(
@@ -156,7 +156,7 @@ impl GuardsHandle {
     }
 
     /// A text that belongs to no tool, such as an error or instructions, without the data that any guard of the server hides.
-    pub(crate) fn mask_text(&self, server: &ServerName, text: String) -> String {
+    pub fn mask_text(&self, server: &ServerName, text: String) -> String {
         let view = self.context.view.load();
         match Screen::of(&view, Route::to(server), Tool::Any, self.uri_key()) {
             Some(screen) => screen.text(text),
@@ -182,7 +182,7 @@ impl GuardsHandle {
     }
 
     /// A server's list as clients see it.
-    pub(crate) fn shown_list(&self, server: &ServerName, kind: ListKind, given: List) -> List {
+    pub fn shown_list(&self, server: &ServerName, kind: ListKind, given: List) -> List {
         let given = match kind {
             ListKind::Tools => self.without_held(server, given),
             _ => given,
@@ -242,12 +242,12 @@ impl GuardsHandle {
     }
 
     /// Whether an address may be the masked form of a listed one.
-    pub(crate) fn is_masked_uri(uri: &str) -> bool {
+    pub fn is_masked_uri(uri: &str) -> bool {
         uri.contains("masked-")
     }
 
     /// The parameters of a read of a masked address, with the address that the server lists instead.
-    pub(crate) fn with_listed_uri(
+    pub fn with_listed_uri(
         &self,
         request: &CallContext<'_>,
         listed: &[Descriptor],

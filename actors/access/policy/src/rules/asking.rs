@@ -1,22 +1,15 @@
 //! Calls that require approval, and their approvers. Pure.
 
-use serde_json::value::RawValue;
 use troupe_protocol::access::{
     AccessRule, Delegation, NewAccessRule, Principal, Role, RuleApprover, RuleCaller, RuleEffect, RuleId,
     User, UserKind,
 };
-use troupe_protocol::jsonrpc::edit;
-use troupe_protocol::mcp::method;
 use troupe_protocol::time::Timestamp;
 
-use super::action::{Action, Arguments};
+use super::action::{Action, };
 use super::caller::{Caller, KeyFacts};
-use super::decision::{Decision, Policy, Reason};
-use crate::call::{CallContext, ApprovalNeeded, Approved};
-use crate::gate::CallGate;
+use super::decision::{ Policy, Reason};
 use super::rule::Applies;
-use crate::approvals::ApprovalsHandle;
-use crate::guards::GuardsHandle;
 
 /// Of two rules that require approval, the one that records name: the one without the approver `caller`, else the first.
 pub(super) fn stricter<'a>(first: &'a AccessRule, second: &'a AccessRule) -> &'a AccessRule {

@@ -191,7 +191,7 @@ impl Policy {
     }
 
     /// Whether a decision about this caller can depend on the called tool.
-    pub(super) fn is_selective(&self, caller: &Caller<'_>) -> bool {
+    pub(crate) fn is_selective(&self, caller: &Caller<'_>) -> bool {
         !self.rules.is_empty()
             || self.default.closed
             || caller.key.is_some_and(|key| !key.scope.is_everything())
@@ -272,12 +272,12 @@ impl Policy {
     }
 
     /// Whether this caller may use everything.
-    pub(super) fn permits_everything(&self, caller: &Caller<'_>) -> bool {
+    pub(crate) fn permits_everything(&self, caller: &Caller<'_>) -> bool {
         !self.is_selective(caller) && self.lost_right(caller).is_none()
     }
 
     /// Whether the caller is shown all tools of a server, if the server is shown at all: nothing tells the tools apart.
-    pub(super) fn shows_all_tools(&self, caller: &Caller<'_>, server: &str) -> bool {
+    pub(crate) fn shows_all_tools(&self, caller: &Caller<'_>, server: &str) -> bool {
         let is_about_some = |rule: &CompiledRule| {
             let definition = &rule.rule.definition;
             let is_whole = definition.tools.is_empty() && definition.annotations.is_empty();
@@ -358,7 +358,7 @@ impl Policy {
     }
 
     /// Whether a decision about a tool of this server needs its annotations.
-    pub(super) fn needs_annotations(&self, principal: &Principal, server: &str) -> bool {
+    pub(crate) fn needs_annotations(&self, principal: &Principal, server: &str) -> bool {
         let of_rule = |rule: &CompiledRule| !rule.rule.definition.annotations.is_empty();
         let is_read_only = || {
             let key = self.caller(principal).key;

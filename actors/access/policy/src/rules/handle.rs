@@ -104,12 +104,12 @@ impl PolicyHandle {
         is_new
     }
 
-    pub(super) fn is_out_of_date(&self) -> bool {
+    pub(crate) fn is_out_of_date(&self) -> bool {
         self.0.is_out_of_date.load(Ordering::Acquire)
     }
 
     /// Changes from now on that may have taken a right from a caller. Running calls are then decided again.
-    pub(super) fn withdrawals(&self) -> watch::Receiver<u64> {
+    pub(crate) fn withdrawals(&self) -> watch::Receiver<u64> {
         self.0.withdrawals.subscribe()
     }
 

@@ -25,7 +25,7 @@ use troupe_protocol::guard::SensitiveData;
 use decode::Plain;
 pub use lines::LineMasker;
 pub use mask::{Found, Masker, Purpose, uri_tag};
-pub(crate) use schema::admit_masks;
+pub use schema::admit_masks;
 
 /// Base64 within Base64 is decoded to this depth.
 const BASE64_DEPTH_MAX: usize = 2;

@@ -31,7 +31,7 @@ const OF_SAME_NAME: [&str; 7] = [
 const CARD_NUMBER_MIN: f64 = 1e12;
 
 /// Removes the constraints of a schema that values masked by `masker` can violate.
-pub(crate) fn admit_masks(schema: &mut Value, masker: &Masker<'_>) {
+pub fn admit_masks(schema: &mut Value, masker: &Masker<'_>) {
     admit(schema, None, masker);
 }
 

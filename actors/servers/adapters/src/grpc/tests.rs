@@ -13,6 +13,7 @@ use super::files::Files;
 use super::method::Methods;
 use super::proto::compile_texts;
 use super::status::{text_for_caller, without_panic};
+use super::proto::in_base64;
 use super::*;
 
 const SHOP: &str = r#"

@@ -143,7 +143,7 @@ pub async fn check_credentials(text: String, source: &OpenApiSource) -> Result<(
 }
 
 /// The token endpoint of a document's flow with client credentials. The error is the reason why there is none.
-pub(crate) async fn token_url(text: Arc<str>, base_url: &str) -> Result<Url, String> {
+pub async fn token_url(text: Arc<str>, base_url: &str) -> Result<Url, String> {
     let read = tokio::task::spawn_blocking(move || Document::read(&text)).await;
     let document = read
         .unwrap_or(Err(DocumentError::Internal))

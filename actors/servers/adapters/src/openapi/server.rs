@@ -16,7 +16,6 @@ use url::Url;
 use troupe_outbound::http_client::{self, in_words};
 use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall, caller_name};
 use troupe_runtime::Deadline;
-use http::HeaderValue;
 
 use super::answer::{failed, result_of};
 use super::document::{Document, DocumentError, checked_base, first_url};
@@ -28,7 +27,7 @@ use super::tool::{Operation, Tools};
 const MISSING_CREDENTIALS_MAX: usize = 5;
 
 /// The token of a login, which is renewed elsewhere.
-pub trait Token: std::fmt::Debug + Send + Sync {
+pub trait Token: Send + Sync {
     /// The `Authorization` header for requests.
     fn header(&self) -> Option<HeaderValue>;
 

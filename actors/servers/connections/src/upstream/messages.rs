@@ -53,7 +53,7 @@ pub struct CallOptions {
     /// When the caller sent the request, for the call record: before the server was started for it. `None` is now.
     pub began: Option<Instant>,
     /// The caller's id, if the principal alone does not identify the caller.
-    pub(crate) caller: Option<CallerId>,
+    pub caller: Option<CallerId>,
     /// Whether the caller is a placed actor of this node. Such an actor ends its work before its node hands over, so its calls do not
     /// wait for the server's next node.
     pub precedes_move: bool,

@@ -11,7 +11,7 @@ use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::error::Code;
 use troupe_protocol::server::{
-    Accounts, GrpcDescriptors, Operation, Sandbox, ServerName, Sharing, Transport,
+    Accounts, GrpcDescriptors,   ServerName, Sharing, Transport,
 };
 use troupe_protocol::time::Timestamp;
 use troupe_adapters::grpc;

@@ -1,7 +1,6 @@
 //! The words of errors that depend on numbers, methods and output. Pure.
 
 use troupe_protocol::mcp::method;
-use troupe_protocol::server::audience::SET_CREDENTIALS;
 
 /// The part of the message that says when to retry; empty if waiting does not help.
 pub fn retry_in(ms: u64) -> String {

@@ -12,7 +12,7 @@ use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::validate::braced_names;
 use troupe_protocol::server::{Input, KeyValueInput, Package, Remote, ServerJson, TransportKind};
 
-pub(super) use package::{Receiver, is_bare_flag};
+pub(crate) use package::{Receiver, is_bare_flag};
 
 use super::{DraftTransport, DraftValue, DraftValues};
 use super::missing::{MissingValue, escaped, inline};

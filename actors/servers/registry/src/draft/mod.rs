@@ -460,7 +460,7 @@ fn merge_values(
 
 impl DraftTransport {
     /// The environment variables of a process, or the headers of a remote server.
-    pub(crate) fn values_mut(&mut self) -> &mut DraftValues {
+    pub fn values_mut(&mut self) -> &mut DraftValues {
         match self {
             Self::Stdio { env, .. } => env,
             Self::StreamableHttp { headers, .. }

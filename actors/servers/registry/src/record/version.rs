@@ -52,7 +52,7 @@ pub(super) fn latest(versions: &[PublishedVersion]) -> Option<usize> {
 }
 
 /// The version after this one: its last number plus one, for manifests that we keep ourselves.
-pub(super) fn next_patch(version: &str) -> String {
+pub(crate) fn next_patch(version: &str) -> String {
     match semantic(version) {
         Some(version) => format!(
             "{}.{}.{}",

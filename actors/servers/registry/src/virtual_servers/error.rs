@@ -50,7 +50,7 @@ pub enum VirtualServerError {
 
 impl VirtualServerError {
     /// The thing at this place hides an argument that is required.
-    pub(crate) fn hidden_required(index: usize, item: &VirtualItem, argument: String) -> Self {
+    pub fn hidden_required(index: usize, item: &VirtualItem, argument: String) -> Self {
         Self::HiddenRequired {
             field: super::check::place(index, item),
             argument,

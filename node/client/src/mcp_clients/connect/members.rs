@@ -3,12 +3,11 @@
 
 use std::{
     fs,
-    path::{Path, PathBuf},
+    path::{Path, },
 };
 
 use serde::{Deserialize, Serialize};
 use url::{Host, Url};
-use troupe::cli::members::write;
 
 use crate::Target;
 use crate::client::certain_folder;
@@ -70,7 +69,6 @@ fn read(folder: &Path) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use std::os::unix::fs::PermissionsExt;
 
     use troupe_protocol::{
         cluster::{Generation, Member, MemberState, Role},
@@ -78,7 +76,6 @@ mod tests {
         time::Timestamp,
     };
 
-    use super::*;
 
     fn member(cluster_address: &str, edge_address: &str) -> Member {
         Member {

@@ -1,9 +1,9 @@
 //! Addresses under which a node that listens on all interfaces (`0.0.0.0`, `[::]`) can be reached.
 
 use std::{
-    env,
+    
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    path::Path,
+    
 };
 
 use if_addrs::{Interface, get_if_addrs};

@@ -37,7 +37,7 @@ impl ForwardedRequests {
     }
 
     /// Counts a request until its response has been read in full or dropped.
-    pub(super) async fn count(&self, method: &Method, response: impl Future<Output = Response>) -> Response {
+    pub(crate) async fn count(&self, method: &Method, response: impl Future<Output = Response>) -> Response {
         if method != Method::POST {
             return response.await;
         }

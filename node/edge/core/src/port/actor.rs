@@ -1,14 +1,13 @@
 //! The edge as an actor: it owns the listening socket and every connection.
 
-use std::{io, net::TcpListener as StdListener, sync::Arc, time::Duration};
+use std::{io, net::TcpListener as StdListener, sync::Arc, };
 
 use serde_json::json;
-use tokio::{net::TcpListener, time::timeout};
+use tokio::{net::TcpListener, };
 use troupe_runtime::{Actor, ActorError, Context, Message};
 
-use super::{Pages, Port, tls};
+use super::{ Port, tls};
 use super::listener::{ConnectionLimits, serve};
-use crate::state::EdgeState;
 
 /// Messages of the edge.
 #[derive(Debug, strum::IntoStaticStr)]

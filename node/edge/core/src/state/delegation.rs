@@ -1,12 +1,12 @@
 //! What owners of servers and auditors may do without the role that a route requires.
 
 use troupe_protocol::{
-    access::{Delegation, NewAccessRule, Principal, Role},
-    error::Code,
-    server::ServerPatch,
+    access::{Delegation,  Principal, },
+    
+    
 };
 
-use crate::{ApiError, ApiResult, EdgeState, rules::Delegates};
+use crate::{  EdgeState, rules::Delegates};
 
 const SERVERS_PATH: &str = "/api/v1/servers/";
 

@@ -15,15 +15,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::{ watch};
 use tokio_util::sync::CancellationToken;
 use troupe_identity::access::AccessHandle;
 use troupe_identity::issuer::Issuers;
 use troupe_policy::audit::{AuditHandle, NewAuditEvent};
 use troupe_cluster::ClusterHandle;
-use troupe_registry::{RegistryHandle, VirtualServersHandle};
-use troupe_runtime::{ActorPath, Deadline, OpaqueArc, System, Timers};
-use troupe_store::{Store, StoreError};
+use troupe_registry::{RegistryHandle, };
+use troupe_runtime::{ActorPath, Deadline, OpaqueArc, System, };
+use troupe_store::{ StoreError};
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_protocol::{
     access::{Account, Principal},
@@ -34,7 +34,7 @@ use troupe_config::Config;
 
 use crate::Caller;
 use crate::address::NodeAddress;
-use crate::audited::{Audited, FailedSignIns, LoggedReads};
+use crate::audited::{Audited, FailedSignIns, };
 use crate::body::BodyBudget;
 use closing::{Closed, serve_closing};
 use crate::connections::ConnectionCounts;

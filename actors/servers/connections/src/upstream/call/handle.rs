@@ -344,7 +344,7 @@ impl UpstreamsHandle {
     }
 
     /// The node that runs a server; `None` for a server to which every node has its own connection.
-    pub(crate) fn locate(&self, name: &ServerName) -> Option<ActorLocation> {
+    pub fn locate(&self, name: &ServerName) -> Option<ActorLocation> {
         let connection_pool = &self.connection_pool;
         let is_placed = connection_pool.is_placed(name);
         is_placed.then(|| {

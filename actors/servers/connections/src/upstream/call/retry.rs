@@ -7,10 +7,8 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use troupe_protocol::error::Code;
 use troupe_protocol::mcp::{Descriptor, method};
 use troupe_protocol::retry::Backoff;
-use troupe_outbound::UpstreamError;
 
 /// Maximum number of repetitions of one call.
 pub(in crate::upstream) const RETRIES_MAX: u32 = 2;
@@ -90,6 +88,7 @@ impl RetryBudget {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use troupe_outbound::UpstreamError;
     use serde_json::value::RawValue;
     use troupe_protocol::mcp::ListKind;
 

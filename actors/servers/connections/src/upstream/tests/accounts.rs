@@ -9,6 +9,7 @@ use ulid::Ulid;
 
 use super::bed::*;
 use crate::upstream::*;
+use troupe_outbound::UpstreamError;
 
 const TOKEN: &str = "Token ${secret:mine/token}";
 

@@ -24,6 +24,7 @@ use troupe_cluster::ClusterHandle;
 use troupe_cluster::testkit::alone;
 pub use troupe_runtime::testkit::soon;
 use troupe_runtime::{ActorPath, Deadline, Root, System, SystemConfig, testkit};
+use troupe_outbound::UpstreamError;
 
 /// Servers and secrets kept in memory.
 pub struct Book {

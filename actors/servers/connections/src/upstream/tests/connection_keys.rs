@@ -16,6 +16,7 @@ use troupe_protocol::server::Sharing;
 use super::bed::*;
 use crate::upstream::*;
 use troupe_runtime::testkit;
+use troupe_outbound::UpstreamError;
 
 fn principal(name: &str) -> Principal {
     Principal {

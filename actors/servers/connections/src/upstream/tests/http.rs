@@ -18,6 +18,7 @@ use troupe_runtime::testkit;
 mod fake_server;
 
 use fake_server::serve;
+use troupe_outbound::UpstreamError;
 
 #[tokio::test]
 async fn a_legacy_server_gets_a_session_and_keeps_it() {

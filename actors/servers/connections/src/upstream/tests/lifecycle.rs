@@ -18,6 +18,7 @@ use troupe_runtime::testkit::{self, Crash};
 
 use super::bed::*;
 use crate::upstream::*;
+use troupe_outbound::{BuiltinError, BuiltinServer, UpstreamError};
 
 #[tokio::test]
 async fn a_changed_transport_is_followed() {

@@ -20,6 +20,7 @@ use crate::upstream::*;
 use troupe_cluster::ActorLocation;
 use troupe_cluster::testkit::Net;
 use troupe_runtime::{Deadline, testkit};
+use troupe_outbound::UpstreamError;
 
 /// Nodes with the same servers registered; all processes write to the first one's log.
 pub(super) struct Nodes {

@@ -17,6 +17,7 @@ use troupe_runtime::Deadline;
 
 use super::bed::{Bed, name, raw, soon};
 use crate::upstream::*;
+use troupe_outbound::{BuiltinError, BuiltinServer};
 
 /// A server that never answers a call.
 struct Endless;

@@ -30,7 +30,7 @@ pub(crate) type OpenSessions = Box<dyn Fn() -> HashSet<CallerId> + Send + Sync>;
 
 impl UpstreamsHandle {
     /// Sets the source of the open sessions. A process lives as long as a session that used it.
-    pub(crate) fn keep_for_sessions(&self, open_sessions: OpenSessions) {
+    pub fn keep_for_sessions(&self, open_sessions: OpenSessions) {
         // Only the first one counts: there is one table of sessions.
         let _ = self.connection_pool.open_sessions.set(open_sessions);
     }

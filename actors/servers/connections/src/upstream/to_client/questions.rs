@@ -221,7 +221,7 @@ impl Question {
     }
 
     /// Whether it may belong to another call than the one through which the client received it.
-    pub(crate) fn may_belong_to_others(&self) -> bool {
+    pub fn may_belong_to_others(&self) -> bool {
         self.routing.waiting.len() > 1
     }
 

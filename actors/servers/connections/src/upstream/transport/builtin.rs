@@ -2,14 +2,12 @@
 
 use std::sync::Arc;
 
-use futures::future::BoxFuture;
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 use troupe_protocol::access::Principal;
-use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::error::{ Coded};
 use troupe_protocol::jsonrpc::{self, RawReply, edit, Message};
-use troupe_protocol::mcp::{ToolDescriptor, method};
-use troupe_protocol::upstream::UpstreamInfo;
+use troupe_protocol::mcp::{ method};
 use troupe_policy::CallGate;
 use troupe_runtime::Deadline;
 use troupe_outbound::{LocalCall, UpstreamError, BuiltinServer, BuiltinError, ProgressReceiver};

@@ -239,7 +239,7 @@ fn target_of(endpoint: &Endpoint, dependencies: &ConnectionDependencies) -> Resu
             url.scheme()
         )));
     }
-    let headers = client::headers_of(headers).map_err(Failure::NotSent)?;
+    let headers = troupe_outbound::http_client::headers_of(headers).map_err(Failure::NotSent)?;
     Target::new(
         url,
         headers,

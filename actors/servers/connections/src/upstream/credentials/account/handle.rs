@@ -148,7 +148,7 @@ impl UpstreamsHandle {
 
 impl UpstreamHandle {
     /// Whether this is the connection of an account.
-    pub(crate) fn is_of_account(&self) -> bool {
+    pub fn is_of_account(&self) -> bool {
         match &self.target {
             Target::Placed(placed) => placed.is_of_account(),
             Target::Live { .. } | Target::Builtin(_) => false,

@@ -163,7 +163,7 @@ async fn answer(
         let body = json!({"resultType": "complete", "tools": [good, wrong], "ttlMs": 60000});
         return json_answer(StatusCode::OK, response_to(&id, body));
     }
-    answer_call(&fake, &headers, &message)
+    answer_call(&fake, &headers, &message).await
 }
 
 fn header_in(headers: &HeaderMap, name: &str) -> String {
@@ -229,7 +229,7 @@ fn answer_about_session(fake: &Fake, http: &axum::http::Method, headers: &Header
         }
 }
 
-fn answer_call(fake: &Arc<Fake>, headers: &HeaderMap, message: &Value) -> Response {
+async fn answer_call(fake: &Arc<Fake>, headers: &HeaderMap, message: &Value) -> Response {
     let id = &message["id"];
     match message["params"]["name"].as_str().unwrap_or("") {
         "stream" => {
