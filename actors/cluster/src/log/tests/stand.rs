@@ -1,9 +1,11 @@
 //! When voters vote and stand for election.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use openraft::raft::VoteRequest;
 use openraft::storage::RaftLogStorage;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
 use troupe_protocol::wire as encoding;
 
 use super::super::raft::{RaftNode, Vote};
@@ -22,6 +24,22 @@ fn patient() -> LogSettings {
     }
 }
 
+/// Advances the paused clock in small steps, between which all nodes run, until the result is dropped. So a stall of the machine
+/// is no silence of the leader.
+fn clock_without_stalls() -> JoinSet<()> {
+    const STEP: Duration = Duration::from_millis(5);
+    let mut clock = JoinSet::new();
+    clock.spawn(async {
+        loop {
+            // While a blocking task runs, a paused clock does not jump to the next timeout, as it would whenever a store writes.
+            let pause = tokio::task::spawn_blocking(|| std::thread::park_timeout(STEP));
+            pause.await.unwrap();
+            tokio::time::advance(STEP).await;
+        }
+    });
+    clock
+}
+
 fn others_than(world: &World, one: u128) -> Vec<u128> {
     world
         .nodes
@@ -31,8 +49,9 @@ fn others_than(world: &World, one: u128) -> Vec<u128> {
         .collect()
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_closed_link_to_the_leader_causes_an_election_as_soon_as_voters_are_free() {
+    let _clock = clock_without_stalls();
     let mut world = World::of(3, patient()).await;
     let dead = world.leader().await;
     let term = world.nodes[&dead].log.status().term;
@@ -56,8 +75,9 @@ async fn a_closed_link_to_the_leader_causes_an_election_as_soon_as_voters_are_fr
     eventually("another leads", || world.nodes.values().any(|node| node.leads())).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_closed_link_to_a_leader_that_is_still_heard_causes_no_election() {
+    let _clock = clock_without_stalls();
     let world = World::of(3, patient()).await;
     let leader = world.leader().await;
     let term = world.nodes[&leader].log.status().term;
@@ -70,8 +90,9 @@ async fn a_closed_link_to_a_leader_that_is_still_heard_causes_no_election() {
 }
 
 /// The node that asks may be a deposed leader that wants to hand over.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_voter_that_hears_a_leader_refuses_to_stand_for_election() {
+    let _clock = clock_without_stalls();
     let world = World::of(3, patient()).await;
     let leader = world.leader().await;
     let others = others_than(&world, leader);
@@ -84,8 +105,9 @@ async fn a_voter_that_hears_a_leader_refuses_to_stand_for_election() {
 }
 
 /// The voter may have confirmed the leader's last round a moment before its restart.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_restarted_voter_grants_no_vote_at_first() {
+    let _clock = clock_without_stalls();
     let mut world = World::of(3, patient()).await;
     let leader = world.leader().await;
     let others = others_than(&world, leader);
@@ -115,8 +137,9 @@ async fn a_restarted_voter_grants_no_vote_at_first() {
 }
 
 /// The leader may have granted leases after a round that a majority confirmed a moment before.
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test(start_paused = true)]
 async fn a_deposed_leader_grants_no_vote_at_first() {
+    let _clock = clock_without_stalls();
     let world = World::of(3, patient()).await;
     let leader = world.leader().await;
     let others = others_than(&world, leader);
