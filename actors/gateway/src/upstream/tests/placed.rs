@@ -172,32 +172,51 @@ async fn calls_in_flight_are_listed_and_can_be_cancelled_on_both_nodes() {
     nodes.beds[0].logged("notifications/cancelled").await;
 }
 
+/// Runs work that needs no timer while the clock stands still, so that no timeout can pass.
+async fn while_the_clock_stands<T>(work: impl Future<Output = T>) -> T {
+    tokio::time::pause();
+    // A paused clock does not jump to the next timeout while a blocking task runs.
+    let (_working, ended) = std::sync::mpsc::sync_channel::<()>(1);
+    let patience = tokio::task::spawn_blocking(move || ended.recv_timeout(testkit::PATIENCE));
+    let output = tokio::select! {
+        output = work => Some(output),
+        _ = patience => None,
+    };
+    tokio::time::resume();
+    output.expect("the work ends without a timer")
+}
+
 #[tokio::test]
 async fn a_moving_server_finishes_its_calls_and_continues_on_the_new_owner() {
     let nodes = Nodes::new(2, 1).await;
-    let slow = LEGACY.replace(
-        r#"*'"name":"home"'*) text "$HOME" ;;"#,
-        r#"*'"name":"home"'*) sleep 1; text "$HOME" ;;"#,
-    );
     // The second node has not started yet; this name will belong to it.
     let server = {
         nodes.net.up(&[0, 1]).await;
-        let server = nodes.register_at(1, &slow);
+        let server = nodes.register_at(1, LEGACY);
         nodes.net.up(&[0]).await;
         server
     };
     let first = text(&nodes.beds[0].call(&server, "pid").await.unwrap());
     let (bed, called) = (Arc::clone(&nodes.beds[0]), server.clone());
-    let in_flight = tokio::spawn(async move { bed.call(&called, "home").await });
-    nodes.beds[0].logged(r#""name":"home""#).await;
-    let (moved, during) = tokio::join!(nodes.net.up(&[0, 1]), nodes.beds[0].call(&server, "pid"));
-    let () = moved;
+    let in_flight = tokio::spawn(async move { bed.call(&called, "wait").await });
+    nodes.beds[0].logged(r#""name":"wait""#).await;
+    let pooled_server = nodes.beds[0].upstreams.pooled_server(&name(&server)).unwrap();
+    // The call ends after the handover has begun, and before the handover stops waiting for it.
+    let finishing = while_the_clock_stands(async {
+        while !pooled_server.is_moving() {
+            tokio::task::yield_now().await;
+        }
+        std::fs::write(nodes.beds[0].log_path().with_extension("go"), "").unwrap();
+        in_flight.await.unwrap()
+    });
+    let (finished, (), during) = tokio::join!(
+        finishing,
+        nodes.net.up(&[0, 1]),
+        nodes.beds[0].call(&server, "pid")
+    );
     let second = text(&during.unwrap());
     assert_ne!(first, second, "a new process");
-    assert!(
-        in_flight.await.unwrap().is_ok(),
-        "the call in flight was finished"
-    );
+    assert!(finished.is_ok(), "the call in flight was finished");
     assert_eq!(text(&nodes.beds[1].call(&server, "pid").await.unwrap()), second);
     let log = nodes.log();
     let (end, start) = (log.rfind("end ").unwrap(), log.rfind("start ").unwrap());
