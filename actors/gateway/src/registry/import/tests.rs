@@ -142,10 +142,10 @@ fn words(random: &mut fastrand::Rng, count: std::ops::Range<usize>) -> String {
 /// A row of a catalogue. Short names repeat, and some fields are empty or too long. The first row has so many tools that their
 /// schemas do not fit into a record.
 fn catalogue_row(random: &mut fastrand::Rng, number: usize) -> serde_json::Value {
-    let count = if number == 0 { 120 } else { random.usize(..16) };
+    let count = if number == 0 { 200 } else { random.usize(..16) };
     let tools: Vec<_> = (0..count)
         .map(|tool| {
-            let text = json!({"type": "string", "description": words(random, 60..80)});
+            let text = json!({"type": "string", "description": words(random, 30..50)});
             let schema = json!({"type": "object", "properties": {"text": text}, "required": ["text"]});
             json!({"name": format!("tool_{tool}"), "description": words(random, 1..20), "inputSchema": schema})
         })
