@@ -116,7 +116,7 @@ async fn entries_are_found_by_their_purpose_among_thousands() {
         ("postgres", "postgres-reader", "Read-only access to tables"),
         (
             "weather+forecasts",
-            "open-weather",
+            "city-weather-forecast",
             "Hourly weather forecast for a city",
         ),
     ];

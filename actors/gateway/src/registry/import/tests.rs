@@ -141,7 +141,7 @@ fn words(random: &mut fastrand::Rng, count: std::ops::Range<usize>) -> String {
 
 /// A row of a catalogue. Short names repeat, and some fields are empty or too long. The first row has so many tools that their
 /// schemas do not fit into a record.
-fn catalogue_row(random: &mut fastrand::Rng, number: usize) -> serde_json::Value {
+fn catalogue_row(random: &mut fastrand::Rng, number: usize) -> Value {
     let count = if number == 0 { 200 } else { random.usize(..16) };
     let tools: Vec<_> = (0..count)
         .map(|tool| {
@@ -175,7 +175,7 @@ pub(crate) fn catalogue() -> String {
 const SEED_KINDS: usize = 8;
 
 /// An entry in the shape that the official registry had in May 2025. The number selects its kind.
-fn seed_entry(number: usize) -> serde_json::Value {
+fn seed_entry(number: usize) -> Value {
     let package = |registry: &str, name: &str, arguments: &[&str]| {
         let argument = |text: &&str| match text.contains(' ') {
             true => {
