@@ -7,6 +7,7 @@ use reqwest::header::{CONTENT_TYPE, COOKIE, LOCATION, ORIGIN, SET_COOKIE};
 use reqwest::{Client, Method, Url, redirect};
 use serde_json::{Value, json};
 use troupe_tests::api::{Answer, Api};
+use troupe_tests::machine::Machines;
 use troupe_tests::node::{Node, free_address};
 use troupe_tests::server::ServerProcess;
 use troupe_tests::wait::eventually;
@@ -22,13 +23,13 @@ struct Company {
 }
 
 impl Company {
-    async fn start(sign_in_age_ms_max: Option<&str>) -> Option<Self> {
+    async fn start(options: NodeOptions) -> Option<Self> {
         let (authorization, address) = (free_address(), free_address());
         let (issuer, origin) = (format!("http://{authorization}"), format!("http://{address}"));
         let mut line = parts::authorization(authorization.port())?;
         line.push(format!("{origin}/api/v1/login/account/callback"));
         let _server = ServerProcess::start(&line, &[]).await;
-        let mut options = NodeOptions::default()
+        let options = options
             .listen(address)
             .environment("TROUPE_OAUTH_ISSUER", &issuer)
             .environment("TROUPE_OAUTH_URL", &origin)
@@ -36,9 +37,6 @@ impl Company {
             .environment("TROUPE_OAUTH_CLIENT_ID", "troupe")
             .environment("TROUPE_OAUTH_USERS", "Staff")
             .environment("TROUPE_OAUTH_ADMINS", "Admins");
-        if let Some(age_ms) = sign_in_age_ms_max {
-            options = options.environment("TROUPE_OAUTH_SIGN_IN_AGE_MS_MAX", age_ms);
-        }
         let (node, provider) = (options.start().await, Api::new(issuer, None));
         Some(Self {
             node,
@@ -112,7 +110,7 @@ impl Company {
 
 #[tokio::test]
 async fn keys_and_sessions_follow_the_role_at_the_provider() {
-    let Some(company) = Company::start(None).await else {
+    let Some(company) = Company::start(NodeOptions::default()).await else {
         return;
     };
     company.set_claims("ada", json!({ "roles": ["Admins"] })).await;
@@ -156,7 +154,7 @@ async fn keys_and_sessions_follow_the_role_at_the_provider() {
 
 #[tokio::test]
 async fn a_role_with_a_space_is_one_role() {
-    let Some(company) = Company::start(None).await else {
+    let Some(company) = Company::start(NodeOptions::default()).await else {
         return;
     };
     company
@@ -171,7 +169,7 @@ async fn a_role_with_a_space_is_one_role() {
 
 #[tokio::test]
 async fn the_last_of_many_groups_counts() {
-    let Some(company) = Company::start(None).await else {
+    let Some(company) = Company::start(NodeOptions::default()).await else {
         return;
     };
     let groups = (0..200)
@@ -189,7 +187,13 @@ async fn the_last_of_many_groups_counts() {
 
 #[tokio::test]
 async fn the_keys_of_a_deleted_person_end_and_those_of_others_return_with_a_sign_in() {
-    let Some(company) = Company::start(Some("4000")).await else {
+    const HOUR_S: i64 = 3_600;
+    // The first sign-ins are two hours ago on the node's clock, which later catches up with the provider's.
+    let machines = Machines::new();
+    let options = machines.put(0, NodeOptions::default());
+    machines.set_clock(0, -2 * HOUR_S);
+    let options = options.environment("TROUPE_OAUTH_SIGN_IN_AGE_MS_MAX", &(HOUR_S * 1_000).to_string());
+    let Some(company) = Company::start(options).await else {
         return;
     };
     let mut keys = Vec::new();
@@ -200,8 +204,11 @@ async fn the_keys_of_a_deleted_person_end_and_those_of_others_return_with_a_sign
     }
     assert_eq!(company.provider.delete("/accounts/bob").await.status, 204);
     for key in &keys {
-        let ended = async || Some(key.get("/api/v1/me").await).filter(|answer| answer.status != 200);
-        let refused = eventually("the end of the key", Duration::from_secs(30), ended).await;
+        key.get("/api/v1/me").await.ok();
+    }
+    machines.set_clock(0, 0);
+    for key in &keys {
+        let refused = key.get("/api/v1/me").await;
         assert!(
             refused.status == 401 && refused.text.contains("must sign in again"),
             "{}",
