@@ -301,6 +301,10 @@ async fn unfinished_requests_time_out() {
         .environment("TROUPE_EDGE_HEADER_TIMEOUT_MS", "1500")
         .environment("TROUPE_EDGE_BODY_TIMEOUT_MS", "1500");
     let node = quick.start().await;
+    // The timeouts begin when the node accepts a connection. By then the bytes have arrived.
+    node.pause();
+    let is_paused = async || (!process::can_act(node.pid())).then_some(());
+    eventually("the node is paused", WITHIN, is_paused).await;
     let mut headers_unfinished = TcpStream::connect(node.listen).await.unwrap();
     headers_unfinished
         .write_all(b"GET /healthz HTTP/1.1\r\nhost: 127")
@@ -312,6 +316,7 @@ async fn unfinished_requests_time_out() {
         node.listen, node.key
     );
     body_unfinished.write_all(head.as_bytes()).await.unwrap();
+    node.resume();
     let (headers, body) = tokio::join!(
         read_some(&mut headers_unfinished),
         read_some(&mut body_unfinished)
