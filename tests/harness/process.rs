@@ -1,5 +1,8 @@
 //! Figures of running processes, and signals. Functions that return a figure panic when the process does not exist.
 
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
 use troupe_testbed::process::{self, Signal};
 
 pub use troupe_testbed::process::{can_act, command_line, descendants, family_bytes, is_running};
@@ -18,6 +21,47 @@ pub fn cpu_ms(pid: u32) -> u64 {
 /// Number of open file descriptors.
 pub fn open_files(pid: u32) -> usize {
     process::open_files(pid).expect("the process runs")
+}
+
+/// The end of a TCP connection that a process has accepted.
+pub struct AcceptedSocket {
+    descriptor: PathBuf,
+    target: PathBuf,
+}
+
+impl AcceptedSocket {
+    /// The socket for the connection between these IPv4 addresses; `None` until the process has accepted it.
+    pub fn of(pid: u32, server: SocketAddr, client: SocketAddr) -> Option<Self> {
+        let ends = [server, client].map(|address| match address {
+            SocketAddr::V4(address) => format!(
+                "{:08X}:{:04X}",
+                u32::from_ne_bytes(address.ip().octets()),
+                address.port()
+            ),
+            SocketAddr::V6(_) => panic!("{address} is no IPv4 address"),
+        });
+        let ends = ends.join(" ");
+        let table = std::fs::read_to_string(format!("/proc/{pid}/net/tcp")).expect("the process runs");
+        let inode = table
+            .lines()
+            .find(|row| row.contains(&ends))?
+            .split_whitespace()
+            .nth(9)?;
+        let target = PathBuf::from(format!("socket:[{inode}]"));
+        let descriptors = std::fs::read_dir(format!("/proc/{pid}/fd")).expect("the process runs");
+        let mut sockets = descriptors.flatten().map(|descriptor| Self {
+            descriptor: descriptor.path(),
+            target: target.clone(),
+        });
+        sockets.find(Self::is_open)
+    }
+
+    /// Whether the process still has the socket.
+    pub fn is_open(&self) -> bool {
+        self.descriptor
+            .read_link()
+            .is_ok_and(|target| target == self.target)
+    }
 }
 
 /// Sends a signal, by name: `KILL`, `TERM`, `STOP` or `CONT`.

@@ -12,6 +12,7 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::task::JoinHandle;
 use troupe_tests::node::lasting_address;
+use troupe_tests::process::AcceptedSocket;
 use troupe_tests::report::figure;
 use troupe_tests::{Answer, Api, Node, NodeOptions, eventually, process, wire};
 
@@ -478,19 +479,19 @@ async fn clients_that_stop_reading_are_disconnected_and_occupy_no_memory() {
     let bystander = Bystander::start(&node).await;
     add_stdio(&node).await;
     let memory = Memory::of(&node);
-    let files = process::open_files(node.pid());
     let mut deaf = Vec::new();
     for _ in 0..DEAF {
         let socket = TcpSocket::new_v4().expect("a socket");
         socket.set_recv_buffer_size(64 * 1024).expect("a small buffer");
-        deaf.push(socket.connect(node.listen).await.expect("the node listens"));
+        let stream = socket.connect(node.listen).await.expect("the node listens");
+        let client = stream.local_addr().expect("its address");
+        let accepted = async || AcceptedSocket::of(node.pid(), node.listen, client);
+        deaf.push((
+            stream,
+            eventually("the connection accepted", PATIENCE, accepted).await,
+        ));
     }
-    // Before the requests: two seconds after them the node closes the first connection.
-    eventually("their connections open", PATIENCE, async || {
-        (process::open_files(node.pid()) >= files + DEAF).then_some(())
-    })
-    .await;
-    for stream in &mut deaf {
+    for (stream, _) in &mut deaf {
         let body = json!({ "arguments": { "bytes": DEAF_BYTES } }).to_string();
         let head = format!(
             "POST /api/v1/servers/bad/tools/large/call HTTP/1.1\r\nhost: {}\r\nauthorization: Bearer {}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",
@@ -503,20 +504,17 @@ async fn clients_that_stop_reading_are_disconnected_and_occupy_no_memory() {
             .await
             .expect("the request is taken");
     }
-    // They read nothing until the node has closed their connections. A few may remain, because the test itself opens
-    // connections.
-    eventually("the connections closed", PATIENCE, async || {
-        (process::open_files(node.pid()) < files + DEAF / 3).then_some(())
-    })
-    .await;
-    let mut whole_answers = 0;
-    for mut stream in deaf {
+    for (mut stream, at_the_node) in deaf {
+        // A client reads nothing until the node has closed its connection.
+        let is_closed = async || (!at_the_node.is_open()).then_some(());
+        eventually("the connection closed", PATIENCE, is_closed).await;
         let mut answer = Vec::new();
         // An error also shows that the connection was closed.
         let _ = stream.read_to_end(&mut answer).await;
-        whole_answers += usize::from(answer.len() as u64 >= DEAF_BYTES);
+        let start = String::from_utf8_lossy(&answer[..answer.len().min(500)]);
+        assert!(start.starts_with("HTTP/1.1 200"), "{start}");
+        assert!((answer.len() as u64) < DEAF_BYTES, "the answer is whole");
     }
-    assert!(whole_answers <= DEAF / 3, "{whole_answers} were answered whole");
     recovers(&node, "bad").await;
     memory.grew_less_than(
         GROWTH_MAX + 2 * DEAF as u64 * DEAF_BYTES,
