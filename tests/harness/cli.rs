@@ -1,9 +1,10 @@
 //! The command line, as a person types it on the machine of the node.
 
 use std::path::Path;
-use std::process::Stdio;
+use std::process::{Output, Stdio};
 
 use serde_json::Value;
+use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
 use crate::binary;
@@ -23,6 +24,34 @@ pub async fn run(data: &Path, arguments: &[&str]) -> Printed {
 
 /// As [`run`], with this key unless the folder holds one.
 pub async fn run_with_key(data: &Path, key: Option<&str>, arguments: &[&str]) -> Printed {
+    Printed::of(command(data, key, arguments).output().await.expect("troupe runs"))
+}
+
+/// As [`run`], and calls `on_note` with each line of standard error as soon as it is printed.
+pub async fn run_watched(data: &Path, arguments: &[&str], mut on_note: impl FnMut(&str)) -> Printed {
+    let mut command = command(data, None, arguments);
+    let mut child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("troupe runs");
+    let mut notes = BufReader::new(child.stderr.take().expect("a pipe")).lines();
+    let watching = async {
+        let mut stderr = String::new();
+        while let Some(line) = notes.next_line().await.expect("UTF-8 on stderr") {
+            on_note(&line);
+            stderr.extend([line.as_str(), "\n"]);
+        }
+        stderr
+    };
+    let (output, stderr) = tokio::join!(child.wait_with_output(), watching);
+    Printed {
+        stderr,
+        ..Printed::of(output.expect("troupe ends"))
+    }
+}
+
+fn command(data: &Path, key: Option<&str>, arguments: &[&str]) -> Command {
     let mut command = Command::new(binary::path());
     // before a `--` that begins a server's command line
     let own = arguments
@@ -44,15 +73,18 @@ pub async fn run_with_key(data: &Path, key: Option<&str>, arguments: &[&str]) ->
         .env_remove("RUST_LOG")
         .env("NO_COLOR", "1")
         .kill_on_drop(true);
-    let output = command.output().await.expect("troupe runs");
-    Printed {
-        code: output.status.code(),
-        stdout: String::from_utf8(output.stdout).expect("UTF-8 on stdout"),
-        stderr: String::from_utf8(output.stderr).expect("UTF-8 on stderr"),
-    }
+    command
 }
 
 impl Printed {
+    fn of(output: Output) -> Self {
+        Self {
+            code: output.status.code(),
+            stdout: String::from_utf8(output.stdout).expect("UTF-8 on stdout"),
+            stderr: String::from_utf8(output.stderr).expect("UTF-8 on stderr"),
+        }
+    }
+
     /// Asserts success and answers what was printed.
     pub fn ok(self) -> String {
         assert_eq!(self.code, Some(0), "{self:?}");

@@ -4,9 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::json;
+use tokio::sync::Notify;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::stage::Stage;
-use troupe_tests::{ClusterOptions, Node, NodeOptions, eventually};
+use troupe_tests::{ClusterOptions, Node, NodeOptions, cli, eventually};
 
 /// Long and odd, so that a match is no coincidence.
 const KEY: &str = "sk-planted-Vn3xT8rLq6WmZ1cJ";
@@ -123,7 +124,18 @@ async fn a_model_that_loads_longer_than_the_request_timeout_is_connected() {
     let options = NodeOptions::default().environment("TROUPE_EDGE_REQUEST_TIMEOUT_MS", "3000");
     let node = options.start().await;
     let connect = ["llm", "connect", &stage.model_url, "--model", "scripted"];
+    let (data, timed_out) = (node.data(), Notify::new());
+    let connecting = cli::run_watched(&data, &connect, |note| {
+        if note.contains("still loading") {
+            timed_out.notify_one();
+        }
+    });
     let loading = async {
+        // The response to the request that has timed out reports the running trial.
+        let noted = tokio::time::timeout(SETTLED_WITHIN, timed_out.notified());
+        noted
+            .await
+            .expect("the command says that the model is still loading");
         eventually(
             "the trial goes on after the request",
             SETTLED_WITHIN,
@@ -133,11 +145,9 @@ async fn a_model_that_loads_longer_than_the_request_timeout_is_connected() {
             },
         )
         .await;
-        // Until the request has timed out: its response reports the running trial.
-        tokio::time::sleep(Duration::from_secs(10)).await;
         stage.release();
     };
-    let (printed, ()) = tokio::join!(node.cli(&connect), loading);
+    let (printed, ()) = tokio::join!(connecting, loading);
     assert!(printed.stderr.contains("still loading"), "{printed:?}");
     assert!(printed.ok().starts_with("scripted at "));
     let status = node.api.get("/api/v1/language-model").await.ok();

@@ -6,6 +6,8 @@ use std::time::Duration;
 use reqwest::header::HeaderMap;
 use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
 use troupe_tests::stage::Stage;
 use troupe_tests::{Answer, Api, Events, Node, NodeOptions, eventually, parts, process};
 
@@ -105,6 +107,26 @@ fn code(answer: &Answer) -> i64 {
     answer.json()["error"]["code"]
         .as_i64()
         .unwrap_or_else(|| panic!("an error code in {answer:?}"))
+}
+
+/// Writes a request to a connection of its own, and reads nothing.
+async fn written(node: &Node, request: RequestBuilder) -> TcpStream {
+    let request = request.build().unwrap();
+    let body = request.body().and_then(reqwest::Body::as_bytes).unwrap();
+    let (method, path, host) = (request.method(), request.url().path(), node.listen);
+    let mut head = format!(
+        "{method} {path} HTTP/1.1\r\nhost: {host}\r\ncontent-length: {}\r\n",
+        body.len()
+    );
+    for (name, value) in request.headers() {
+        head += &format!("{name}: {}\r\n", value.to_str().unwrap());
+    }
+    let mut connection = TcpStream::connect(node.listen).await.unwrap();
+    connection
+        .write_all(&[head.as_bytes(), b"\r\n", body].concat())
+        .await
+        .unwrap();
+    connection
 }
 
 /// Counts only tool calls: the list also has the node's own health checks and requests for lists.
@@ -476,11 +498,14 @@ async fn calls_end_only_when_their_client_cancels_or_a_modern_one_disconnects() 
     node.wait_online("shop").await;
     let session = Session::open(&node.api, "/mcp/servers/shop").await;
     let held = json!({ "name": "show_order", "arguments": { "order": 1 } });
-    let loses_its_connection = tokio::spawn(session.post(&request(12, "tools/call", held)).send());
+    let mut connection = written(&node, session.post(&request(12, "tools/call", held))).await;
     stage.reached("call 1").await;
     until_calls_are(&node, 1).await;
-    loses_its_connection.abort();
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    connection.shutdown().await.unwrap();
+    // The node closes its side when it notices that the client is gone.
+    let mut rest = Vec::new();
+    let closed = tokio::time::timeout(Duration::from_secs(60), connection.read_to_end(&mut rest));
+    closed.await.expect("the node closes the connection").unwrap();
     assert_eq!(
         calls_in_flight(&node).await,
         1,
@@ -488,6 +513,12 @@ async fn calls_end_only_when_their_client_cancels_or_a_modern_one_disconnects() 
     );
     stage.release();
     until_calls_are(&node, 0).await;
+    let record = eventually("the record of the call", Duration::from_secs(60), async || {
+        let records = node.api.get("/api/v1/call-records?server=shop").await.ok();
+        records["items"].get(0).cloned()
+    })
+    .await;
+    assert_eq!(record["outcome"], "answered", "{record}");
 }
 
 #[tokio::test]

@@ -1,32 +1,24 @@
 //! A legacy client that loses the connection of a stream resumes it: no message is lost or repeated.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use troupe_tests::stage::Stage;
 use troupe_tests::wire::Session;
-use troupe_tests::{Answer, Events, Node, parts};
+use troupe_tests::{Answer, Events, Node};
 
-const PATH: &str = "/mcp/servers/everything";
+const STEPPING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/servers/stepping.py");
 const STEPS: u64 = 8;
 
-async fn node_with_everything() -> Option<Node> {
-    let everything = parts::everything()?;
-    let node = Node::start().await;
-    node.add_server("everything", &everything).await;
-    Some(node)
-}
-
-/// A call of this duration, which reports progress if there is a token.
-fn long_call(id: u64, seconds: u64, token: Option<&str>) -> Value {
-    let mut params = json!({
-        "name": "trigger-long-running-operation",
-        "arguments": { "duration": seconds, "steps": STEPS },
-    });
-    if let Some(token) = token {
-        params["_meta"] = json!({ "progressToken": token });
+/// Lets the open call of the stepping server report these steps. The server has sent them when this returns.
+async fn take_steps(session: &Session, node: &Node, steps: RangeInclusive<u64>) {
+    for step in steps {
+        let params = json!({ "name": "step", "arguments": {} });
+        let call = json!({ "jsonrpc": "2.0", "id": 100 + step, "method": "tools/call", "params": params });
+        let answer = Answer::of(session.post(&node.api, &call)).await;
+        assert!(answer.text.contains("\"result\""), "{answer:?}");
     }
-    json!({ "jsonrpc": "2.0", "id": id, "method": "tools/call", "params": params })
 }
 
 async fn sent(session: &Session, node: &Node, message: &Value) -> Events {
@@ -46,28 +38,34 @@ fn progress(messages: &[Value]) -> Vec<u64> {
 
 #[tokio::test]
 async fn a_broken_stream_of_a_call_is_resumed_without_loss_or_repetition() {
-    let Some(node) = node_with_everything().await else {
-        return;
-    };
-    let session = Session::open(&node.api, PATH).await.unwrap();
-    let mut events = sent(&session, &node, &long_call(7, 4, Some("p"))).await;
+    let node = Node::start().await;
+    node.add_server("stepping", &["python3", STEPPING].map(str::to_owned))
+        .await;
+    let session = Session::open(&node.api, "/mcp/servers/stepping").await.unwrap();
+    let params =
+        json!({ "name": "walk", "arguments": { "steps": STEPS }, "_meta": { "progressToken": "p" } });
+    let walk = json!({ "jsonrpc": "2.0", "id": 7, "method": "tools/call", "params": params });
+    let mut events = sent(&session, &node, &walk).await;
     let opening = events.event().await.unwrap();
     assert!(
         opening.contains("retry: ") && opening.ends_with("data: "),
         "{opening}"
     );
     let primed = events.last_id.clone().unwrap();
-    let mut seen = vec![events.next().await.unwrap(), events.next().await.unwrap()];
+    let mut seen = vec![events.next().await.unwrap()];
+    take_steps(&session, &node, 2..=2).await;
+    seen.push(events.next().await.unwrap());
     let last_id = events.last_id.clone().unwrap();
     drop(events);
 
     // Some messages are sent without a listener, others after the client has returned.
-    tokio::time::sleep(Duration::from_secs(1)).await;
+    take_steps(&session, &node, 3..=5).await;
     let mut again = resumed(&session, &node, &last_id).await;
     seen.push(again.next().await.unwrap());
     let last_id = again.last_id.clone().unwrap();
     drop(again);
     let mut again = resumed(&session, &node, &last_id).await;
+    take_steps(&session, &node, 6..=STEPS).await;
     seen.extend(again.rest().await);
     assert_eq!(progress(&seen), (1..=STEPS).collect::<Vec<_>>(), "{seen:?}");
     assert_eq!(seen.len() as u64, STEPS + 1);
@@ -134,9 +132,12 @@ async fn notifications_during_an_interruption_arrive_after_the_stream_is_resumed
     let primed = events.last_id.clone().unwrap();
     drop(events);
 
+    // Another session shows when the node has sent the notification.
+    let other = Session::open(&node.api, "/mcp").await.unwrap();
+    let mut witness = Events::of(other.listen(&node.api, None).send().await.unwrap());
     let new = json!({ "name": "silent", "command": "sleep", "args": ["600"] });
     node.api.post("/api/v1/servers", &new).await.ok();
-    tokio::time::sleep(Duration::from_millis(500)).await;
+    witness.expect("notifications/tools/list_changed").await;
     let mut events = resumed(&session, &node, &primed).await;
     events.expect("notifications/tools/list_changed").await;
     let quiet = tokio::time::timeout(Duration::from_secs(1), async {
