@@ -10,9 +10,9 @@
 
 #![forbid(unsafe_code)]
 
-mod stored_trees;
 mod bench;
 pub mod cli;
+mod stored_trees;
 #[cfg(test)]
 mod tests;
 mod tree;

@@ -32,9 +32,6 @@
 
 #![warn(missing_docs)] // these texts become the API description and the TypeScript types
 
-pub mod node_log;
-pub mod condition;
-pub mod command_paths;
 pub mod access;
 pub mod address;
 pub mod api;
@@ -44,6 +41,8 @@ pub mod call_record;
 pub mod call_statistics;
 pub mod capacity;
 pub mod cluster;
+pub mod command_paths;
+pub mod condition;
 pub mod console;
 pub mod conversation;
 pub mod document;
@@ -61,6 +60,7 @@ pub mod live;
 pub mod mcp;
 pub mod metric;
 pub mod model;
+pub mod node_log;
 pub mod observe;
 pub mod openai;
 pub mod pattern;

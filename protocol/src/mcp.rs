@@ -14,10 +14,10 @@ use utoipa::ToSchema;
 
 use crate::jsonrpc::edit;
 
-pub mod names;
 pub mod extensions;
 pub mod header;
 mod log_level;
+pub mod names;
 mod profile;
 
 pub use log_level::LogLevel;

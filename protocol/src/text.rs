@@ -84,7 +84,6 @@ pub fn escape_markdown(text: &str) -> String {
     escaped
 }
 
-
 /// The line and column of a byte in a text, both counted from 1.
 pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
     let before = text.get(..offset).unwrap_or(text);

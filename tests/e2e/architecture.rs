@@ -26,7 +26,9 @@ fn crates(beginning: &str) -> Vec<String> {
 /// The sources of these [`crates`], as [`sources`] gives them.
 fn sources_of_crates(beginning: &str) -> Vec<(PathBuf, String)> {
     let crates = crates(beginning).into_iter();
-    crates.flat_map(|folder| sources(&format!("{folder}/src"))).collect()
+    crates
+        .flat_map(|folder| sources(&format!("{folder}/src")))
+        .collect()
 }
 
 /// The names of a crate's dependencies, those for tests left out.
@@ -83,7 +85,9 @@ fn without_comments(code: &str) -> String {
 /// What size limits count: neither comments nor blank lines.
 fn lines_of_code(text: &str, comment: &str) -> usize {
     let lines = text.lines().map(str::trim);
-    lines.filter(|line| !line.is_empty() && !line.starts_with(comment)).count()
+    lines
+        .filter(|line| !line.is_empty() && !line.starts_with(comment))
+        .count()
 }
 
 fn assert_absent(folder: &str, forbidden: &[&str], why: &str) {
@@ -132,7 +136,16 @@ fn the_protocol_does_no_io_and_knows_no_actor_library() {
 fn the_actors_know_nothing_of_http_servers() {
     for folder in crates("actors") {
         let dependencies = dependencies(&folder);
-        for forbidden in ["axum", "tower", "tower-http", "utoipa", "troupe", "troupe-config", "troupe-edge", "troupe-web"] {
+        for forbidden in [
+            "axum",
+            "tower",
+            "tower-http",
+            "utoipa",
+            "troupe",
+            "troupe-config",
+            "troupe-edge",
+            "troupe-web",
+        ] {
             assert!(
                 !dependencies.iter().any(|name| name == forbidden),
                 "{folder} depends on {forbidden}"
@@ -185,13 +198,19 @@ fn the_phrasebook_only_responds() {
 fn crates_stay_small() {
     for folder in crates("") {
         // Rules grow one failing sentence at a time unless something stops them. Free wording is the job of a language model.
-        let lines_max = if folder == "actors/phrasebook" { 16_900 } else { 32_000 };
+        let lines_max = if folder == "actors/phrasebook" {
+            16_900
+        } else {
+            32_000
+        };
         let sources = sources(&format!("{folder}/src"));
         let lines: usize = sources.iter().map(|(_, code)| lines_of_code(code, "//")).sum();
         assert!(lines <= lines_max, "{folder} has {lines} lines of code");
     }
     let data = fs::read_dir(root().join("actors/phrasebook/sentences")).expect("a folder");
-    let texts = data.flatten().map(|file| fs::read_to_string(file.path()).expect("a text"));
+    let texts = data
+        .flatten()
+        .map(|file| fs::read_to_string(file.path()).expect("a text"));
     let lines: usize = texts.map(|text| lines_of_code(&text, "#")).sum();
     assert!(lines <= 3_400, "the sentences have {lines} lines");
 }
@@ -200,15 +219,23 @@ fn crates_stay_small() {
 fn folders_of_actors_stay_readable() {
     let sources = sources_of_crates("actors");
     for (path, _) in &sources {
-        let beside = sources.iter().filter(|(other, _)| other.parent() == path.parent());
-        assert!(beside.count() <= 26, "the folder of {} wants subfolders", path.display());
+        let beside = sources
+            .iter()
+            .filter(|(other, _)| other.parent() == path.parent());
+        assert!(
+            beside.count() <= 26,
+            "the folder of {} wants subfolders",
+            path.display()
+        );
     }
 }
 
 /// The first names of the paths in a text that begins with one path, or with several in braces.
 fn first_names(paths: &str) -> Vec<&str> {
     fn name(path: &str) -> &str {
-        let mut words = path.trim_start().split(|c: char| !c.is_alphanumeric() && c != '_');
+        let mut words = path
+            .trim_start()
+            .split(|c: char| !c.is_alphanumeric() && c != '_');
         words.next().unwrap_or_default()
     }
     if !paths.starts_with('{') {
@@ -244,13 +271,20 @@ fn uses_of_modules(files: &[(&Path, &str)]) -> BTreeMap<String, BTreeSet<String>
             for import in code.split("use ").skip(1) {
                 let import = import.split(';').next().unwrap_or_default();
                 let mut words = import.split(|c: char| !c.is_alphanumeric() && c != '_');
-                let from = words.find(|word| !["crate", "self"].contains(word)).unwrap_or_default();
+                let from = words
+                    .find(|word| !["crate", "self"].contains(word))
+                    .unwrap_or_default();
                 imported.extend(words.map(|word| (word.to_owned(), from.to_owned())));
             }
         } else if module != "testkit" {
             let used = uses.entry(module).or_default();
             for crate_root in ["crate::".to_owned(), "super::".repeat(modules.len())] {
-                used.extend(code.split(&crate_root).skip(1).flat_map(first_names).map(str::to_owned));
+                used.extend(
+                    code.split(&crate_root)
+                        .skip(1)
+                        .flat_map(first_names)
+                        .map(str::to_owned),
+                );
             }
         }
     }
@@ -285,11 +319,16 @@ fn the_top_level_modules_of_every_crate_are_free_of_circles() {
         let sources = sources(&folder);
         let mut files = Vec::new();
         for (path, code) in &sources {
-            let below = path.strip_prefix(root().join(&folder)).expect("a path in the folder");
+            let below = path
+                .strip_prefix(root().join(&folder))
+                .expect("a path in the folder");
             files.push((below, code.as_str()));
         }
         let circles = circles(&files);
-        assert!(circles.is_empty(), "modules of {folder} use each other: {circles:#?}");
+        assert!(
+            circles.is_empty(),
+            "modules of {folder} use each other: {circles:#?}"
+        );
     }
 }
 
@@ -299,13 +338,20 @@ fn circles_are_found_however_they_are_written() {
         let files = [
             (Path::new("lib.rs"), "pub use first::{One, Other};"),
             (Path::new("first.rs"), "use super::second::Two;"),
-            (Path::new("second/mod.rs"), "use crate::{second::inner::{a, b}, third};"),
+            (
+                Path::new("second/mod.rs"),
+                "use crate::{second::inner::{a, b}, third};",
+            ),
             (Path::new("third/inner.rs"), back),
             (Path::new("user.rs"), "use crate::first;"),
         ];
         circles(&files).into_keys().collect::<Vec<_>>()
     };
-    for back in ["crate::first::run();", "use crate::Other;", "use super::super::{Root, first::One};"] {
+    for back in [
+        "crate::first::run();",
+        "use crate::Other;",
+        "use super::super::{Root, first::One};",
+    ] {
         assert_eq!(in_circles(back), ["first", "second", "third"], "{back}");
     }
     for harmless in ["use super::first;", "// crate::first", "use crate::Root;"] {

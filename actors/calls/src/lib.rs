@@ -32,6 +32,8 @@ pub use notices::{Notice, NoticeFeed, Notices};
 pub use sessions::messages::{FoundSession, SessionError, SessionMessage, SessionsHandle, Unhurried};
 pub use sessions::placed::SessionPlace;
 pub use sessions::replay::{EventId, NotKept, StreamNumber};
-pub use sessions::session::{CALLS_IN_FLIGHT_MAX, CallInSession, NewSession, SUBSCRIPTIONS_MAX, Session, StreamInSession};
+pub use sessions::session::{
+    CALLS_IN_FLIGHT_MAX, CallInSession, NewSession, SUBSCRIPTIONS_MAX, Session, StreamInSession,
+};
 pub use sessions::session_id::SessionId;
 pub use sessions::state::SessionLimits;

@@ -11,10 +11,10 @@ use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{OwnedMutexGuard, watch};
 use tokio::time::{Instant, sleep_until};
+use troupe_connections::upstream::{UpstreamEvent, UpstreamsHandle};
 use troupe_protocol::mcp::{ListKind, method, names};
 use troupe_protocol::server::ServerName;
-use troupe_registry::{RegistryEvent, VirtualServersHandle, RegistryHandle};
-use troupe_connections::upstream::{UpstreamEvent, UpstreamsHandle};
+use troupe_registry::{RegistryEvent, RegistryHandle, VirtualServersHandle};
 
 use crate::endpoint::Endpoint;
 

@@ -28,9 +28,9 @@ use troupe_protocol::time::Timestamp;
 
 use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
+use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 use troupe_store::replicated::nudge;
-use troupe_secrets::vault::VaultHandle;
 
 pub use challenge::Challenges;
 pub use record::open_trees;

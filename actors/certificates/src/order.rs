@@ -12,11 +12,11 @@ use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError};
 use troupe_protocol::error::innermost;
 use troupe_protocol::time::Timestamp;
-use x509_parser::parse_x509_certificate;
 use troupe_runtime::Deadline;
+use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
-use troupe_secrets::vault::{VaultError, VaultHandle};
+use x509_parser::parse_x509_certificate;
 
 use crate::http::{AuthorityClient, RequestedDelay};
 use crate::record::{AcmeRecord, ChallengeRecord, IssuedCertificate, KEY, PendingOrder, tree};

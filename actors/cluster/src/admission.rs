@@ -21,7 +21,10 @@ use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, Versioned, WriteError};
 
-use crate::identity::{Applicant, ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, KeyFingerprint, Refusal, TokenHash};
+use crate::identity::{
+    Applicant, ClusterIdentity, EnrolDesk, EnrolGrant, INVITATION_VALID_FOR, KeyFingerprint, Refusal,
+    TokenHash,
+};
 use crate::link::ServiceError;
 use crate::log::{LogError, LogHandle, MemberCommand, MemberRefusal};
 

@@ -13,15 +13,17 @@ use troupe_protocol::cluster::frame::{ClusterTiming, WIRE_VERSION_MAX, WIRE_VERS
 use troupe_protocol::cluster::{Epoch, Member, MemberState, Role};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ActorPath, NodeId};
-use troupe_store::{Store, StoreError, TypedTree};
 use troupe_runtime::{ChildSpec, Strategy, SupervisorSpec, System};
+use troupe_store::{Store, StoreError, TypedTree};
 
 use crate::admission::Admission;
 use crate::context::{ClusterContext, Reach};
 use crate::dispatcher::{Answerer, EntityContext, EntityService, ObserveService, ObserveTopic, encode};
 use crate::entrance::{self, EntranceParts, MembersOnly};
 use crate::handle::ClusterHandle;
-use crate::identity::{Applicant, ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, NodeRecord};
+use crate::identity::{
+    Applicant, ClusterIdentity, EnrolError, IdentityError, JoinSecretSource, JoinString, NodeRecord,
+};
 use crate::lease::{self, LeaseHandle, LeaseHolder, LeaseParts, LeaseService, LeaseTiming};
 use crate::link::{self, HttpStream, LinkSettings, LinksHandle, NodeLinks, NodePort, Service};
 use crate::log::{self, LogError, LogHandle, LogSettings};

@@ -7,9 +7,9 @@ use std::time::Duration;
 use futures::future::join_all;
 use serde_json::json;
 use tokio::task::AbortHandle;
-use troupe_protocol::language_model::LanguageModelTrial;
 use troupe_assistant::chat::ChatClient;
 use troupe_assistant::chat::models::LanguageModels;
+use troupe_protocol::language_model::LanguageModelTrial;
 use troupe_runtime::{Actor, ActorError, Context, Message, Reply, TimerHandle};
 use troupe_store::replicated::nudge;
 

@@ -1,13 +1,13 @@
 //! Why a language model was not connected, and what to do.
 
-use troupe_protocol::access::TemplateError;
-use troupe_protocol::error::{Code, Coded};
-use url::Url;
 use troupe_assistant::chat::Outage;
 use troupe_assistant::chat::models::NotConnected;
+use troupe_protocol::access::TemplateError;
+use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::AskError;
-use troupe_store::{StoreError, WriteError};
 use troupe_secrets::vault::VaultError;
+use troupe_store::{StoreError, WriteError};
+use url::Url;
 
 /// Why a language model was not connected.
 #[derive(Debug, thiserror::Error)]

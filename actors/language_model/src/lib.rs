@@ -43,9 +43,9 @@ use troupe_limits::LimitsHandle;
 use troupe_models::endpoint::usage::{EndpointTotals, Prices};
 use troupe_policy::PolicyHandle;
 use troupe_runtime::{ActorPath, AskError, ChildSpec, Deadline, Mailbox, System};
+use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 use troupe_store::replicated::WRITE_WITHIN;
-use troupe_secrets::vault::VaultHandle;
 
 pub use error::LanguageModelError;
 pub use record::open_trees;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use troupe_protocol::language_model::{ConnectLanguageModel, LanguageModelPatch};
 use troupe_assistant::chat::models::{NAME_BYTES_MAX, NotConnected};
+use troupe_protocol::language_model::{ConnectLanguageModel, LanguageModelPatch};
 
 use crate::LanguageModelError;
 use crate::record::{FIRST_KEY, LanguageModelRecord, ModelSettings, secret_of};

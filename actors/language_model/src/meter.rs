@@ -1,12 +1,12 @@
 //! Counts the requests to language models for the limits.
 
 use futures::future::BoxFuture;
-use troupe_protocol::access::Principal;
-use troupe_protocol::error::Problem;
-use troupe_protocol::language_model::ModelUsage;
 use troupe_assistant::conversation::model_services::TokenMeter;
 use troupe_limits::ModelCounts;
 use troupe_models::endpoint::usage::Prices;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Problem;
+use troupe_protocol::language_model::ModelUsage;
 use troupe_runtime::Deadline;
 
 use crate::LanguageModelHandle;

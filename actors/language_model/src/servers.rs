@@ -6,10 +6,10 @@ use futures::future::join_all;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep};
+use troupe_assistant::chat::{ChatClient, Outage, Service};
 use troupe_protocol::error::innermost;
 use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer, ModelApi};
 use url::Url;
-use troupe_assistant::chat::{ChatClient, Outage, Service};
 
 use crate::LanguageModelError;
 

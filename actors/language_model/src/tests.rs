@@ -12,9 +12,9 @@ use secrecy::SecretString;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::task::AbortOnDropHandle;
-use url::Url;
 use troupe_assistant::chat::{ChatClient, EndpointSettings, Service};
 use troupe_models::endpoint::usage::Prices;
+use url::Url;
 
 use crate::{LanguageModelError, servers, trial};
 

@@ -4,7 +4,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 use tokio::time::sleep;
-use troupe_assistant::chat::{ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, EndpointSettings, FunctionCall, FunctionTool, ToolChoice};
+use troupe_assistant::chat::{
+    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, EndpointSettings, FunctionCall,
+    FunctionTool, ToolChoice,
+};
 use troupe_runtime::Deadline;
 
 use crate::{LanguageModelError, servers};

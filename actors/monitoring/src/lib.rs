@@ -4,6 +4,5 @@
 //! - [`history`]: calls in steps of time, and the warnings that follow from them
 //! - [`events`]: what happened in the cluster, reports of failovers, the drill and the webhook
 
-pub mod history;
 pub mod events;
-
+pub mod history;

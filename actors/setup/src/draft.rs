@@ -3,20 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use troupe_catalog::CATALOGS_MAX;
+use troupe_identity::access::DirectoryDraft;
+use troupe_language_model::ModelsDraft;
+use troupe_limits::{LIMITS_MAX, check_limit};
+use troupe_policy::Known;
+use troupe_policy::guards::{GUARDS_MAX, check_guard};
 use troupe_protocol::access::{SecretName, User};
 use troupe_protocol::guard::Guard;
 use troupe_protocol::limits::Limit;
+use troupe_protocol::pattern::matches;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::setup::Setup;
 use troupe_protocol::virtual_server::VirtualDefinition;
-use troupe_identity::access::DirectoryDraft;
-use troupe_catalog::CATALOGS_MAX;
-use troupe_policy::guards::{GUARDS_MAX, check_guard};
-use troupe_language_model::ModelsDraft;
-use troupe_limits::{LIMITS_MAX, check_limit};
-use troupe_policy::Known;
-use troupe_protocol::pattern::matches;
 use troupe_registry::virtual_servers::VIRTUAL_SERVERS_MAX;
 use troupe_registry::{RegistryDraft, VirtualServer};
 use troupe_store::RecordBatch;

@@ -1,9 +1,7 @@
 //! A setup as TOML files: reading and writing them, and finding the line of a value.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::LazyLock;
-use std::{fs, io};
 
 use serde_json::{Map, Value, json};
 use troupe_protocol::setup::{Setup, SetupFile};

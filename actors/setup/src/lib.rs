@@ -20,20 +20,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use troupe_assistant::tools::document::ToolDocument;
+use troupe_catalog::Catalogs;
+use troupe_identity::access::{self, AccessError, AccessHandle};
+use troupe_language_model::{LanguageModelError, LanguageModelHandle};
+use troupe_limits::LimitsHandle;
+use troupe_policy::guards::GuardsHandle;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::NewServer;
 use troupe_protocol::setup::{ApplySetup, ExportedSetup, ManagedObject, Setup, SetupFile};
-use troupe_identity::access::{self, AccessError, AccessHandle};
-use troupe_catalog::Catalogs;
-use troupe_policy::guards::GuardsHandle;
-use troupe_language_model::{LanguageModelError, LanguageModelHandle};
-use troupe_limits::LimitsHandle;
 use troupe_registry::{RegistryDraft, RegistryError, RegistryHandle, SecretSealer, VirtualServersHandle};
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{Conflict, WRITE_WITHIN, staged_tree};
 use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, WriteError};
-use troupe_assistant::tools::document::ToolDocument;
 
 use draft::Draft;
 use files::{Fault, Files};
@@ -196,18 +196,35 @@ impl Setups {
         let (draft, this) = (self.draft().await?, self.clone());
         blocking(move || {
             let (mut setup, mut notes) = (draft.export(), Vec::new());
-            for ((_, name), _) in this.stored_sources()?.iter().filter(|(_, record)| record.waits_for_secrets) {
-                setup.servers.entry(name.clone()).and_modify(|server| server.enabled = None);
+            for ((_, name), _) in this
+                .stored_sources()?
+                .iter()
+                .filter(|(_, record)| record.waits_for_secrets)
+            {
+                setup
+                    .servers
+                    .entry(name.clone())
+                    .and_modify(|server| server.enabled = None);
             }
             setup.access.take_if(|access| !access.closed);
-            setup.assistant.take_if(|assistant| *assistant == Default::default());
-            for (name, _) in this.parts.catalogs.export().iter().filter(|(_, catalog)| catalog.is_none()) {
+            setup
+                .assistant
+                .take_if(|assistant| *assistant == Default::default());
+            for (name, _) in this
+                .parts
+                .catalogs
+                .export()
+                .iter()
+                .filter(|(_, catalog)| catalog.is_none())
+            {
                 notes.push(format!(
-"the catalogue {name} is left out, because it was added as a file"
-));
+                    "the catalogue {name} is left out, because it was added as a file"
+                ));
             }
             for entry in draft.registry.entries() {
-                if let Some(transport) = &entry.operation.transport && transport.has_clear_credentials() {
+                if let Some(transport) = &entry.operation.transport
+                    && transport.has_clear_credentials()
+                {
                     notes.push(format!(
                         "the URL or command of {} seems to contain a credential; replace it with \
                          ${{secret:NAME}}",
@@ -219,9 +236,16 @@ impl Setups {
             let mut names = names::Names::new(objects.keys(), draft.directory.key_names());
             names.check(&setup, &Setup::default());
             for fault in &names.faults {
-                notes.push(format!("{}: {}. Another cluster would refuse the file", fault.path.join("."), fault.text));
+                notes.push(format!(
+                    "{}: {}. Another cluster would refuse the file",
+                    fault.path.join("."),
+                    fault.text
+                ));
             }
-            Ok(ExportedSetup { text: files::text_of(&setup)?, notes })
+            Ok(ExportedSetup {
+                text: files::text_of(&setup)?,
+                notes,
+            })
         })
         .await
     }

@@ -3,9 +3,9 @@
 use std::collections::{BTreeSet, HashSet};
 
 use troupe_protocol::access::{RuleApprover, RuleCaller};
+use troupe_protocol::pattern::matches;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::setup::Setup;
-use troupe_protocol::pattern::matches;
 
 use crate::Id;
 use crate::files::{Fault, closest};
@@ -94,7 +94,10 @@ impl<'a> Names<'a> {
             self.require(["access", "open_servers", ""], "server", &["servers"], server);
         }
         if let Some(assistant) = &wanted.assistant {
-            let models = [("default_model", &assistant.default_model), ("fallback_model", &assistant.fallback_model)];
+            let models = [
+                ("default_model", &assistant.default_model),
+                ("fallback_model", &assistant.fallback_model),
+            ];
             for (field, model) in models {
                 if let Some(model) = model {
                     let path = ["assistant", field, ""];
@@ -136,7 +139,10 @@ impl<'a> Names<'a> {
     fn check_limits_and_guards(&mut self, wanted: &'a Setup, current: &Setup) {
         for (name, limit) in &wanted.limits {
             // Keys and accounts without a user count as users of their own.
-            if let Some(user) = &limit.user && !user.contains(':') && user != "anonymous" {
+            if let Some(user) = &limit.user
+                && !user.contains(':')
+                && user != "anonymous"
+            {
                 self.require(["limits", name, "user"], "user", &["users"], user);
             }
             if let Some(group) = &limit.group {
@@ -145,7 +151,9 @@ impl<'a> Names<'a> {
             if let Some(key) = &limit.key {
                 self.key(key);
             }
-            if let Some(server) = &limit.server && current.limits.get(name) != Some(limit) {
+            if let Some(server) = &limit.server
+                && current.limits.get(name) != Some(limit)
+            {
                 self.server(["limits", name, "server"], server);
             }
         }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use troupe_assistant::tools::document::ToolDocument;
+use troupe_policy::Known;
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::names_credential;
 use troupe_protocol::setup::{Setup, SetupAction, SetupReport};
 use troupe_store::RecordBatch;
-use troupe_assistant::tools::document::ToolDocument;
 
 use crate::difference::{between, objects_of};
 use crate::draft::Draft;
@@ -15,7 +16,6 @@ use crate::files::{Fault, Files};
 use crate::names::Names;
 use crate::tools::Tools;
 use crate::{Id, SetupError, Setups, SourceRecord};
-use troupe_policy::Known;
 
 /// Failed expectations, and doubtful names.
 const FINDINGS_SHOWN_MAX: usize = 20;
@@ -122,7 +122,9 @@ impl Setups {
         let mut known = draft.known();
         let contradictions = policy.contradictions(&Vec::from_iter(&expectations), &known);
         for (name, reason) in wanted.expectations.keys().zip(contradictions) {
-            if let Some(reason) = reason && report.failed_expectations.len() < FINDINGS_SHOWN_MAX {
+            if let Some(reason) = reason
+                && report.failed_expectations.len() < FINDINGS_SHOWN_MAX
+            {
                 let fault = Fault::at(&["expectations", name], format!("does not hold: {reason}"));
                 report.failed_expectations.push(files.in_words(&fault));
             }
@@ -155,7 +157,12 @@ impl Setups {
     }
 
     /// Adds the differences between the stored sources and the wanted ones to a batch.
-    fn store_sources(&self, batch: &mut RecordBatch, sources: &Sources, owned: &Sources) -> Result<(), SetupError> {
+    fn store_sources(
+        &self,
+        batch: &mut RecordBatch,
+        sources: &Sources,
+        owned: &Sources,
+    ) -> Result<(), SetupError> {
         for id in sources.keys().chain(owned.keys()).collect::<BTreeSet<_>>() {
             match (owned.get(id), format!("{}/{}", id.0, id.1)) {
                 (record, _) if record == sources.get(id) => {}
@@ -279,20 +286,26 @@ fn note_changes(known: &mut Known, report: &SetupReport) {
 }
 
 /// The source of each object after the change.
-fn sources_after<T>(order: &Order, draft: &Draft, sources: &Sources, objects: &BTreeMap<Id, T>, objects_after: &BTreeMap<Id, T>) -> Sources {
+fn sources_after<T>(
+    order: &Order,
+    draft: &Draft,
+    sources: &Sources,
+    objects: &BTreeMap<Id, T>,
+    objects_after: &BTreeMap<Id, T>,
+) -> Sources {
     let Order { files, source, .. } = order;
-        let mut owned = sources.clone();
-        owned.retain(|id, _| objects_after.contains_key(id));
-        for id in files
-            .ids()
-            .filter(|id| !id.1.is_empty() && objects_after.contains_key(*id))
-        {
-            let other = sources.get(id).filter(|_| objects.contains_key(id));
-            let record = SourceRecord {
-                source: other.map_or(source, |other| &other.source).clone(),
-                waits_for_secrets: id.0 == "servers" && draft.waiting.contains_key(&id.1),
-            };
-            owned.insert(id.clone(), record);
-        }
+    let mut owned = sources.clone();
+    owned.retain(|id, _| objects_after.contains_key(id));
+    for id in files
+        .ids()
+        .filter(|id| !id.1.is_empty() && objects_after.contains_key(*id))
+    {
+        let other = sources.get(id).filter(|_| objects.contains_key(id));
+        let record = SourceRecord {
+            source: other.map_or(source, |other| &other.source).clone(),
+            waits_for_secrets: id.0 == "servers" && draft.waiting.contains_key(&id.1),
+        };
+        owned.insert(id.clone(), record);
+    }
     owned
 }

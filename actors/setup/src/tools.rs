@@ -3,14 +3,14 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use troupe_assistant::tools::document::ToolDocument;
+use troupe_policy::arguments_read_by;
 use troupe_protocol::access::NewAccessRule;
+use troupe_protocol::condition::may_have_argument;
+use troupe_protocol::pattern::{matches, names_tool, without_server};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::setup::{Expectation, Setup};
 use troupe_protocol::virtual_server::VirtualKind;
-use troupe_policy::arguments_read_by;
-use troupe_protocol::pattern::{matches, names_tool, without_server};
-use troupe_protocol::condition::may_have_argument;
-use troupe_assistant::tools::document::ToolDocument;
 
 use crate::files::{Fault, closest};
 

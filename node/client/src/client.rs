@@ -17,13 +17,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio_util::io::ReaderStream;
+use troupe_machine::data_dir_default;
 use troupe_protocol::jsonrpc::edit::with_valid_escapes;
 use troupe_protocol::{
     api::UNCONFIRMED_NODES_HEADER,
     error::{Code, Problem},
 };
 use url::Url;
-use troupe_machine::data_dir_default;
 
 use super::{Target, error::CliError, output::Output};
 

@@ -2,8 +2,8 @@
 
 use std::process::ExitCode;
 
-use troupe_protocol::error::{Code, Problem};
 use troupe_machine::NoHome;
+use troupe_protocol::error::{Code, Problem};
 
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]

@@ -10,7 +10,8 @@ use crate::{error::CliError, output::Output};
 /// Reads what a person names on the command line, with the same code as a node.
 pub trait Readers {
     /// The OpenAPI document in this file, with the files to which it refers.
-    fn openapi_file<'a>(&self, file: &'a str, output: Output) -> LocalBoxFuture<'a, Result<String, CliError>>;
+    fn openapi_file<'a>(&self, file: &'a str, output: Output)
+    -> LocalBoxFuture<'a, Result<String, CliError>>;
 
     /// The descriptor set of these `.proto` files, in Base64.
     fn proto_files(&self, files: &[PathBuf], import_paths: &[PathBuf]) -> Result<String, CliError>;

@@ -1,9 +1,9 @@
 //! Warnings about keys and access rules that depend on what servers say of their tools: on annotations and arguments.
 
 use serde_json::value::to_raw_value;
+use troupe_protocol::access::{KeyScope, NewAccessRule, ToolAnnotation, ToolAnnotations};
 use troupe_protocol::condition::{ReadArgument, may_have_argument};
 use troupe_protocol::text::nearest;
-use troupe_protocol::access::{KeyScope, NewAccessRule, ToolAnnotation, ToolAnnotations};
 
 use super::{
     client::Client,
@@ -57,7 +57,10 @@ fn annotations_of(tool: &ListedTool) -> ToolAnnotations {
 
 /// Prints a warning for each argument in the condition of a rule that tools of the rule do not have.
 pub async fn warn_of_condition(client: &Client, readers: &dyn Readers, rule: &NewAccessRule, output: Output) {
-    let arguments = rule.condition.as_deref().map(|condition| readers.arguments_read_by(condition));
+    let arguments = rule
+        .condition
+        .as_deref()
+        .map(|condition| readers.arguments_read_by(condition));
     let arguments = arguments.unwrap_or_default();
     if output.json || arguments.is_empty() {
         return;

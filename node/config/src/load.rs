@@ -9,13 +9,12 @@ use std::{
 use http::uri::Authority;
 use secrecy::SecretString;
 use toml::{Table, Value};
-use troupe_protocol::text::nearest;
 use troupe_machine::data_dir_default;
+use troupe_protocol::text::nearest;
 
 use super::{
     ClusterConfig, Config, ConfigError, EdgeConfig, ListenChoice, LogFilter, LogFormat, NameChoice, address,
-    paths, secrets,
-    wording::in_words,
+    paths, secrets, wording::in_words,
 };
 
 /// The default settings file, used if it exists.

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, path::PathBuf};
 
 use serde::{Deserialize, Serialize};
-use troupe_secrets::secret_sources::{SourcePlace, SourceSettings, VaultLogin, VaultServerSettings};
 use troupe_protocol::access::{is_source_name, is_source_path};
+use troupe_secrets::secret_sources::{SourcePlace, SourceSettings, VaultLogin, VaultServerSettings};
 
 use super::{Bounded, Config, ConfigError, HOUR_MS, HttpUrl, MINUTE_MS, SECOND_MS, address::is_local};
 

@@ -31,7 +31,9 @@ impl TelemetryConfig {
             signals: self.signals.clone(),
             sample_ratio: Some(self.sample_ratio.0).filter(|ratio| *ratio < 1.0),
         };
-        Ok(troupe_telemetry::resolve(&choice, |name| std::env::var(name).ok()))
+        Ok(troupe_telemetry::resolve(&choice, |name| {
+            std::env::var(name).ok()
+        }))
     }
 }
 

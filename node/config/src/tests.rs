@@ -5,8 +5,8 @@ use std::{collections::BTreeSet, path::Path};
 use troupe_models::embedding::OwnModel;
 use troupe_protocol::text::nearest;
 
+use crate::load::{load, parse};
 use crate::{Config, ConfigError, Flags, read_secret_file};
-use crate::load::{ parse};
 
 const SHIPPED: &str = include_str!("../../../cluster.toml");
 const SIGN_IN_PAGE: &str = include_str!("../../../docs/sign-in.md");

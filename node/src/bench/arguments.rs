@@ -5,12 +5,12 @@ use std::{fmt::Write as _, path::PathBuf, process::ExitCode, sync::Arc, time::Du
 use clap::Args;
 use troupe_assistant::chat::{ChatClient, EndpointSettings};
 use troupe_assistant::router::bench::parse_lines;
-use troupe_phrasebook::routing::planner::bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine};
-use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
-use url::Url;
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
 use troupe_config::read_key_file;
+use troupe_phrasebook::routing::planner::bench::{self, ArgumentsFigures, ArgumentsReport, ToolLine};
+use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
+use url::Url;
 
 use super::endpoint_planner::EndpointPlanner;
 use crate::tree::embedded_planner;

@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use serde_json::Value;
-use troupe_models::embedding::Vector;
 use troupe_assistant::router::bench::{BenchError, Embed, QueryLine, RoutingReport};
-use troupe_assistant::router::index::{Catalog, Query, Vectors};
 use troupe_assistant::router::index::dense::QuantizedVector;
 use troupe_assistant::router::index::meaning::QuestionTexts;
+use troupe_assistant::router::index::{Catalog, Query, Vectors};
 use troupe_assistant::router::selection;
 use troupe_assistant::tools::document::{ServerDocument, ToolDocument, ToolHints};
+use troupe_models::embedding::Vector;
 use troupe_phrasebook::routing;
 
 /// Tools that are ranked for a query, as in the chat.

@@ -45,7 +45,10 @@ pub async fn run(args: DocumentsArgs, output: Output) -> Result<ExitCode, CliErr
     output.note("making passages");
     let measured = tokio::task::spawn_blocking(move || measure(&args)).await;
     let limits = measured.map_err(super::interrupted)?;
-    show(Report::new(&limits, vec![limits_table(&limits).into()])?, output)?;
+    show(
+        Report::new(&limits, vec![limits_table(&limits).into()]).map_err(super::failed)?,
+        output,
+    )?;
     let holds = limits.iter().all(|limit| limit.holds);
     Ok(if holds {
         ExitCode::SUCCESS

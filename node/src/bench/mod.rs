@@ -19,7 +19,6 @@ use std::{
 
 use clap::Subcommand;
 use serde_json::Value;
-use troupe_models::files::folders_to_search;
 use troupe_bench::{
     BenchError,
     cluster::{self, ClusterArgs},
@@ -31,6 +30,7 @@ use troupe_bench::{
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table};
 use troupe_machine::data_dir_default;
+use troupe_models::files::folders_to_search;
 
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {
@@ -58,15 +58,22 @@ pub enum BenchCommand {
 pub async fn run(command: BenchCommand, output: Output) -> Result<ExitCode, CliError> {
     let progress = |step: &str| output.note(step);
     match command {
-        BenchCommand::Gateway(args) => show(gateway::run(&args, &progress).await?, output)?,
-        BenchCommand::Cluster(args) => show(cluster::run(&args, &progress).await?, output)?,
-        BenchCommand::Company(args) => show(company::run(&args, &progress).await?, output)?,
+        BenchCommand::Gateway(args) => show(gateway::run(&args, &progress).await.map_err(failed)?, output)?,
+        BenchCommand::Cluster(args) => show(cluster::run(&args, &progress).await.map_err(failed)?, output)?,
+        BenchCommand::Company(args) => show(company::run(&args, &progress).await.map_err(failed)?, output)?,
         BenchCommand::Routing(args) => return routing::run(args, output).await,
         BenchCommand::Arguments(args) => return arguments::run(args, output).await,
         BenchCommand::Documents(args) => return documents::run(args, output).await,
-        BenchCommand::Fixture(args) => fixture::run(&args).await?,
+        BenchCommand::Fixture(args) => fixture::run(&args).await.map_err(failed)?,
     }
     Ok(ExitCode::SUCCESS)
+}
+
+fn failed(error: BenchError) -> CliError {
+    match error {
+        BenchError::Usage(text) => CliError::Usage(text),
+        BenchError::Failed(text) => CliError::Failed(text),
+    }
 }
 
 /// The error of a measurement that panicked.
@@ -88,15 +95,6 @@ fn show(report: Report, output: Output) -> Result<(), CliError> {
     output.show(report.json, |_: Value| {
         report.text.into_iter().map(section).collect()
     })
-}
-
-impl From<BenchError> for CliError {
-    fn from(error: BenchError) -> Self {
-        match error {
-            BenchError::Usage(text) => Self::Usage(text),
-            BenchError::Failed(text) => Self::Failed(text),
-        }
-    }
 }
 
 /// Folders with models: this one, or those of a node without settings.

@@ -8,11 +8,11 @@ use std::{
 
 use clap::Args;
 use troupe_assistant::documents::bench::{self, RetrievalFigures, RetrievalReport, RowsFile};
-use troupe_models::files::RERANKER;
-use troupe_models::reranking::CrossEncoder;
 use troupe_assistant::router::bench::Embed;
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
+use troupe_models::files::RERANKER;
+use troupe_models::reranking::CrossEncoder;
 
 use super::{
     model_folders,

@@ -10,18 +10,20 @@ use std::{
 
 use clap::Args;
 use tokio::runtime::Handle;
-use troupe_models::embedding::{Embedder, Vector};
-use troupe_models::embedding::endpoint::EndpointSettings;
-use troupe_models::embedding::model::EmbeddingModel;
-use troupe_models::endpoint::Address;
-use troupe_models::endpoint::usage::Prices;
-use troupe_assistant::router::bench::{self, CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures};
 use troupe_assistant::router::bench::figures::Scores;
-use troupe_protocol::routing::ModelState;
-use url::Url;
+use troupe_assistant::router::bench::{
+    self, CatalogLine, Embed, QueryLine, RankingFigures, RoutingReport, TimeFigures,
+};
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
 use troupe_config::{EmbeddingConfig, read_key_file};
+use troupe_models::embedding::endpoint::EndpointSettings;
+use troupe_models::embedding::model::EmbeddingModel;
+use troupe_models::embedding::{Embedder, Vector};
+use troupe_models::endpoint::Address;
+use troupe_models::endpoint::usage::Prices;
+use troupe_protocol::routing::ModelState;
+use url::Url;
 
 use super::calls::{self, Remembering};
 use super::model_folders;

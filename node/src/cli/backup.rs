@@ -11,17 +11,17 @@ use clap::Args;
 use http::{HeaderMap, HeaderValue};
 use serde_json::json;
 use troupe_backup::{Contents, Examined, examine, read_header};
-use troupe_secrets::vault::BackupKey;
-use troupe_protocol::{
-    access::SecretName,
-    api::{BACKUP_KEY_HEADER, Restored},
-    time::Timestamp,
-};
 use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, counted};
 use troupe_config::read_secret_file;
+use troupe_protocol::{
+    access::SecretName,
+    api::{BACKUP_KEY_HEADER, Restored},
+    time::Timestamp,
+};
+use troupe_secrets::vault::BackupKey;
 
 /// `troupe backup verify FILE` checks a backup; `troupe backup verify` writes one to the file `verify`.
 const VERIFY: &str = "verify";
@@ -294,11 +294,12 @@ fn key_header(passphrase_file: Option<&Path>, key_file: Option<&Path>) -> Result
     let mut headers = HeaderMap::new();
     let key = match (passphrase_file, key_file) {
         (Some(file), _) => {
-            let passphrase = read_secret_file("--passphrase-file", &file.to_string_lossy())?;
+            let passphrase =
+                read_secret_file("--passphrase-file", &file.to_string_lossy()).map_err(CliError::usage)?;
             BackupKey::Passphrase(passphrase)
         }
         (None, Some(file)) => {
-            let text = read_secret_file("--key-file", &file.to_string_lossy())?;
+            let text = read_secret_file("--key-file", &file.to_string_lossy()).map_err(CliError::usage)?;
             BackupKey::of_key_file(text.expose_secret()).ok_or_else(|| {
                 CliError::Usage(format!(
                     "{} (--key-file) contains no cluster key; use cluster/identity.json from the data folder of a node",

@@ -15,18 +15,19 @@ use std::{
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use troupe_models::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT};
-use troupe_store::{Store, StoreError};
-use troupe_outbound::programs::install_hint;
-use troupe_phrasebook::routing::planner::file;
-use troupe_protocol::routing::ModelState;
 use troupe_client::Target;
+use troupe_client::assistant::offer;
 use troupe_client::client::{self, ADMIN_KEY_FILE, Client, NODE_FILE, NodeFile};
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table, counted};
 use troupe_config as config;
 use troupe_config::{CLUSTER_LISTEN_DEFAULT, Config, Flags};
 use troupe_edge::certificates::CertificateFiles;
+use troupe_models::files::{HIBARI, KOKORO, MOONSHINE, ModelRequirement, PP_OCR, RERANKER, SILERO, VIT};
+use troupe_outbound::programs::install_hint;
+use troupe_phrasebook::routing::planner::file;
+use troupe_protocol::routing::ModelState;
+use troupe_store::{Store, StoreError};
 
 use super::model;
 use crate::tree::{HAS_ENGINE, model_folders};
@@ -123,7 +124,7 @@ fn in_words(checks: &[Check]) -> String {
 /// The full detail of a missing model has several lines. People need only the command that installs the model, which the detail
 /// names last.
 fn for_people(detail: &str) -> String {
-    match model::offer::commands_in(detail).last() {
+    match offer::commands_in(detail).last() {
         Some(command) => format!("not installed; `{command}` installs it"),
         None => detail.to_owned(),
     }

@@ -38,7 +38,10 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ("troupe_actors::store", "troupe_store"),
     ("troupe_actors::upstream", "troupe_gateway::upstream"),
     ("troupe_actors::vault", "troupe_gateway::vault"),
-    ("troupe_assistant::conversation::unwritten", "troupe_assistant::conversation::write_failures"),
+    (
+        "troupe_assistant::conversation::unwritten",
+        "troupe_assistant::conversation::write_failures",
+    ),
     ("troupe_cluster::dispatcher::host", "troupe_cluster::host"),
     ("troupe_edge::api", "troupe_edge_api::rest"),
     ("troupe_edge::everywhere", "troupe_edge_api::everywhere"),
@@ -166,7 +169,11 @@ mod tests {
     #[test]
     fn module_names_of_version_0_1_still_work() {
         let health = "info,troupe_connections::health=debug";
-        assert!(is_logged!(health, "troupe_connections::health::prober", Level::DEBUG));
+        assert!(is_logged!(
+            health,
+            "troupe_connections::health::prober",
+            Level::DEBUG
+        ));
         assert!(!is_logged!(health, "troupe_connections::upstream", Level::DEBUG));
         assert!(is_logged!(
             "troupe_actors::cluster::link=debug",
@@ -193,8 +200,16 @@ mod tests {
         let access = "info,troupe_gateway::access=debug";
         assert!(is_logged!(access, "troupe_identity::issuer::keys", Level::DEBUG));
         let calls = "info,troupe_gateway::upstream::call=debug";
-        assert!(is_logged!(calls, "troupe_connections::upstream::call", Level::DEBUG));
-        assert!(!is_logged!(calls, "troupe_connections::upstream::log", Level::DEBUG));
+        assert!(is_logged!(
+            calls,
+            "troupe_connections::upstream::call",
+            Level::DEBUG
+        ));
+        assert!(!is_logged!(
+            calls,
+            "troupe_connections::upstream::log",
+            Level::DEBUG
+        ));
         let edge = "info,troupe_edge=debug,troupe_edge::openai=off";
         assert!(is_logged!(edge, "troupe_edge_api::rest", Level::DEBUG));
         assert!(!is_logged!(edge, "troupe_edge_openai::turn", Level::ERROR));

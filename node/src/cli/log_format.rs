@@ -9,8 +9,8 @@ use tracing_subscriber::{
     field::RecordFields,
     fmt::{FormatFields, format::Writer},
 };
-use troupe_secrets::sensitive;
 use troupe_protocol::text::Escaped;
+use troupe_secrets::sensitive;
 
 /// Formats the fields of events and spans: the message as it is, the others as `name=value`.
 pub struct EscapedFields;

@@ -10,10 +10,10 @@ use tracing::{
     field::{Field, Visit},
 };
 use tracing_subscriber::{Layer, layer::Context};
-use troupe_secrets::sensitive;
 use troupe_edge_api::rest::log;
 use troupe_protocol::node_log::{NodeLogLevel, NodeLogLine};
 use troupe_protocol::text::shortened;
+use troupe_secrets::sensitive;
 
 /// Maximum length of the message, and of each field.
 const TEXT_CHARS_MAX: usize = 1_000;

@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use troupe_store::files;
-use troupe_edge::EdgeState;
 use troupe_client::mcp_clients::connect::members::{MEMBERS_FILE, MembersFile};
+use troupe_edge::EdgeState;
+use troupe_store::files;
 
 /// Stores the addresses whenever the members change. Ends with the node.
 pub async fn store(data: PathBuf, state: EdgeState) {

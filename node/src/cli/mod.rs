@@ -7,39 +7,39 @@
 //! - `stop`, `service`, `doctor`, `model`, `backup`, `node_recover`: commands that need the settings or the code of a node
 //! - `readers`: what the other commands need of that code
 
-mod separator;
-mod readers;
-pub mod members;
-mod log_layer;
 mod backup;
 mod demo;
 mod doctor;
 mod help;
 mod log_filter;
 mod log_format;
+mod log_layer;
+pub mod members;
 mod model;
 mod node_recover;
+mod readers;
 mod recovery;
 mod rejoin;
+mod separator;
 mod service;
 mod stop;
 mod up;
 
 use std::{path::PathBuf, process::ExitCode};
 
-use clap::{Args, CommandFactory, Parser, Subcommand, error::ErrorKind};
+use clap::{CommandFactory, Parser, Subcommand, error::ErrorKind};
 use troupe_assistant::builtin::calculator;
 use troupe_assistant::documents::parser_process;
-use troupe_connections::upstream::orphans;
-use troupe_client::client::Client;
-use troupe_client::error::CliError;
-use troupe_client::output::Output;
-use troupe_client::{Target, unknown_names};
 use troupe_client::access::{self, approval, audit, guard, key, limit, user};
 use troupe_client::assistant::{ask, document, language_model, screen};
+use troupe_client::client::Client;
 use troupe_client::cluster::{actor, call, event, log, node, record, status};
+use troupe_client::error::CliError;
 use troupe_client::mcp_clients::{client_config, connect};
+use troupe_client::output::Output;
 use troupe_client::servers::{account, catalog, secret, server, setup, tool, virtual_server};
+use troupe_client::{Target, unknown_names};
+use troupe_connections::upstream::orphans;
 
 use crate::bench::{self, BenchCommand};
 use readers::NodeReaders;

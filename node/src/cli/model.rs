@@ -1,7 +1,6 @@
 //! `troupe model`: the models that nodes on this machine use. A running node lists its own models; without one, the settings of the
 //! command name the folders.
 
-
 use std::{
     io::{self, IsTerminal, Write as _},
     path::PathBuf,
@@ -11,17 +10,17 @@ use std::{
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use troupe_models::models::{FetchError, Models};
-use troupe_protocol::{
-    error::Coded,
-    model::{FetchStep, ModelInfo, ModelShelf},
-};
 use troupe_client::Target;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table};
 use troupe_config as config;
 use troupe_config::{Config, Flags};
+use troupe_models::models::{FetchError, Models};
+use troupe_protocol::{
+    error::Coded,
+    model::{FetchStep, ModelInfo, ModelShelf},
+};
 
 use crate::tree;
 
@@ -62,11 +61,11 @@ fn settings(target: &Target, args: ModelArgs) -> Result<Config, CliError> {
         data: target.data.clone(),
         ..Flags::default()
     };
-    Ok(config::load(&flags, config::environment())?)
+    config::load(&flags, config::environment()).map_err(CliError::usage)
 }
 
 fn models(config: &Config) -> Result<Models, CliError> {
-    Ok(tree::models(config, &config.data_dir()?))
+    Ok(tree::models(config, &config.data_dir().map_err(CliError::usage)?))
 }
 
 async fn list(target: &Target, config: &Config, output: Output) -> Result<ExitCode, CliError> {

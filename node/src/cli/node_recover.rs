@@ -2,19 +2,18 @@
 
 use std::{path::Path, process::ExitCode};
 
-use clap::Args;
 use serde_json::json;
-use troupe_identity::access::removal_of_node_keys;
-use troupe_policy::audit::{self, NewAuditEvent};
-use troupe_cluster::identity::NodeRecord;
-use troupe_cluster::log::Recovery;
-use troupe_store::{Store, StoreError};
-use troupe_protocol::{access::Principal, cluster::NodeName};
 use troupe_client::Target;
+use troupe_client::cluster::node::RecoverArgs;
 use troupe_client::error::CliError;
 use troupe_client::output::Output;
+use troupe_cluster::identity::NodeRecord;
+use troupe_cluster::log::Recovery;
+use troupe_identity::access::removal_of_node_keys;
 use troupe_machine::data_dir_default;
-use troupe_client::cluster::node::RecoverArgs;
+use troupe_policy::audit::{self, NewAuditEvent};
+use troupe_protocol::{access::Principal, cluster::NodeName};
+use troupe_store::{Store, StoreError};
 
 pub async fn run(target: &Target, args: RecoverArgs, output: Output) -> Result<ExitCode, CliError> {
     let data = match &target.data {

@@ -15,7 +15,11 @@ use url::Url;
 pub struct NodeReaders;
 
 impl Readers for NodeReaders {
-    fn openapi_file<'a>(&self, file: &'a str, output: Output) -> LocalBoxFuture<'a, Result<String, CliError>> {
+    fn openapi_file<'a>(
+        &self,
+        file: &'a str,
+        output: Output,
+    ) -> LocalBoxFuture<'a, Result<String, CliError>> {
         Box::pin(openapi_file(file, output))
     }
 

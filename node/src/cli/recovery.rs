@@ -7,9 +7,9 @@
 use std::{env, os::unix::process::CommandExt, path::Path, process::Command, time::Duration};
 
 use secrecy::SecretString;
-use troupe_store::{StoreError, files};
 use troupe_client::error::CliError;
 use troupe_config::Config;
+use troupe_store::{StoreError, files};
 
 use super::rejoin;
 use crate::tree::{Node, StartError};
@@ -28,7 +28,7 @@ const STOP_WITHIN: Duration = Duration::from_secs(15);
 /// Starts a node. If the disk is full, waits for space for some time, so that a service manager does not restart the node
 /// continuously.
 pub async fn start(config: Config, join: Option<SecretString>) -> Result<Node, CliError> {
-    let data = config.data_dir()?;
+    let data = config.data_dir().map_err(CliError::usage)?;
     rejoin::finish(&data)?;
     let joins_by_itself = !config.cluster.places().is_empty();
     match Node::start(config, join).await {
@@ -37,7 +37,7 @@ pub async fn start(config: Config, join: Option<SecretString>) -> Result<Node, C
             rejoin::set_data_aside(&data)?;
             Err(restart())
         }
-        Err(StartError::Config(error)) => Err(error.into()),
+        Err(StartError::Config(error)) => Err(CliError::usage(error)),
         Err(StartError::Store(error @ StoreError::DiskFull { .. })) => {
             eprintln!(
                 "troupe: {error}. Waiting up to {} s for free space",

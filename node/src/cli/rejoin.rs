@@ -6,8 +6,8 @@
 
 use std::{fs, io, path::Path};
 
-use troupe_store::files;
 use troupe_client::error::CliError;
+use troupe_store::files;
 
 /// Folder with the data of the removed member. The next removal replaces it.
 const FORMER: &str = "former";

@@ -15,22 +15,22 @@ use secrecy::{ExposeSecret, SecretString};
 use tokio::task::JoinSet;
 use tracing::Subscriber;
 use tracing_subscriber::{fmt, layer::SubscriberExt, util::SubscriberInitExt};
-use troupe_identity::access::FirstStart;
-use troupe_cluster::identity::{ClusterIdentity, NodeRecord};
-use troupe_secrets::sensitive;
-use troupe_telemetry::LogLayer;
-use troupe_protocol::{error::Code, observe::ExitReason};
 use troupe_client::Target;
 use troupe_client::client::{NODE_FILE, NodeFile};
 use troupe_client::error::CliError;
+use troupe_cluster::identity::{ClusterIdentity, NodeRecord};
 use troupe_config as config;
 use troupe_config::{Config, Flags, LogConfig, LogFormat};
-use troupe_machine::data_dir_default;
 use troupe_edge::address::login_url;
+use troupe_identity::access::FirstStart;
+use troupe_machine::data_dir_default;
+use troupe_protocol::{error::Code, observe::ExitReason};
+use troupe_secrets::sensitive;
+use troupe_telemetry::LogLayer;
 
-use super::{members, log_filter, recovery};
-use super::log_layer::KeptLines;
 use super::log_format::{EscapedFields, JsonLines};
+use super::log_layer::KeptLines;
+use super::{log_filter, members, recovery};
 use crate::tree::{Node, REMOVED};
 
 /// Time to stop the actors, after work was handed over and calls have finished. Service managers kill the process a little later
@@ -88,10 +88,10 @@ pub fn run(target: &Target, args: UpArgs) -> Result<ExitCode, CliError> {
         log: args.log,
         log_format: args.log_format,
     };
-    let config = config::load(&flags, config::environment())?;
+    let config = config::load(&flags, config::environment()).map_err(CliError::usage)?;
     let settings_file = config::settings_file(&flags).and_then(|file| std::path::absolute(file).ok());
     let join = args.join.map(join_string).transpose()?;
-    if join.as_ref().is_some_and(is_empty) && !is_member(&config.data_dir()?) {
+    if join.as_ref().is_some_and(is_empty) && !is_member(&config.data_dir().map_err(CliError::usage)?) {
         let variable_is_empty = std::env::var_os("TROUPE_JOIN").is_some_and(|join| join.is_empty());
         return Err(CliError::Usage(format!(
             "{} is empty; create a join string with `troupe node invite`",
@@ -103,7 +103,7 @@ pub fn run(target: &Target, args: UpArgs) -> Result<ExitCode, CliError> {
         )));
     }
     let join = join.filter(|join| !is_empty(join));
-    let exports_logs = config.telemetry.resolve()?.settings;
+    let exports_logs = config.telemetry.resolve().map_err(CliError::usage)?.settings;
     let exports_logs = exports_logs.is_some_and(|settings| settings.logs.is_some());
     start_logging(&config.log, exports_logs);
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -135,7 +135,7 @@ fn join_string(given: String) -> Result<SecretString, CliError> {
     let Some(file) = given.strip_prefix('@') else {
         return Ok(SecretString::from(given.trim()));
     };
-    let text = config::read_secret_file("--join", file)?;
+    let text = config::read_secret_file("--join", file).map_err(CliError::usage)?;
     Ok(SecretString::from(text.expose_secret().trim()))
 }
 

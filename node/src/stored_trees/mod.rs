@@ -5,12 +5,12 @@
 
 use std::net::SocketAddr;
 
-use troupe_protocol::id::NodeId;
-use troupe_identity::access;
-use troupe_policy::{approvals, audit, guards};
-use troupe_assistant::{conversation, documents, router, screen};
-use troupe_monitoring::{events, history};
 use troupe_adapters::openapi;
+use troupe_assistant::{conversation, documents, router, screen};
+use troupe_identity::access;
+use troupe_monitoring::{events, history};
+use troupe_policy::{approvals, audit, guards};
+use troupe_protocol::id::NodeId;
 use troupe_secrets::vault;
 use troupe_store::{Store, StoreError};
 
@@ -45,7 +45,7 @@ pub fn open(store: &Store) -> Result<(), StoreError> {
     openapi::Documents::new(store);
     troupe_registry::open_trees(store);
     router::open_trees(store);
-    troupe_calls::open_trees(store);
+    troupe_calls::sessions::open_trees(store);
     troupe_setup::open_trees(store);
     vault::open_trees(store)?;
     store.close_declarations();

@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, convert::Infallible};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream};
-use troupe_edge_api::rest::openapi;
 use troupe_edge::rules::{Access, RULES};
+use troupe_edge_api::rest::openapi;
 
 use super::*;
 

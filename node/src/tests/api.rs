@@ -21,8 +21,8 @@ fn references_in_the_api_description_exist() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_panic_fails_only_its_own_request() {
-    let bed = Bed::new().await;
-    let state = bed.node.state.clone();
+    let mut bed = Bed::new().await;
+    let state = bed.node.state.edge.clone();
     let panics = || async {
         let index = std::hint::black_box(3);
         ["nobody", "expects"][index % 4]
@@ -33,7 +33,7 @@ async fn a_panic_fails_only_its_own_request() {
             state,
             troupe_edge::trace::correlate,
         ));
-    let bed = Bed { router, ..bed };
+    bed.port.pages = troupe_edge::port::Pages::new(move || router);
     for _ in 0..2 {
         let answer = bed.get("/healthz").await;
         let problem = answer.problem(500, "T1010");
@@ -138,9 +138,9 @@ async fn registration_and_removal_of_a_server_are_audited() {
     bed.node
         .state
         .audit_log
-        .flush(troupe_runtime::Deadline::within(
-            std::time::Duration::from_secs(60),
-        ))
+        .flush(troupe_runtime::Deadline::within(std::time::Duration::from_secs(
+            60,
+        )))
         .await
         .unwrap();
     let audit = bed.get("/api/v1/audit?action=server").await.json();

@@ -25,10 +25,10 @@ use http_body_util::BodyExt;
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
 use tower::ServiceExt;
-use troupe_runtime::Deadline;
-use troupe_protocol::error::Problem;
 use troupe_config::{Config, NameChoice};
 use troupe_edge::port::Port;
+use troupe_protocol::error::Problem;
+use troupe_runtime::Deadline;
 
 use crate::tree::{Node, services};
 
@@ -112,7 +112,7 @@ impl Bed {
         let node = Node::start(config, join).await.unwrap();
         let key = node.first_start.as_ref().unwrap().key.expose_secret().to_owned();
         let host = node.state.config.edge.listen.to_string();
-        let port = services::port(&node.state);
+        let port = services::edge::port(&node.state);
         Self {
             router: port.pages.router(),
             port,

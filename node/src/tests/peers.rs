@@ -4,9 +4,10 @@
 
 use futures::stream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
-use troupe_runtime::testkit::eventually;
-use troupe_protocol::{access::Principal, id::NodeId};
 use troupe_edge::peer;
+use troupe_edge::port::peers;
+use troupe_protocol::{access::Principal, id::NodeId};
+use troupe_runtime::testkit::eventually;
 
 use super::*;
 
@@ -15,7 +16,7 @@ const SOON: Duration = Duration::from_secs(60);
 /// The other end of a connection on which `node` speaks to the bed's.
 fn speak_as(bed: &Bed, node: NodeId) -> DuplexStream {
     let (ours, theirs) = tokio::io::duplex(64 * 1024);
-    let serving = peer::serve_connection(bed.node.state.clone(), bed.router.clone(), node, theirs);
+    let serving = peers::serve_connection(bed.node.state.edge.clone(), bed.router.clone(), node, theirs);
     tokio::spawn(serving);
     ours
 }
@@ -62,9 +63,9 @@ async fn node_connections_over_the_limit_get_429() {
         .map(|(ours, theirs)| (ours, (own, theirs)))
         .unzip();
     let streams = stream::iter(theirs);
-    tokio::spawn(peer::serve(
-        bed.node.state.clone(),
-        bed.router.clone().into(),
+    tokio::spawn(peers::serve(
+        bed.node.state.edge.clone(),
+        bed.port.pages.clone(),
         1,
         streams,
     ));
@@ -126,7 +127,7 @@ async fn a_response_ends_when_its_node_is_lost() {
         .body(Body::empty())
         .unwrap();
     let within = Deadline::within(SOON);
-    let answer = peer::send(state, id, feed, &Principal::node(), within)
+    let answer = peer::send(&state.peers, id, feed, &Principal::node(), within)
         .await
         .unwrap();
     assert_eq!(answer.status(), StatusCode::OK);
@@ -140,7 +141,7 @@ async fn a_response_ends_when_its_node_is_lost() {
     let refusal = async {
         loop {
             let ask = Request::new(Body::empty());
-            if let Err(refusal) = peer::send(state, id, ask, &Principal::node(), within).await {
+            if let Err(refusal) = peer::send(&state.peers, id, ask, &Principal::node(), within).await {
                 break refusal;
             }
         }

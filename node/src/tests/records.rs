@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use troupe_store::Store;
 use troupe_protocol::record::TreeScope;
+use troupe_store::Store;
 
-use crate::stored_trees;
 use super::*;
+use crate::stored_trees;
 
 const LATER_SCHEMA: u16 = 99;
 const KEY: &str = "next-year";

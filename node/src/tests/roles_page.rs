@@ -2,14 +2,13 @@
 
 use std::fmt::Write as _;
 
-use troupe_protocol::access::Role;
-use troupe_edge_api::rest::openapi;
 use troupe_edge::rules::{Access, RULES, Rule};
+use troupe_edge_api::rest::openapi;
+use troupe_protocol::access::Role;
 
 use super::*;
 
-const MARK: &str =
-    "<!-- generated from node/edge/core/src/rules.rs: TROUPE_TEST_WRITE=1 cargo test -p troupe roles_page -->\n";
+const MARK: &str = "<!-- generated from node/edge/core/src/rules.rs: TROUPE_TEST_WRITE=1 cargo test -p troupe roles_page -->\n";
 
 /// What a route does: the first sentence of its summary in the OpenAPI document, or the purpose of all paths like it.
 fn purpose(rule: &Rule, document: &Value) -> String {

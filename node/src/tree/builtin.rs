@@ -3,20 +3,20 @@
 use std::{sync::Arc, time::Instant};
 
 use serde_json::{Value, json};
-use troupe_assistant::builtin::{Builtin, BuiltinServices, SERVER_NAME, document};
 use troupe_assistant::builtin::calculator::Calculator;
+use troupe_assistant::builtin::{Builtin, BuiltinServices, SERVER_NAME, document};
 use troupe_assistant::conversation::{ConversationsHandle, ToolboxServices};
 use troupe_assistant::documents::DocumentsHandle;
-use troupe_connections::health::Health;
-use troupe_policy::{Action, CallSource, PolicyHandle};
-use troupe_registry::RegistryHandle;
 use troupe_assistant::router::RouterHandle;
-use troupe_runtime::System;
 use troupe_assistant::screen::GlazyrHandle;
 use troupe_calls::translation::instructions::{ServerInstructions, longer_than_share};
+use troupe_connections::health::Health;
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_policy::{Action, CallSource, PolicyHandle};
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::server::ServerName;
+use troupe_registry::RegistryHandle;
+use troupe_runtime::System;
 
 use super::StartError;
 

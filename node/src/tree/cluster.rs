@@ -4,21 +4,23 @@ use std::{path::Path, time::Duration};
 
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
-use troupe_cluster::{ClusterHandle, ClusterParts, ClusterStartError, StartedCluster};
 use troupe_cluster::formation::{self, FormationParts};
-use troupe_cluster::identity::{ClusterIdentity, EnrolError, JoinSecretSource, JoinString, NewNode, NodeRecord};
+use troupe_cluster::identity::{
+    ClusterIdentity, EnrolError, JoinSecretSource, JoinString, NewNode, NodeRecord,
+};
 use troupe_cluster::link::{LinksHandle, NodePort};
 use troupe_cluster::log::LogHandle;
-use troupe_runtime::{ActorPath, Deadline, System};
-use troupe_store::Store;
+use troupe_cluster::{ClusterHandle, ClusterParts, ClusterStartError, StartedCluster};
+use troupe_config::{Config, ConfigError};
 use troupe_protocol::{
     cluster::{ClusterFormat, Epoch, LinkState, MemberState, Membership, NodeName},
     id::NodeId,
 };
-use troupe_config::{Config, ConfigError};
+use troupe_runtime::{ActorPath, Deadline, System};
+use troupe_store::Store;
 
-use crate::stored_trees::{NODE_ID_TREE, NODE_SCHEMA};
 use super::{StartError, settings};
+use crate::stored_trees::{NODE_ID_TREE, NODE_SCHEMA};
 
 /// Timeout of one attempt of a new node to receive the state of its cluster.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);

@@ -2,15 +2,17 @@
 
 use std::sync::Arc;
 
-use troupe_cluster::ClusterHandle;
-use troupe_assistant::documents::{DocumentServices, DocumentsHandle, PassageSearch, QdrantSettings, ReadPicture};
 use troupe_assistant::documents::parser_process::DocumentParser;
+use troupe_assistant::documents::{
+    DocumentServices, DocumentsHandle, PassageSearch, QdrantSettings, ReadPicture,
+};
+use troupe_assistant::router::RouterHandle;
+use troupe_cluster::ClusterHandle;
+use troupe_config::{Config, DocumentsConfig, read_key_file};
 use troupe_models::reranking::Reranker;
 use troupe_models::vision::{Priority, Vision};
-use troupe_assistant::router::RouterHandle;
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
-use troupe_config::{Config, DocumentsConfig, read_key_file};
 
 use super::{StartError, media::model_folders};
 

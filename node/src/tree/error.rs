@@ -2,17 +2,17 @@
 
 use std::{io, net::SocketAddr};
 
-use troupe_identity::access::AccessError;
-use troupe_policy::audit::AuditError;
-use troupe_policy::call_records::CallRecordError;
+use troupe_assistant::conversation::ConversationError;
 use troupe_cluster::ClusterStartError;
 use troupe_cluster::identity::IdentityError;
 use troupe_cluster::log::LogError;
-use troupe_assistant::conversation::ConversationError;
-use troupe_store::{StoreError, WriteError};
-use troupe_secrets::vault::VaultError;
-use troupe_protocol::error::{Code, Coded};
 use troupe_config::ConfigError;
+use troupe_identity::access::AccessError;
+use troupe_policy::audit::AuditError;
+use troupe_policy::call_records::CallRecordError;
+use troupe_protocol::error::{Code, Coded};
+use troupe_secrets::vault::VaultError;
+use troupe_store::{StoreError, WriteError};
 
 /// The message for a node that the cluster has removed.
 pub const REMOVED: &str = "this node was removed from its cluster. To join again, use an empty data folder: \

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use troupe_assistant::builtin::SERVER_NAME;
 use troupe_assistant::builtin::tools::DESCRIPTION;
 use troupe_assistant::conversation::model_services::{Introduction, IntroductionLookup};
-use troupe_registry::RegistryHandle;
 use troupe_assistant::router::KeptTools;
-use troupe_store::Store;
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_registry::RegistryHandle;
+use troupe_store::Store;
 
 /// Guards apply to instructions as they do at `/mcp`.
 pub fn lookup(registry: RegistryHandle, upstreams: &UpstreamsHandle, store: &Store) -> IntroductionLookup {

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use troupe_config::{Config, read_key_file};
 use troupe_models::embedding::{self, Embedder};
 use troupe_models::endpoint::Address;
 use troupe_models::endpoint::usage::Prices;
@@ -10,7 +11,6 @@ use troupe_models::models::{ModelSettings, Models};
 use troupe_models::speech::{self, Speech};
 use troupe_models::vision::{self, Vision};
 use troupe_store::Store;
-use troupe_config::{Config, read_key_file};
 
 use super::StartError;
 

@@ -31,19 +31,21 @@ mod tests;
 
 use std::path::{Path, PathBuf};
 
+use crate::stored_trees;
 use secrecy::SecretString;
 use tokio::time::Instant;
-use troupe_identity::access::{self, FirstStart};
+use troupe_assistant::conversation;
 use troupe_cluster::StartedCluster;
 use troupe_cluster::identity::NodeRecord;
 use troupe_cluster::log::LogHandle;
-use troupe_assistant::conversation;
-use troupe_runtime::{ActorPath, ChildSpec, Deadline, Root, Strategy, SupervisorHandle, SupervisorSpec, System, SystemConfig};
-use troupe_store::{DataFolder, Store, StoreError};
-use crate::stored_trees;
 use troupe_connections::upstream::orphans;
-use troupe_secrets::vault;
+use troupe_identity::access::{self, FirstStart};
 use troupe_protocol::{cluster::NodeName, observe::ExitReason};
+use troupe_runtime::{
+    ActorPath, ChildSpec, Deadline, Root, Strategy, SupervisorHandle, SupervisorSpec, System, SystemConfig,
+};
+use troupe_secrets::vault;
+use troupe_store::{DataFolder, Store, StoreError};
 
 pub use embedded_model::{HAS_ENGINE, embedded_planner};
 pub use error::{REMOVED, StartError};
@@ -255,7 +257,13 @@ async fn prepare(
     has_joined: bool,
 ) -> Result<Option<FirstStart>, StartError> {
     if !has_joined {
-        let replicated = [troupe_registry::TREES, vault::TREES, access::TREES, conversation::TREES].concat();
+        let replicated = [
+            troupe_registry::TREES,
+            vault::TREES,
+            access::TREES,
+            conversation::TREES,
+        ]
+        .concat();
         store.adopt_former_trees(&replicated).await?;
         if let Some(first) = access::prepare(store).await? {
             return Ok(Some(first));

@@ -8,11 +8,11 @@ use std::{
 
 use tokio::net::TcpSocket;
 use troupe_cluster::link::NodePort;
-use troupe_store::{Store, TypedTree};
 use troupe_config::{CLUSTER_LISTEN_DEFAULT, ClusterConfig, Config};
+use troupe_store::{Store, TypedTree};
 
-use crate::stored_trees::{NODE_PORT_TREE, NODE_SCHEMA};
 use super::StartError;
+use crate::stored_trees::{NODE_PORT_TREE, NODE_SCHEMA};
 
 /// Connections that wait to be accepted. The standard library's 128 overflow when many clients come at once, and those
 /// over it try again only after a second.

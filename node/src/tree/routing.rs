@@ -2,22 +2,24 @@
 
 use std::{path::PathBuf, sync::Arc};
 
-use troupe_assistant::chat::{ChatClient, EndpointSettings};
 use troupe_assistant::chat::connected::ConnectedModels;
-use troupe_cluster::ClusterHandle;
-use troupe_connections::health::HealthHandle;
-use troupe_models::endpoint::usage::Prices;
-use troupe_policy::PolicyHandle;
-use troupe_registry::RegistryHandle;
-use troupe_assistant::router::{KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare};
+use troupe_assistant::chat::{ChatClient, EndpointSettings};
 use troupe_assistant::router::outcomes::Outcomes;
 use troupe_assistant::router::tool_prior::ToolPrior;
+use troupe_assistant::router::{
+    KeptTools, NodeServers, RouterHandle, RouterServices, RouterStorage, WorkShare,
+};
+use troupe_cluster::ClusterHandle;
+use troupe_config::{Config, RouterConfig, read_key_file};
+use troupe_connections::health::HealthHandle;
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_models::endpoint::usage::Prices;
+use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
+use troupe_policy::PolicyHandle;
+use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
+use troupe_registry::RegistryHandle;
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_store::Store;
-use troupe_connections::upstream::UpstreamsHandle;
-use troupe_phrasebook::routing::planner::{Planner, RulesPlanner};
-use troupe_protocol::{access::ToolAnnotations, cluster::MemberState, id::NodeId};
-use troupe_config::{Config, RouterConfig, read_key_file};
 
 use super::{StartError, embedded_model::embedded_planner, media};
 

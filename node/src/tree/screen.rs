@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use troupe_assistant::conversation::ToolCaller;
-use troupe_models::vision::Vision;
 use troupe_assistant::router::RouterHandle;
-use troupe_runtime::{ActorPath, ChildSpec, System};
-use troupe_assistant::screen::{self, Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source};
 use troupe_assistant::screen::cdp::Cdp;
 use troupe_assistant::screen::reader::RuntimeSettings;
 use troupe_assistant::screen::servers::Servers;
-use troupe_store::Store;
-use troupe_protocol::{access::Role, id::NodeId};
+use troupe_assistant::screen::{self, Domains, GlazyrHandle, GlazyrServices, GlazyrSettings, Reader, Source};
 use troupe_config::{Config, GlazyrConfig, ScreenSource, read_key_file};
+use troupe_models::vision::Vision;
+use troupe_protocol::{access::Role, id::NodeId};
+use troupe_runtime::{ActorPath, ChildSpec, System};
+use troupe_store::Store;
 
 use super::StartError;
 

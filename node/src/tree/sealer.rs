@@ -2,10 +2,10 @@
 
 use futures::future::BoxFuture;
 use secrecy::SecretString;
-use troupe_registry::{RegistryError, SecretSealer};
-use troupe_store::RecordBatch;
-use troupe_secrets::vault::{VaultError, VaultHandle};
 use troupe_protocol::{access::SecretName, error::Coded};
+use troupe_registry::{RegistryError, SecretSealer};
+use troupe_secrets::vault::{VaultError, VaultHandle};
+use troupe_store::RecordBatch;
 
 /// Seals the registry's secrets in the vault.
 pub struct VaultSealer {

@@ -2,22 +2,24 @@
 
 use std::{path::Path, sync::Arc};
 
-use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
+use secrecy::ExposeSecret;
+use troupe_assistant::conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
 use troupe_backup::ScheduleSettings;
+use troupe_calls::SessionLimits;
 use troupe_cluster::ClusterSettings;
 use troupe_cluster::identity::{JoinSecretSource, JoinSecrets};
-use troupe_assistant::conversation::{ApprovalPolicy, ConversationSettings, TurnLimits};
+use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_file, read_secret_file};
 use troupe_connections::health::HealthSettings;
+use troupe_connections::upstream::orphans::OrphanGuard;
+use troupe_connections::upstream::{
+    Installations, ProcessLimits, ServerFiles, TokenExchange, UpstreamSettings,
+};
+use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
+use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
 use troupe_policy::PolicyHandle;
 use troupe_runtime::Intensity;
 use troupe_sandbox::{Launcher, OWN_PROGRAM};
-use troupe_calls::SessionLimits;
-use troupe_connections::upstream::{Installations, ProcessLimits, ServerFiles, TokenExchange, UpstreamSettings};
-use troupe_connections::upstream::orphans::OrphanGuard;
 use troupe_secrets::vault::{ClusterKey, KeySource};
-use secrecy::ExposeSecret;
-use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_file, read_secret_file};
-use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
 use url::Url;
 
 /// Restart limits of the root's children.

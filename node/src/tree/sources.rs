@@ -6,16 +6,18 @@ use futures::{StreamExt, future::BoxFuture, stream::BoxStream};
 use secrecy::SecretString;
 use tokio_stream::wrappers::BroadcastStream;
 use troupe_adapters::openapi::{DocumentError, Documents};
-use troupe_registry::{RegistryEvent, RegistryHandle};
-use troupe_runtime::Deadline;
+use troupe_connections::upstream::{
+    RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource,
+};
 use troupe_outbound::{ConnectOptions, KeptFiles};
-use troupe_connections::upstream::{RegisteredServer, SecretChange, SecretFailure, SecretSource, ServerChange, ServerSource};
-use troupe_secrets::vault::VaultHandle;
 use troupe_protocol::{
     access::{SecretName, SecretTemplate},
     error::{Code, Coded},
     server::{Accounts, ServerName, Sharing},
 };
+use troupe_registry::{RegistryEvent, RegistryHandle};
+use troupe_runtime::Deadline;
+use troupe_secrets::vault::VaultHandle;
 
 /// Timeout for reading a login from the vault.
 const LOGIN_READ_WITHIN: Duration = Duration::from_secs(10);

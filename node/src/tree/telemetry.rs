@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use troupe_runtime::{ActorPath, ChildSpec, System};
-use troupe_telemetry::{NodeIdentity, TelemetryHandle};
 use troupe_config::TelemetryConfig;
 use troupe_edge_api::{ApiState, metrics};
 use troupe_protocol::{cluster::NodeName, id::NodeId};
+use troupe_runtime::{ActorPath, ChildSpec, System};
+use troupe_telemetry::{NodeIdentity, TelemetryHandle};
 
 use super::StartError;
 

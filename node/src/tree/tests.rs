@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
-use troupe_runtime::testkit::{Crash, crash, eventually};
-use troupe_runtime::{ActorPath, Deadline};
+use troupe_config::{Bounded, Config};
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::id::ActorId;
 use troupe_protocol::observe::{ActorReport, ActorStatus, ExitReason};
-use troupe_config::{Bounded, Config};
+use troupe_runtime::testkit::{Crash, crash, eventually};
+use troupe_runtime::{ActorPath, Deadline};
 
 use super::Node;
 

@@ -1,7 +1,6 @@
 //! One command connects a language model on all nodes.
 
 use std::path::Path;
-use std::time::Duration;
 
 use serde_json::json;
 use tokio::sync::Notify;

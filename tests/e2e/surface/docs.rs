@@ -148,7 +148,9 @@ fn texts_use_standard_terms() {
         let text = std::fs::read_to_string(&path).unwrap();
         let text = text.split("#[cfg(test)]").next().unwrap();
         let is_rust = path.extension().is_some_and(|extension| extension == "rs");
-        let is_help = ["node/client", "node/src/cli"].iter().any(|folder| path.starts_with(root().join(folder)));
+        let is_help = ["node/client", "node/src/cli"]
+            .iter()
+            .any(|folder| path.starts_with(root().join(folder)));
         texts.extend(numbered(&path, text).map(|(path, number, line)| {
             let read = match line.trim_start() {
                 help if is_help && help.starts_with("///") => help.to_owned(),

@@ -4,6 +4,5 @@
 //! - [`access`]: users, groups, keys, roles, login codes and browser sessions
 //! - [`issuer`]: authorization servers, and their tokens
 
-pub mod issuer;
 pub mod access;
-
+pub mod issuer;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use compact_str::CompactString;
 use futures::future::BoxFuture;
-use troupe_protocol::server::ServerName;
 use troupe_policy::{CallSource, Caller, LimitCheck, LimitPermit, RetryAfter};
+use troupe_protocol::server::ServerName;
 
 use crate::{Admission, LimitReached, LimitedCall, LimitsHandle};
 

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use troupe_cluster::dispatcher::{Owned, decode, encode};
-use troupe_cluster::{EntityContext, EntityHost,  ServiceError};
+use troupe_cluster::{EntityContext, EntityHost, ServiceError};
 use troupe_protocol::cluster::{EntityKind, Epoch};
 
 use crate::clock::now_ms;

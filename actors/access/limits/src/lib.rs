@@ -63,11 +63,11 @@ use host::LimitsHost;
 use rules::Rules;
 use shared::LimitsContext;
 use storage::LimitTrees;
-use troupe_store::replicated::nudge;
-use troupe_store::{RecordBatch, Store, StoreError, TreeFeed};
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, System,
 };
+use troupe_store::replicated::nudge;
+use troupe_store::{RecordBatch, Store, StoreError, TreeFeed};
 
 /// The most limits.
 pub const LIMITS_MAX: usize = 1_000;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use troupe_protocol::access::Principal;
 use troupe_protocol::limits::{Limit, LimitDefinition};
-use troupe_store::apply_changes::{apply_everywhere, apply_here};
-use troupe_store::ReplicatedTree;
 use troupe_runtime::{Mailbox, Message, Reply};
+use troupe_store::ReplicatedTree;
+use troupe_store::apply_changes::{apply_everywhere, apply_here};
 
 use crate::account::Account;
 use crate::shared::LimitsContext;

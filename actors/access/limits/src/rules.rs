@@ -6,8 +6,8 @@ use std::sync::Arc;
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::Via;
 use troupe_protocol::limits::{Limit, LimitShare};
-use troupe_runtime::FastMap;
 use troupe_protocol::pattern::matches;
+use troupe_runtime::FastMap;
 
 use crate::LIMITS_MAX;
 use crate::account::Account;

@@ -9,9 +9,9 @@ use tokio::time::Instant;
 use troupe_cluster::testkit::Net;
 use troupe_protocol::access::Principal;
 use troupe_protocol::limits::{LimitDefinition, LimitPeriod, LimitShare, WhenUnavailable};
+use troupe_runtime::{Root, SystemConfig, testkit};
 use troupe_store::replicated::testkit::{Together, join, part};
 use troupe_store::{Store, WriteError};
-use troupe_runtime::{Root, SystemConfig, testkit};
 
 use super::*;
 

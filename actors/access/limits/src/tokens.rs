@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use tokio::time::timeout_at;
+use troupe_outbound::retry_in;
+use troupe_policy::Caller;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::limits::WhenUnavailable;
-use troupe_runtime::Deadline;
-use troupe_policy::Caller;
 use troupe_protocol::pattern::matches;
-use troupe_outbound::retry_in;
+use troupe_runtime::Deadline;
 
 use crate::account::Account;
 use crate::definition::nanos;

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use troupe_policy::Caller;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::limits::{
     CallerLimit, Limit, LimitDefinition, LimitPeriod, LimitShare, LimitUsage, ListedLimit,
 };
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
-use troupe_policy::Caller;
 
 use crate::definition::{MICROS, NANOS};
 use crate::gate::user_of;

@@ -11,30 +11,30 @@
 //! - `gate`: applies rules, approvals, guards and limits to a call, and counts it
 //! - [`call_records`]: who called what; [`audit`]: who changed what
 
-mod rules;
-pub mod guards;
-pub mod call_records;
-mod call;
-pub mod audit;
 pub mod approvals;
+pub mod audit;
+mod call;
+pub mod call_records;
 mod gate;
+pub mod guards;
+mod rules;
 #[cfg(test)]
 mod tests;
 
-pub use rules::action::{Action, Arguments};
-pub use call::{ApprovalNeeded, Approved, CallContext};
-pub use rules::asking::check_approvers;
 pub use call::recorder::{CallOutcome, CallRecorder, CallSource, FinishedCall};
-pub use rules::caller::{Caller, KeyFacts};
-pub use rules::condition::check_condition;
-pub use rules::condition_arguments::arguments_read_by;
-pub use rules::condition_paths::compares_paths_as_text;
-pub use rules::decision::{Decision, Policy, PolicyRecords, Reason};
-pub use gate::{CallGate, CallRefused, Denial};
-pub use rules::handle::PolicyHandle;
-pub use rules::impact::{Known, impact_of};
+pub use call::{ApprovalNeeded, Approved, CallContext};
 pub use gate::interruptions::{InterruptedCalls, Interruptions};
 pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};
 pub use gate::meter::{CallDurations, CallFigures, CallMeter, ClientCalls, OTHER, ToolCalls};
 pub use gate::permit::{CallPermit, is_server_error, is_tool_error};
 pub use gate::recording::CALLS;
+pub use gate::{CallGate, CallRefused, Denial};
+pub use rules::action::{Action, Arguments};
+pub use rules::asking::check_approvers;
+pub use rules::caller::{Caller, KeyFacts};
+pub use rules::condition::check_condition;
+pub use rules::condition_arguments::arguments_read_by;
+pub use rules::condition_paths::compares_paths_as_text;
+pub use rules::decision::{Decision, Policy, PolicyRecords, Reason};
+pub use rules::handle::PolicyHandle;
+pub use rules::impact::{Known, impact_of};

@@ -5,7 +5,6 @@
 //! - [`secret_sources`]: secrets outside of Troupe
 //! - [`sensitive`]: the patterns of secrets and personal data, for guards, logs and call records
 
-pub mod vault;
-pub mod sensitive;
 pub mod secret_sources;
-
+pub mod sensitive;
+pub mod vault;

@@ -2,9 +2,9 @@
 
 use serde::Deserialize;
 use serde_json::{Value, json};
+use troupe_outbound::BuiltinError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::{CollectionName, Document, FoundPassage, SimilarPicture};
-use troupe_outbound::BuiltinError;
 use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failed, failure, read, said, structured};

@@ -8,15 +8,15 @@ use futures::future::BoxFuture;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use troupe_calls::translation::instructions::ServerInstructions;
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_outbound::{BuiltinError, BuiltinServer};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::{Era, ToolDescriptor, names};
 use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_registry::{Health, RegistryHandle};
-use troupe_calls::translation::instructions::ServerInstructions;
-use troupe_outbound::{BuiltinError, BuiltinServer};
-use troupe_connections::upstream::UpstreamsHandle;
 use troupe_runtime::Deadline;
 
 use super::calculator::Calculator;

@@ -19,9 +19,9 @@ use troupe_protocol::server::{Audience, ServerName};
 use crate::tools::Arguments;
 pub use progress::ProgressReport;
 use progress::{NOTIFICATIONS_MAX, reporting};
-use troupe_policy::{CallContext, CallSource};
 use troupe_connections::upstream::{CallOptions, OnBehalfOf, UpstreamsHandle};
 use troupe_outbound::UpstreamError;
+use troupe_policy::{CallContext, CallSource};
 use troupe_runtime::Deadline;
 
 /// A call that brought no result.

@@ -9,8 +9,8 @@ use tokio::task::AbortHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Scope;
 use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
-use troupe_store::WriteError;
 use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
+use troupe_store::WriteError;
 
 use super::eviction::Activity;
 use super::messages::{Answer, ConversationMessage};

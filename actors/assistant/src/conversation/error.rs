@@ -3,8 +3,8 @@
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::server::ServerName;
-use troupe_store::{StoreError, WriteError};
 use troupe_runtime::{AskError, StartChildError};
+use troupe_store::{StoreError, WriteError};
 
 use super::eviction::AWAKE_MAX;
 use crate::chat::models::NotConnected;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::broadcast;
+use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{Conversation, ConversationSummary, Scope, UserInput};
 use troupe_protocol::document::Attachment;
@@ -11,11 +12,10 @@ use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, ConversationId, CorrelationId, TurnId};
 use troupe_protocol::text::with_visible_marks;
 use troupe_protocol::wire::AsJson;
-use ulid::Ulid;
-use troupe_cluster::ClusterHandle;
 use troupe_registry::VirtualServersHandle;
-use troupe_store::Store;
 use troupe_runtime::{ChildSpec, Intensity, Mailbox, SupervisorSpec, System, trace};
+use troupe_store::Store;
+use ulid::Ulid;
 
 use super::calling::toolbox::ToolboxServices;
 use super::error::ConversationError;

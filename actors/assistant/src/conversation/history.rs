@@ -2,8 +2,8 @@
 
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_protocol::openai::question::Speaker;
-use ulid::Ulid;
 use troupe_store::WriteError;
+use ulid::Ulid;
 
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{Entry, Reading, Reply, Transcript};

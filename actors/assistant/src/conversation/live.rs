@@ -6,10 +6,10 @@ use std::time::Duration;
 use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::ConversationId;
-use troupe_store::replicated::nudge;
 use troupe_runtime::{
     AskError, ChildSpec, Deadline, Mailbox, Message, Reply, Restart, SendError, StartChildError,
 };
+use troupe_store::replicated::nudge;
 
 use super::actor::ConversationActor;
 use super::error::ConversationError;

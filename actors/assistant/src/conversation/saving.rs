@@ -10,9 +10,9 @@ use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
-use ulid::Ulid;
 use troupe_store::replicated::Versioned;
 use troupe_store::{StoreError, WriteError};
+use ulid::Ulid;
 
 use super::ephemeral::expiry;
 use super::error::ConversationError;

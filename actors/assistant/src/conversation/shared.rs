@@ -10,9 +10,9 @@ use troupe_protocol::access::{Principal, Via};
 use troupe_protocol::conversation::{ConversationEvent, Scope};
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::ConversationId;
+use troupe_runtime::{Deadline, Mailbox, SupervisorHandle, System};
 use troupe_store::StoreError;
 use troupe_store::replicated::{TreeChange, TreeFeed};
-use troupe_runtime::{Deadline, Mailbox, SupervisorHandle, System};
 
 use super::calling::approval::ApprovalPolicy;
 use super::calling::scope;

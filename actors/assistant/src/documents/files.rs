@@ -19,11 +19,11 @@ use futures::future::BoxFuture;
 use futures::stream::{self, FuturesUnordered, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
-use troupe_cluster::dispatcher::{decode, encode};
-use troupe_cluster::{ClusterError, ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_runtime::Deadline;
 use troupe_store::{BlobId, Blobs, Store, StoreError, TypedTree};
 

@@ -71,9 +71,9 @@ use handle::DocumentsContext;
 use index::Segment;
 use record::{Derived, DocumentRecord};
 use troupe_cluster::{ActorLocation, ClusterHandle};
+use troupe_runtime::{Actor, ActorError, Context, Deadline, Message, TimerHandle};
 use troupe_store::replicated::nudge;
 use troupe_store::{BlobId, Store, StoreError, TreeChange, TreeFeed};
-use troupe_runtime::{Actor, ActorError, Context, Deadline, Message, TimerHandle};
 use view::{Segments, View};
 
 /// Opens the trees of this family, for the list of all trees.

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use troupe_store::BlobId;
 use troupe_reading::sql::columns::ColumnType;
 use troupe_reading::sql::database::{Database, Table};
 use troupe_reading::sql::names;
 use troupe_reading::sql::query::{self, Bound, QUERY_WITHIN, QueryError};
 use troupe_reading::{Kind, as_markdown};
+use troupe_store::BlobId;
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;

@@ -8,17 +8,17 @@ mod full_disk;
 mod kinds;
 
 use bytes::Bytes;
-use troupe_protocol::access::{Principal, Role};
-use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
-use troupe_protocol::error::{Code, Coded};
 use troupe_cluster::testkit::alone;
 use troupe_models::embedding::{Embedder, OwnModel};
 use troupe_models::files::RERANKER;
 use troupe_models::reranking::Reranker;
 use troupe_models::vision::Picture;
-use troupe_store::Store;
+use troupe_protocol::access::{Principal, Role};
+use troupe_protocol::document::{CollectionName, Document, DocumentStatus};
+use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::testkit::{self, PATIENCE, eventually};
 use troupe_runtime::{ActorPath, Root, System, SystemConfig};
+use troupe_store::Store;
 
 use super::parser_process::DocumentParser;
 use super::record::Stage;

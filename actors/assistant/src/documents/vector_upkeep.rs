@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use qdrant_client::QdrantError;
-use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_cluster::ActorLocation;
+use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_runtime::Deadline;
 use troupe_store::BlobId;
 

@@ -57,8 +57,8 @@ use messages::RouterContext;
 use sources::ToolChange;
 use state::{Effect, Recall, RouterState};
 use troupe_models::embedding::Embedder;
-use troupe_store::{Store, TreeFeed};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, SendError, System};
+use troupe_store::{Store, TreeFeed};
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) {

@@ -1,9 +1,9 @@
 //! What speaks for a tool besides the question: how its server fares, and what came of that one's calls. It decides between tools
 //! that fit about equally well, and never more (`selection::break_ties`).
 
+use troupe_connections::health::HealthHandle;
 use troupe_protocol::health::{HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
-use troupe_connections::health::HealthHandle;
 
 use super::outcomes::Outcomes;
 use crate::tools::document::ToolDocument;

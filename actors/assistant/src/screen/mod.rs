@@ -56,8 +56,8 @@ use joint::JointLooks;
 use shared::SharedScreens;
 use state::GlazyrState;
 use troupe_outbound::http_client;
-use troupe_store::{Store, StoreError};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
+use troupe_store::{Store, StoreError};
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {

@@ -8,10 +8,10 @@ use base64::engine::general_purpose::STANDARD;
 use reqwest::header::{HeaderName, HeaderValue};
 use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Value, json};
+use troupe_models::vision::{Priority, Vision};
+use troupe_outbound::http_client::{self, in_words};
 use troupe_protocol::screen::ScreenRect;
 use url::Url;
-use troupe_outbound::http_client::{self, in_words};
-use troupe_models::vision::{Priority, Vision};
 
 use super::context::beginning;
 use super::observation::{Observation, Part, Picture};

@@ -9,19 +9,19 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
+use troupe_connections::upstream::{OnBehalfOf, UpstreamHandle};
+use troupe_outbound::UpstreamError;
+use troupe_policy::CallContext;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::{Era, Profile, code, method};
 use troupe_protocol::server::ServerName;
-use troupe_policy::CallContext;
-use troupe_connections::upstream::{OnBehalfOf, UpstreamHandle};
-use troupe_outbound::UpstreamError;
 
 use super::exchange::source_of;
+use super::refusal::Refusal;
 use super::{ClientRequest, Gateway};
 use crate::answer::Answer;
-use super::refusal::Refusal;
 
 /// The name of our request for input, by which a client answers it.
 const INPUT: &str = "troupe-account";

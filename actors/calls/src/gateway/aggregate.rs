@@ -15,16 +15,16 @@ use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 
-use crate::translation::bridge;
 use super::client_lists::ListClient;
 use super::exchange::NOTIFICATIONS_WAITING_MAX;
-use crate::translation::exposed_list::ExposedList;
-use super::{Client, ClientRequest, Gateway, note_log_level, owned, translate};
-use crate::translation::merge::{self, Listing, Page, Position};
-use crate::translation::readdress::{readdressed, readdressed_error};
-use crate::answer::Answer;
 use super::refusal::Refusal;
 use super::tasks::{self, exposed::AboutTask};
+use super::{Client, ClientRequest, Gateway, note_log_level, owned, translate};
+use crate::answer::Answer;
+use crate::translation::bridge;
+use crate::translation::exposed_list::ExposedList;
+use crate::translation::merge::{self, Listing, Page, Position};
+use crate::translation::readdress::{readdressed, readdressed_error};
 
 /// How long a client may cache a complete list of several servers without a TTL. Clients are also notified of changes.
 const LIST_TTL: Duration = Duration::from_secs(5);

@@ -6,12 +6,12 @@
 
 use std::sync::Arc;
 
+use troupe_connections::upstream::{OnBehalfOf, Owner, UpstreamHandle};
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, Profile};
 use troupe_protocol::server::Transport;
 use troupe_runtime::Deadline;
-use troupe_connections::upstream::{OnBehalfOf, Owner, UpstreamHandle};
-use troupe_outbound::UpstreamError;
 
 use super::{ClientRequest, Gateway};
 

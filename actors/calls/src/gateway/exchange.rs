@@ -16,20 +16,22 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
+use troupe_connections::upstream::{
+    CallOptions, CallTimeout, CallerId, OnBehalfOf, Owner, Question, QuestionsTo, UpstreamHandle,
+};
+use troupe_policy::CallSource;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{Era, LogLevel, Profile, meta, method, wants_input};
 use troupe_protocol::server::ServerName;
-use troupe_policy::CallSource;
-use troupe_connections::upstream::{CallOptions, CallTimeout, CallerId, OnBehalfOf, Owner, Question, QuestionsTo, UpstreamHandle};
 
-use super::{account_link, Client, ClientRequest, Gateway, REQUEST_STATE, options_within, tasks};
-use crate::translation::bridge;
-use crate::endpoint::Endpoint;
 use super::input::{self, INPUT_ROUNDS_MAX};
 use super::refusal::Refusal;
+use super::url_elicitation::{self, Declined};
+use super::{Client, ClientRequest, Gateway, REQUEST_STATE, account_link, options_within, tasks};
+use crate::endpoint::Endpoint;
 use crate::sessions::session::Session;
 use crate::suspended::{Listener, ParkedCall, ParkingError, ParkingHandle, Round, Whose};
-use super::url_elicitation::{self, Declined};
+use crate::translation::bridge;
 
 /// Notifications of a call that wait for its client; further ones are dropped.
 pub(super) const NOTIFICATIONS_WAITING_MAX: usize = 1_024;

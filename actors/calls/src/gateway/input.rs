@@ -184,9 +184,9 @@ fn with_input(
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use super::*;
     use crate::sessions::session::{NewSession, settled_for_test};
     use crate::sessions::session_id::SessionId;
-    use super::*;
     use std::sync::Arc;
 
     use troupe_protocol::mcp::ClientCapabilities;

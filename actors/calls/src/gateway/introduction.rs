@@ -8,10 +8,10 @@ use troupe_protocol::upstream::UpstreamInfo;
 use troupe_registry::virtual_servers::view;
 use troupe_registry::{VirtualServer, VirtualServerError};
 
-use crate::endpoint::Endpoint;
-use super::{Gateway, tasks};
-use crate::translation::instructions::{self, ServerInstructions};
 use super::refusal::Refusal;
+use super::{Gateway, tasks};
+use crate::endpoint::Endpoint;
+use crate::translation::instructions::{self, ServerInstructions};
 
 /// What the aggregate endpoint says to models.
 const INSTRUCTIONS: &str = "Tools, resources and prompts of all registered MCP servers. Tool and prompt names have \

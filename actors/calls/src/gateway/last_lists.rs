@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::Instant;
+use troupe_cluster::{ActorLocation, Nowhere};
 use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamState;
-use troupe_cluster::{ActorLocation, Nowhere};
 
 use super::Gateway;
 

@@ -13,17 +13,17 @@ use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::time::timeout_at;
+use troupe_connections::upstream::OnBehalfOf;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamState;
-use troupe_connections::upstream::OnBehalfOf;
-use troupe_outbound::UpstreamError;
 use troupe_runtime::Deadline;
 
-use super::client_lists::ListClient;
 use super::Gateway;
+use super::client_lists::ListClient;
 use crate::translation::merge::{Listing, Missing, Position};
 
 /// Timeout for reading a list in the background.

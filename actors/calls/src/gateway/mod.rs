@@ -13,23 +13,23 @@
 //! - [`repeat`]: which requests may be made again; [`subscriptions`]: resources to which clients subscribe
 //! - [`tasks`]: tasks where client and server are of different eras
 
-mod virtual_server;
-mod url_elicitation;
-mod tasks;
-pub mod subscriptions;
-mod skills;
-mod resolve;
-mod repeat;
-pub mod refusal;
-mod permitted;
-mod listings;
-mod last_lists;
-pub mod introduction;
-mod input;
-mod exchange;
-mod client_lists;
-mod aggregate;
 mod account_link;
+mod aggregate;
+mod client_lists;
+mod exchange;
+mod input;
+pub mod introduction;
+mod last_lists;
+mod listings;
+mod permitted;
+pub mod refusal;
+mod repeat;
+mod resolve;
+mod skills;
+pub mod subscriptions;
+mod tasks;
+mod url_elicitation;
+mod virtual_server;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -39,30 +39,30 @@ use compact_str::CompactString;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use troupe_connections::upstream::{CallOptions, CallTimeout, ParamHeaders, UpstreamHandle, UpstreamsHandle};
+use troupe_outbound::UpstreamError;
+use troupe_policy::CallContext;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, LogLevel, method, names};
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::server::{Audience, ServerName};
-use troupe_policy::CallContext;
 use troupe_registry::{RegistryHandle, VirtualServersHandle};
-use troupe_connections::upstream::{CallOptions, CallTimeout, ParamHeaders, UpstreamHandle, UpstreamsHandle};
-use troupe_outbound::UpstreamError;
 use troupe_runtime::{Deadline, OpaqueArc};
 
-use crate::translation::bridge;
-use crate::endpoint::Endpoint;
-use exchange::source_of;
-use crate::translation::exposed_list::ExposedLists;
-use last_lists::LastLists;
-use listings::LateLists;
-use crate::translation::merge::PageLimits;
-use crate::sessions::messages::{SessionError, SessionsHandle};
 use crate::answer::Answer;
-use refusal::Refusal;
+use crate::endpoint::Endpoint;
+use crate::sessions::messages::{SessionError, SessionsHandle};
 use crate::sessions::session::Session;
 use crate::suspended::ParkingHandle;
+use crate::translation::bridge;
+use crate::translation::exposed_list::ExposedLists;
+use crate::translation::merge::PageLimits;
+use exchange::source_of;
+use last_lists::LastLists;
+use listings::LateLists;
+use refusal::Refusal;
 use tasks::TaskTable;
 
 /// The member of a retry's parameters that names the call to continue (2026-07-28, basic/patterns/mrtr).

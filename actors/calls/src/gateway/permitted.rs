@@ -7,21 +7,27 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
-use troupe_protocol::access::{Principal, Via};
+use troupe_outbound::UpstreamError;
+use troupe_policy::Action;
+use troupe_protocol::access::{Principal, Role, Via};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::VirtualItem;
-use troupe_policy::Action;
 use troupe_registry::VirtualServer;
-use troupe_outbound::UpstreamError;
 
-use crate::endpoint::Endpoint;
 use super::Gateway;
 use super::refusal::Refusal;
+use crate::endpoint::Endpoint;
 
 impl Gateway {
+    /// Whether the principal may see a virtual server: operators see all, others those that they may use.
+    pub fn shows_virtual_server(&self, principal: &Principal, name: &ServerName) -> bool {
+        let endpoint = Endpoint::Virtual(name.clone());
+        principal.may(Role::Operator) || self.admit(principal, &endpoint).is_ok()
+    }
+
     /// Whether the principal may use anything at this endpoint.
     ///
     /// # Errors

@@ -4,17 +4,17 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use serde_json::json;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::jsonrpc::{ code as jsonrpc_code, edit};
+use troupe_protocol::jsonrpc::{code as jsonrpc_code, edit};
 use troupe_protocol::mcp::{Era, code as mcp_code, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::VirtualServerError;
-use troupe_outbound::UpstreamError;
 
 use super::{account_link, tasks};
-use crate::suspended::ParkingError;
 use crate::answer::{Answer, NotBegun};
+use crate::suspended::ParkingError;
 
 /// Why a request was refused, or failed on its way.
 #[derive(Debug, thiserror::Error)]

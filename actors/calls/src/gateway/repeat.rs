@@ -4,6 +4,8 @@ use std::sync::Arc;
 
 use serde_json::value::RawValue;
 use tokio::time::Instant;
+use troupe_connections::upstream::is_harmless;
+use troupe_policy::CallContext;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
@@ -11,12 +13,10 @@ use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::trace;
-use troupe_policy::CallContext;
-use troupe_connections::upstream::is_harmless;
 
-use crate::endpoint::Endpoint;
-use super::exchange::source_of;
 use super::Gateway;
+use super::exchange::source_of;
+use crate::endpoint::Endpoint;
 
 impl Gateway {
     /// What records a tool call as lost with the node of its session, which can no longer record it.

@@ -2,12 +2,12 @@
 
 use std::borrow::Cow;
 
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{ListKind, names};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_registry::virtual_servers::view::is_made_from;
-use troupe_outbound::UpstreamError;
 
 use super::Gateway;
 use super::refusal::Refusal;

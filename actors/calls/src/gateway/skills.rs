@@ -22,13 +22,13 @@ use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 use troupe_registry::VirtualServer;
 
 use super::aggregate::{listed, required_uri, start_of, with_member};
-use crate::translation::exposed_list::{ExposedItem, ExposedList};
-use super::{Client, ClientRequest, Gateway};
-use crate::translation::merge::{self, Listing, Missing};
-use crate::translation::readdress::of_skill;
-use crate::answer::Answer;
 use super::refusal::Refusal;
 use super::virtual_server::{not_chosen, unambiguous};
+use super::{Client, ClientRequest, Gateway};
+use crate::answer::Answer;
+use crate::translation::exposed_list::{ExposedItem, ExposedList};
+use crate::translation::merge::{self, Listing, Missing};
+use crate::translation::readdress::of_skill;
 
 /// Pages that are read of one server's list.
 const PAGES_MAX: usize = 100;

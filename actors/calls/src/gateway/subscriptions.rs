@@ -6,20 +6,20 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use troupe_connections::upstream::{OnBehalfOf, Owner, Watch, WatchError};
 use troupe_protocol::mcp::{Era, Profile, method};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::virtual_server::VirtualKind;
-use troupe_connections::upstream::{OnBehalfOf, Owner, Watch, WatchError};
 use troupe_runtime::Deadline;
 
 use super::aggregate::required_uri;
-use crate::endpoint::Endpoint;
+use super::refusal::Refusal;
 use super::{Client, ClientRequest, Gateway};
 use crate::answer::Answer;
-use super::refusal::Refusal;
-use crate::sessions::session::{SUBSCRIPTION_URI_BYTES_MAX, SUBSCRIPTIONS_MAX, Session};
+use crate::endpoint::Endpoint;
 use crate::notices::Notices;
+use crate::sessions::session::{SUBSCRIPTION_URI_BYTES_MAX, SUBSCRIPTIONS_MAX, Session};
 
 /// What a modern client subscribed to when it began to listen.
 #[derive(Debug, Default)]
@@ -43,7 +43,12 @@ impl Gateway {
     /// The notices for the clients of this endpoint, from now on.
     pub fn notices(&self, endpoint: &Endpoint) -> Notices {
         let parts = &self.parts;
-        Notices::new(endpoint, &parts.upstreams, &parts.registry, &parts.virtual_servers)
+        Notices::new(
+            endpoint,
+            &parts.upstreams,
+            &parts.registry,
+            &parts.virtual_servers,
+        )
     }
 
     /// The answer to a legacy client that subscribes to a resource or unsubscribes.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
+use troupe_policy::guards;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, json_string};
@@ -17,19 +18,18 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{
     VirtualDefinition, VirtualDetail, VirtualItem, VirtualKind, VirtualWarning,
 };
-use troupe_policy::guards;
 use troupe_registry::virtual_servers::{self, members, view};
 use troupe_registry::{VirtualServer, VirtualServerError};
 
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::client_lists::ListClient;
-use crate::translation::exposed_list::{ExposedItem, ExposedList};
-use super::{ClientRequest, Gateway, note_log_level};
-use crate::translation::merge::{self, Listing, Missing};
-use crate::translation::readdress::interface_of;
-use crate::answer::Answer;
 use super::refusal::Refusal;
 use super::tasks::{self, exposed::AboutTask};
+use super::{ClientRequest, Gateway, note_log_level};
+use crate::answer::Answer;
+use crate::translation::exposed_list::{ExposedItem, ExposedList};
+use crate::translation::merge::{self, Listing, Missing};
+use crate::translation::readdress::interface_of;
 
 /// What the servers behind a virtual one have of a kind.
 type Lists = HashMap<ServerName, Result<HashMap<String, Descriptor>, Missing>>;

@@ -11,17 +11,17 @@ use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use serde_json::Value;
 use tokio::time::Instant;
-use troupe_protocol::error::{Code, Coded};
-use troupe_connections::upstream::CallerId;
 use troupe_cluster::ClusterHandle;
-use troupe_store::ReplicatedTree;
+use troupe_connections::upstream::CallerId;
+use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+use troupe_store::ReplicatedTree;
 
 use super::record::SessionRecord;
-use crate::answer::Answer;
 use super::session::{NewSession, Session};
 use super::session_id::SessionId;
 use super::state::Sessions;
+use crate::answer::Answer;
 
 /// How long opening and closing a session may take.
 const TABLE_TIME_MAX: Duration = Duration::from_secs(5);

@@ -29,8 +29,8 @@ use std::time::Duration;
 use serde_json::Value;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::id::ActorPath;
-use troupe_store::Store;
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Reply, System};
+use troupe_store::Store;
 
 use messages::{SessionError, SessionMessage, SessionsHandle, SharedSessions};
 use placed::SessionsHost;
@@ -193,4 +193,3 @@ impl SessionsActor {
         });
     }
 }
-

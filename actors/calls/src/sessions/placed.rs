@@ -7,11 +7,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use tokio::time::{Instant, timeout};
+use troupe_cluster::dispatcher::Owned;
+use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Nowhere, ServiceError};
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
-use troupe_cluster::dispatcher::Owned;
-use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Nowhere, ServiceError};
 use troupe_runtime::{Deadline, Mailbox};
 
 use super::messages::{SessionMessage, SessionsHandle, SharedSessions};

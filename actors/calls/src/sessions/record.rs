@@ -11,8 +11,8 @@ use serde_json::value::RawValue;
 use troupe_protocol::mcp::{ClientCapabilities, ProtocolVersion};
 use troupe_protocol::server::ServerName;
 
-use crate::endpoint::Endpoint;
 use super::session::{NewSession, Session};
+use crate::endpoint::Endpoint;
 
 /// The tree's name and the version of its records.
 pub(super) const TREE: &str = "mcp_sessions";

@@ -14,17 +14,17 @@ use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
+use troupe_connections::upstream::{OnBehalfOf, Owner, Watch};
 use troupe_protocol::cluster::Address;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, LogLevel, Profile, ProtocolVersion};
-use troupe_connections::upstream::{OnBehalfOf, Owner, Watch};
 
-use crate::endpoint::Endpoint;
-use crate::notices::{NoticeFeed, Notices};
 use super::placed::address_of;
 use super::record::SessionRecord;
 use super::replay::{EventId, NotKept, Replay, ReplayBudget, Replayed, StreamNumber};
 use super::session_id::SessionId;
+use crate::endpoint::Endpoint;
+use crate::notices::{NoticeFeed, Notices};
 
 /// The most questions of servers that one client may have before it at the same time.
 const QUESTIONS_MAX: usize = 64;
@@ -544,7 +544,7 @@ impl Drop for StreamInSession {
 }
 
 #[cfg(test)]
-pub(super) use tests::settled as settled_for_test;
+pub(crate) use tests::settled as settled_for_test;
 
 #[cfg(test)]
 mod tests;

@@ -9,10 +9,10 @@ use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until};
-use troupe_protocol::jsonrpc::{Message, RawMessage, RawReply, edit};
-use troupe_protocol::mcp::{LogLevel, Profile, meta, method};
 use troupe_connections::upstream::Question;
 use troupe_outbound::UpstreamError;
+use troupe_protocol::jsonrpc::{Message, RawMessage, RawReply, edit};
+use troupe_protocol::mcp::{LogLevel, Profile, meta, method};
 use troupe_runtime::Reply;
 
 /// Time to wait for further requests after the first one: a server sends several requests one after the other.
@@ -272,10 +272,10 @@ fn with_token(message: &Message<'_>, token: &RawValue) -> Option<RawMessage> {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-    use troupe_connections::upstream::testkit::question;
     use parking_lot::Mutex;
     use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, Ordering};
+    use troupe_connections::upstream::testkit::question;
     use troupe_protocol::mcp::ClientCapabilities;
 
     /// A client that can answer everything and listens to nothing.

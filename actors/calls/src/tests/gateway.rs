@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use troupe_protocol::access::{Principal, SecretName, SecretTemplate};
 use troupe_protocol::id::ActorPath;
-use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, ToolDescriptor};
+use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, ToolDescriptor, names};
 use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_protocol::virtual_server::VirtualDetail;
@@ -22,17 +22,15 @@ use troupe_protocol::virtual_server::VirtualDetail;
 mod merged;
 mod processes;
 
-use troupe_registry::virtual_servers::{self, VirtualServerError};
-use troupe_registry::{RegistryError, RegistryHandle, SecretSealer};
-use crate::*;
-use troupe_connections::upstream::*;
-use troupe_store::{RecordBatch, Store};
-use troupe_runtime::{Deadline, Root, SystemConfig, testkit};
 use crate::sessions::sessions;
 use crate::translation::merge;
+use crate::*;
+use troupe_connections::upstream::*;
 use troupe_outbound::{BuiltinError, BuiltinServer};
-use troupe_protocol::mcp::names;
-use troupe_runtime::System;
+use troupe_registry::virtual_servers::{self, VirtualServerError};
+use troupe_registry::{RegistryError, RegistryHandle, SecretSealer};
+use troupe_runtime::{Deadline, Root, System, SystemConfig, testkit};
+use troupe_store::{RecordBatch, Store};
 
 /// How long a list waits for a server: far longer than the servers of the node itself take.
 const LIST_WAIT: Duration = Duration::from_secs(2);

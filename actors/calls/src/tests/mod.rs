@@ -6,15 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use troupe_cluster::testkit::{Net, alone};
-use troupe_runtime::{SystemConfig, testkit};
-
-use crate::sessions::session::settled_for_test as settled;
-use super::*;
-use crate::sessions::sessions;
 use troupe_cluster::ClusterHandle;
-use troupe_runtime::{ActorPath, System};
+use troupe_cluster::testkit::{Net, alone};
+use troupe_runtime::{ActorPath, System, SystemConfig, testkit};
 use troupe_store::Store;
+
+use super::*;
+use crate::sessions::session::settled_for_test as settled;
+use crate::sessions::sessions;
 
 const LIMITS: SessionLimits = SessionLimits {
     sessions_max: 1_000,

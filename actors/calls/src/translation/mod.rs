@@ -5,10 +5,9 @@
 //! - [`merge`]: the lists of many servers in pages; [`exposed_list`]: one server's part of them; [`readdress`]: addresses in results
 //! - [`instructions`]: what servers tell language models
 
-pub mod readdress;
-pub mod merge;
-pub mod instructions;
-pub(crate) mod exposed_list;
-mod conformance;
 pub mod bridge;
-
+mod conformance;
+pub(crate) mod exposed_list;
+pub mod instructions;
+pub mod merge;
+pub mod readdress;

@@ -163,8 +163,8 @@ fn in_array(object: &RawValue, key: &str, change: impl Fn(&RawValue) -> Option<S
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_protocol::mcp::names;
     use super::*;
+    use troupe_protocol::mcp::names;
 
     fn exposed(uri: &str) -> Option<String> {
         Some(names::exposed_uri("demo", uri))

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use troupe_protocol::cluster::{Generation, NodeName};
 use troupe_protocol::id::NodeId;
-use ulid::Ulid;
 use troupe_store::files;
+use ulid::Ulid;
 
 use super::{FOLDER, IdentityError};
 

@@ -22,7 +22,9 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::wire;
 use troupe_runtime::Deadline;
-use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, RECORD_BATCH_CHANGES_MAX, RecordChange, ReplicatedSnapshot, records_of_chunk};
+use troupe_store::replicated::{
+    RECORD_BATCH_BYTES_MAX, RECORD_BATCH_CHANGES_MAX, RecordChange, ReplicatedSnapshot, records_of_chunk,
+};
 use troupe_store::{RecordBatch, StoreError};
 
 use super::command::Command;

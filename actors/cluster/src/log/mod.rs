@@ -74,10 +74,10 @@ pub use serve::Confirmation;
 pub(crate) use state::voters_wanted;
 pub use transport::{Nowhere, RaftTransport, TransportError};
 
-use troupe_store::Store;
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Message, System,
 };
+use troupe_store::Store;
 
 /// Opens the log's own trees, for the list of all trees.
 pub fn open_trees(store: &Store) {

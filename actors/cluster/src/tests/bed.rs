@@ -21,10 +21,10 @@ use crate::identity::{JoinString, NodeRecord};
 use crate::link::{LinksHandle, NodePort, Peer, Service};
 use crate::timing::unhurried;
 use crate::{ClusterError, ClusterHandle, ClusterParts, start};
-use troupe_store::{Store, StoreError};
 use troupe_runtime::testkit::PATIENCE;
 pub use troupe_runtime::testkit::soon;
 use troupe_runtime::{Deadline, Root, SupervisorSpec, System, SystemConfig};
+use troupe_store::{Store, StoreError};
 
 /// How many addresses there are. Node IDs are random: one of four nodes owns none in one of 100 million runs.
 pub const KEYS: usize = 64;

@@ -6,6 +6,9 @@ use std::time::Duration;
 
 use serde_json::json;
 use tokio::sync::broadcast::error::RecvError;
+use troupe_connections::health::HealthHandle;
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_policy::audit::AuditHandle;
 use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind};
@@ -14,13 +17,10 @@ use troupe_protocol::id::NodeId;
 use troupe_protocol::observe::ExitReason;
 use troupe_protocol::server::Audience;
 use troupe_protocol::text::shortened;
-use troupe_store::{RecordBatch, WriteError};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
-use troupe_policy::audit::AuditHandle;
-use troupe_connections::health::HealthHandle;
 use troupe_registry::RegistryHandle;
-use troupe_connections::upstream::UpstreamsHandle;
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
 use troupe_secrets::vault::VaultHandle;
+use troupe_store::{RecordBatch, WriteError};
 
 use super::sentences::{self, Announcement};
 use super::{EventsHandle, NODE, WRITTEN_AT_ONCE_MAX, failover};

@@ -8,6 +8,8 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_connections::upstream::{UpstreamsHandle, WeakUpstreams};
+use troupe_policy::InterruptedCalls;
 use troupe_protocol::cluster::{Member, MemberState, Membership};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind, Failover};
 use troupe_protocol::id::NodeId;
@@ -16,8 +18,6 @@ use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamState;
 use troupe_runtime::Deadline;
 use troupe_store::{RecordBatch, Versioned, WriteError};
-use troupe_policy::InterruptedCalls;
-use troupe_connections::upstream::{UpstreamsHandle, WeakUpstreams};
 
 use super::{EventSources, EventsHandle, OPEN, sentences};
 

@@ -3,15 +3,15 @@
 use std::time::{Duration, SystemTime};
 
 use serde_json::json;
+use troupe_outbound::http_client::in_words;
+use troupe_policy::guards::webhook_request;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::console::ClusterEvent;
 use troupe_protocol::retry::{Backoff, retry_after};
 use troupe_runtime::Deadline;
-use url::Url;
-use troupe_policy::guards::webhook_request;
-use troupe_outbound::http_client::in_words;
 use troupe_secrets::vault::VaultHandle;
+use url::Url;
 
 use super::{EventsHandle, UNSENT};
 

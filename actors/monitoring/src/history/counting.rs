@@ -5,10 +5,10 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use troupe_policy::{FinishedCall, OTHER};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
-use troupe_policy::{FinishedCall, OTHER};
 
 pub const HOUR_S: i64 = 3_600;
 pub const KEPT_S: i64 = 7 * 24 * HOUR_S;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_cluster::{ClusterHandle, ObserveTopic};
+use troupe_identity::access::AccessHandle;
 use troupe_protocol::access::KeyId;
 use troupe_protocol::id::NodeId;
-use troupe_identity::access::AccessHandle;
 
 use super::EVERY;
 

@@ -34,17 +34,17 @@ use tokio::time::Instant;
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
+use troupe_identity::access::AccessHandle;
+use troupe_policy::call_records::CallRecordsHandle;
+use troupe_policy::{CallRecorder, FinishedCall};
 use troupe_protocol::access::Role;
 use troupe_protocol::console::{Attention, CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
-use troupe_store::{ReplicatedTree, Store, WriteError};
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Message, System,
 };
-use troupe_identity::access::AccessHandle;
-use troupe_policy::call_records::CallRecordsHandle;
-use troupe_policy::{CallRecorder, FinishedCall};
+use troupe_store::{ReplicatedTree, Store, WriteError};
 
 use self::counting::{Counts, KEPT_S, OwnSteps, Row};
 use self::database::{Database, Versions};

@@ -1,8 +1,8 @@
 use tempfile::TempDir;
 use troupe_cluster::pinned::Pinned;
+use troupe_policy::{CallOutcome, CallSource, InterruptedCalls};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
-use troupe_policy::{CallOutcome, CallSource, InterruptedCalls};
 
 use super::counting::{HOUR_S, ROWS_PER_DETAIL};
 use super::*;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use troupe_policy::OTHER;
 use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::Attention;
-use troupe_policy::OTHER;
 
 use super::counting::{Durations, HOUR_S, KEPT_S, Row, Series};
 use super::report::{Period, shown_error};

@@ -21,8 +21,9 @@ pub mod system;
 
 use std::future::Future;
 
-use self::context::Context;
 use troupe_protocol::observe::ExitReason;
+
+use self::context::Context;
 
 /// A message to an actor. Usually an enum that derives [`strum::IntoStaticStr`].
 pub trait Message: Send + 'static {

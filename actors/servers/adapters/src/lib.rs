@@ -4,6 +4,5 @@
 //! - [`openapi`]: the operations of an OpenAPI document as tools
 //! - [`grpc`]: the methods of a gRPC service as tools
 
-pub mod openapi;
 pub mod grpc;
-
+pub mod openapi;

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
+use troupe_outbound::{ConnectOptions, KeptFiles, UpstreamError};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::ToolDescriptor;
@@ -11,10 +12,9 @@ use troupe_protocol::server::catalog::{
     CatalogEntryDetail, CatalogEntryQuery, Difference, Install, InstallRequestState, Upgrade, UpgradeReport,
 };
 use troupe_protocol::server::{Audience, OfficialStatus, ServerName};
-use troupe_registry::{RegistryError, Installation};
 use troupe_registry::install::Replacement;
+use troupe_registry::{Installation, RegistryError};
 use troupe_runtime::Deadline;
-use troupe_outbound::{ConnectOptions, KeptFiles, UpstreamError};
 
 use crate::{CatalogError, Catalogs};
 
@@ -38,7 +38,9 @@ fn not_installable(reason: String) -> CatalogError {
 impl Catalogs {
     fn claim(&self, name: &ServerName) -> Result<Claim<'_>, CatalogError> {
         let mut installing = self.installing.lock();
-        if let Some(other) = installing.first() && installing.len() >= INSTALLATIONS_AT_ONCE_MAX {
+        if let Some(other) = installing.first()
+            && installing.len() >= INSTALLATIONS_AT_ONCE_MAX
+        {
             return Err(CatalogError::Busy(other.clone()));
         }
         if !installing.insert(name.clone()) {

@@ -35,18 +35,18 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::{Catalog, NewCatalog};
 use troupe_protocol::time::Timestamp;
 
-use troupe_cluster::ClusterHandle;
-use troupe_assistant::documents::Carrier;
-use troupe_registry::RegistryHandle;
-use troupe_runtime::Deadline;
-use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
-use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store};
-use troupe_connections::upstream::UpstreamsHandle;
-use troupe_secrets::vault::VaultHandle;
 use copy::{Copy, Draft};
 pub use error::CatalogError;
 use requests::StoredRequest;
 use source::Source;
+use troupe_assistant::documents::Carrier;
+use troupe_cluster::ClusterHandle;
+use troupe_connections::upstream::UpstreamsHandle;
+use troupe_registry::RegistryHandle;
+use troupe_runtime::Deadline;
+use troupe_secrets::vault::VaultHandle;
+use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
+use troupe_store::{BlobId, RecordBatch, ReplicatedTree, Store};
 
 const FOLDER: &str = "catalogs";
 pub const CATALOGS_MAX: usize = 32;

@@ -11,14 +11,14 @@ use crate::{CatalogError, CatalogRecord, Catalogs, now};
 
 impl Catalogs {
     /// All catalogues; `None` for a file.
-    pub(crate) fn export(&self) -> BTreeMap<String, Option<CatalogSetup>> {
+    pub fn export(&self) -> BTreeMap<String, Option<CatalogSetup>> {
         self.all()
             .map(|(name, record)| (name.to_string(), record.source.as_ref().map(setup_of)))
             .collect()
     }
 
     /// Returns the catalogue as it is stored.
-    pub(crate) fn put_into(
+    pub fn put_into(
         &self,
         batch: &mut RecordBatch,
         name: &ServerName,
@@ -46,7 +46,7 @@ impl Catalogs {
         Ok(stored)
     }
 
-    pub(crate) fn remove_into(&self, batch: &mut RecordBatch, name: &str) {
+    pub fn remove_into(&self, batch: &mut RecordBatch, name: &str) {
         self.records.remove_into(batch, name);
         for key in self.requests.keys_with_prefix(&format!("{name}/")).flatten() {
             self.requests.remove_into(batch, &key);

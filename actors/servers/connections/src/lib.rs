@@ -4,6 +4,5 @@
 //! - [`upstream`]: starts and reaches servers, and carries calls to them
 //! - [`health`]: checks how they fare
 
-pub mod upstream;
 pub mod health;
-
+pub mod upstream;

@@ -1,6 +1,5 @@
 //! Errors between a caller and a server.
 
-
 use serde::{Deserialize, Serialize};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::{Audience, ServerName, Transport};

@@ -6,8 +6,8 @@ use std::sync::OnceLock;
 use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
-use reqwest::{Client, redirect};
 use reqwest::header::{CONTENT_ENCODING, HeaderMap, HeaderName, HeaderValue};
+use reqwest::{Client, redirect};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::error::innermost;

@@ -35,19 +35,19 @@ mod storage;
 mod view;
 pub mod virtual_servers;
 
+pub use draft::seal::login_secret;
 pub use draft::transport_to_test;
 pub use error::RegistryError;
 pub use import::ImportContext;
 pub use list::Health;
 pub use messages::{RegistryEvent, RegistryHandle, RegistryMessage};
 pub use process::changed as changed_sandbox;
-pub use draft::seal::login_secret;
+pub use record::version::compare_versions;
 pub use secrets::SecretSealer;
 pub use setup::RegistryDraft;
 pub use shell::{RegistryActor, child};
 pub use state::Installation;
 pub use storage::TREES;
-pub use record::version::compare_versions;
 pub use view::RegistryView;
 pub use virtual_servers::{VirtualServer, VirtualServerError, VirtualServersHandle};
 

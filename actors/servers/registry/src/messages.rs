@@ -11,8 +11,8 @@ use troupe_protocol::error::Coded;
 use troupe_protocol::server::{
     ImportReport, ImportSource, NewServer, ServerEntry, ServerJson, ServerName, ServerPatch,
 };
-use troupe_store::Store;
 use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+use troupe_store::Store;
 
 use crate::error::RegistryError;
 use crate::import::ImportContext;

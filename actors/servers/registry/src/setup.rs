@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use troupe_adapters::openapi::Documents;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::server::{
@@ -10,7 +11,6 @@ use troupe_protocol::server::{
     Transport, TransportKind,
 };
 use troupe_store::{RecordBatch, Store, WriteError};
-use troupe_adapters::openapi::Documents;
 
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};

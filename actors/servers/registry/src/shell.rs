@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use secrecy::SecretString;
 use serde_json::json;
+use troupe_adapters::openapi::Documents;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::{Code, Coded};
@@ -14,21 +15,22 @@ use troupe_protocol::server::{
     Transport,
 };
 use troupe_protocol::time::Timestamp;
-use troupe_adapters::openapi::Documents;
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, WriteError};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
 use crate::draft::{self, Draft, DraftTransport, seal};
 use crate::error::RegistryError;
 use crate::import::{self, ImportContext};
-use crate::{Installation, process};
-use crate::messages::{MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage};
+use crate::messages::{
+    MAILBOX_MESSAGES_MAX, RegistryContext, RegistryEvent, RegistryHandle, RegistryMessage,
+};
 use crate::record::ServerRecord;
 use crate::secrets::SecretSealer;
 use crate::state::{Change, Registration, RegistryState};
 use crate::storage::{News, Part, RegistryStorage};
 use crate::view::RegistryView;
+use crate::{Installation, process};
 
 /// Attempts at a change that conflicts with changes of other nodes.
 const DECISIONS_MAX: u32 = 8;

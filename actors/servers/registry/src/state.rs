@@ -6,19 +6,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use troupe_outbound::ConnectOptions;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
 use troupe_protocol::error::Code;
-use troupe_protocol::server::validate::breaks_line;
-use troupe_protocol::server::{Operation, ServerJson, ServerName, ServerPatch, Transport, ClearText};
-use troupe_protocol::time::Timestamp;
-use troupe_outbound::ConnectOptions;
 use troupe_protocol::server::catalog::SetupInput;
+use troupe_protocol::server::validate::breaks_line;
+use troupe_protocol::server::{ClearText, Operation, ServerJson, ServerName, ServerPatch, Transport};
+use troupe_protocol::time::Timestamp;
 
-use crate::draft::check::{check_accounts, checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout, checked_tool_timeouts, replace_transport};
+use crate::draft::check::{
+    check_accounts, checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels,
+    checked_start_timeout, checked_tool_timeouts, replace_transport,
+};
 use crate::draft::{LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
-use crate::{ process};
+use crate::process;
 use crate::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord, version};
 
 /// Removed servers that are remembered for clients that follow the registry.

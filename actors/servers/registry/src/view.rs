@@ -11,8 +11,8 @@ use troupe_protocol::server::{
     ServerEntry, ServerJson, ServerName, Transport, manifest::META_ADVERTISED_TOOLS,
 };
 
-use crate::record::{PublishedVersion, ServerRecord};
 use crate::draft::seal::login_secret;
+use crate::record::{PublishedVersion, ServerRecord};
 use crate::search::SearchText;
 use crate::state::RegistryState;
 

@@ -4,17 +4,16 @@ use std::collections::HashSet;
 use std::fs::File;
 use std::io::Seek;
 
-use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use troupe_protocol::access::SecretName;
 use troupe_assistant::documents;
 use troupe_cluster::log::OWN_TREES;
+use troupe_protocol::access::SecretName;
 use troupe_secrets::vault;
 use troupe_store::BlobId;
 use troupe_store::replicated::{RecordChange, records_of_chunk};
 
 use crate::error::BackupError;
-use crate::file::{BackupReader, Header, Part, Contents};
+use crate::file::{BackupReader, Contents, Header, Part};
 
 /// Counts records, and remembers what a restore must know before it begins.
 #[derive(Default)]

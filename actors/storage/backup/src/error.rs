@@ -2,12 +2,12 @@
 
 use std::io;
 
-use troupe_protocol::error::{Code, Coded};
 use troupe_assistant::documents::DocumentError;
 use troupe_cluster::log::{ImageError, LogError};
 use troupe_identity::access::AccessError;
-use troupe_secrets::vault::VaultError;
+use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::AskError;
+use troupe_secrets::vault::VaultError;
 use troupe_store::StoreError;
 
 #[derive(Debug, thiserror::Error)]

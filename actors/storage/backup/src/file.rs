@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use troupe_cluster::log::{BackupHeader, ImageReader, ImageWriter, PARTS_FORMAT, RECORDS_FORMAT};
 use troupe_secrets::vault::WrappedKey;
 use troupe_store::BlobId;
-use troupe_assistant::documents;
 
 use crate::error::BackupError;
 

@@ -28,9 +28,9 @@ use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 
 pub use actor::{BackupsHandle, BackupsMessage, LastBackup, actor};
-pub use file::{Contents, Header, read_header};
 pub use contents::{Examined, examine};
 pub use error::BackupError;
+pub use file::{Contents, Header, read_header};
 pub use restore::{RestoreRequest, RestoreSummary};
 pub use schedule::ScheduleSettings;
 pub use write::{BackupOptions, PreparedBackup};

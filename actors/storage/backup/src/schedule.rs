@@ -1,8 +1,8 @@
 //! Scheduled backups: when the next one is due, how its file is written, and which files go.
 
-use std::{fs, io};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use std::{fs, io};
 
 use jiff::Timestamp;
 use secrecy::SecretString;

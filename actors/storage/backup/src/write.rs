@@ -13,8 +13,8 @@ use troupe_store::replicated::records_of_chunk;
 use troupe_store::{BlobId, files};
 
 use crate::contents::Census;
-use crate::file::{Contents, BackupWriter, Header};
 use crate::error::BackupError;
+use crate::file::{BackupWriter, Contents, Header};
 use crate::{Backups, in_background};
 
 /// Longest wait for what was acknowledged at other nodes; without a majority, the backup has what this node has.

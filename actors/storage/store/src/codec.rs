@@ -8,9 +8,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::StoreError;
+use crate::bounds::{KEY_BYTES_MAX, RECORD_BYTES_MAX};
 use crate::engine::EngineError;
 use crate::envelope::{self, HEADER_BYTES, RecordAddress};
-use crate::bounds::{KEY_BYTES_MAX, RECORD_BYTES_MAX};
 
 /// Encodes and decodes the records of one tree.
 pub(super) struct Codec<V> {

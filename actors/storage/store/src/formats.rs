@@ -12,9 +12,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use troupe_protocol::record::TreeScope;
 
-use crate::codec::Codec;
 #[cfg(any(test, feature = "testkit"))]
 use super::envelope;
+use crate::codec::Codec;
 use crate::{Store, StoreError};
 
 /// The record format of one tree.

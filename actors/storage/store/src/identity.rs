@@ -16,7 +16,7 @@ use ulid::Ulid;
 
 use crate::engine::{Engine, RawChange, Tree};
 use crate::envelope::{self, RecordAddress};
-use crate::{StoreError, files, };
+use crate::{StoreError, files};
 
 const META_TREE: &str = "store_meta";
 const META_SCHEMA: u16 = 1;

@@ -27,10 +27,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
-mod record_check;
-mod bounds;
 pub mod apply_changes;
 mod blobs;
+mod bounds;
 mod codec;
 mod commit;
 mod engine;
@@ -42,6 +41,7 @@ mod identity;
 mod lock;
 mod pieces;
 mod raw_log;
+mod record_check;
 pub mod replicated;
 mod sled_disk;
 mod sled_engine;
@@ -54,28 +54,28 @@ mod verify;
 pub mod pinned;
 
 pub use blobs::{BLOB_BYTES_MAX, BlobId, BlobWriter, Blobs};
+pub use bounds::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, KEY_BYTES_MAX, RECORD_BYTES_MAX};
+pub use codec::Migration;
 pub use commit::StoreStatus;
 pub use engine::{Engine, EngineError, RawChange, RawRange, Tree};
 pub use error::StoreError;
 pub use raw_log::{Durable, LOG_ENTRY_BYTES_MAX, RawLog};
+pub use record_check::UNREADABLE_RECORDS_MAX;
 pub use replicated::{
     RecordBatch, RecordChange, ReplicatedState, ReplicatedTree, ReplicatedWrites, TreeChange, TreeFeed,
     Versioned, WriteError,
 };
-pub use bounds::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX, KEY_BYTES_MAX, RECORD_BYTES_MAX};
 pub use tree::{Change, TypedTree};
-pub use codec::Migration;
-pub use record_check::UNREADABLE_RECORDS_MAX;
 pub use unreadable::UnreadableRecordError;
 pub use verify::{VerifyProblem, VerifyReport};
 
-use troupe_runtime::{Deadline, OpaqueArc};
 use commit::Committer;
 use lock::FolderLock;
+use record_check::RecordCheck;
 use replicated::ReplicatedCore;
 use sled_engine::SledEngine;
+use troupe_runtime::{Deadline, OpaqueArc};
 use unreadable::Inspection;
-use record_check::RecordCheck;
 
 /// A data folder that is this process's alone, before its store is opened.
 pub struct DataFolder {

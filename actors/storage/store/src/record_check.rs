@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use parking_lot::Mutex;
 use troupe_protocol::record::TreeScope;
 
-use crate::formats::Formats;
 use crate::StoreError;
+use crate::formats::Formats;
 
 /// The most records that are registered.
 pub const UNREADABLE_RECORDS_MAX: usize = 1_000;

@@ -31,7 +31,7 @@ use std::fs::{self, File, OpenOptions};
 use std::io::ErrorKind;
 use std::ops::Bound;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, };
+use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -40,10 +40,10 @@ use parking_lot::Mutex;
 use rustix::io::Errno;
 
 use crate::engine::{Engine, EngineError, RawChange, RawRange, Tree};
+use crate::identity::{DATABASE_FOLDER, database_file};
 use crate::pieces::{self, Head, PIECE_KEY, StoredValue};
 use crate::sled_disk::Disk;
 use crate::{StoreError, files, identity};
-use crate::identity::{database_file, DATABASE_FOLDER};
 
 const SETTINGS_FILE: &str = "conf";
 const SNAPSHOT_PREFIX: &str = "snap.";

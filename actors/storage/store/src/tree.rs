@@ -7,10 +7,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use troupe_protocol::record::TreeScope;
 
+use crate::bounds::{BATCH_BYTES_MAX, BATCH_CHANGES_MAX};
 use crate::codec::{Codec, Migration};
 use crate::engine::{RawChange, Tree};
 use crate::{Store, StoreError};
-use crate::bounds::{BATCH_CHANGES_MAX, BATCH_BYTES_MAX};
 
 /// One change of a batch.
 #[derive(Debug, Clone, PartialEq, Eq)]

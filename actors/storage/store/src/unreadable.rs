@@ -20,9 +20,9 @@ use troupe_protocol::record::{ExportedRecord, TreeScope, UnreadableRecord};
 use troupe_runtime::Deadline;
 
 use crate::engine::{EngineError, RawChange, RawRange};
+use crate::record_check::{RecordCheck, RecordLocation};
 use crate::replicated::{RecordBatch, RecordChange, WRITE_WITHIN, raw_key};
 use crate::{Store, StoreError, WriteError, envelope};
-use crate::record_check::{RecordLocation, RecordCheck};
 
 /// Records that are inspected without a pause.
 const INSPECTED_AT_ONCE: usize = 256;

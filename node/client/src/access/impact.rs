@@ -8,8 +8,8 @@ use troupe_protocol::{
 };
 
 use crate::client::Client;
-use crate::error::CliError;
 use crate::cluster::node::{ask_yes, has_terminal};
+use crate::error::CliError;
 use crate::output::Output;
 
 /// Maximum number of names in one line. `--dry-run --json` prints all.

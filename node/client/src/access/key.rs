@@ -15,11 +15,11 @@ use troupe_protocol::{
 };
 use url::{Host, Url};
 
-use crate::{Target, tool_details};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, duration, or_dash};
 use crate::unknown_names::{self, Names};
+use crate::{Target, tool_details};
 
 /// Maximum lifetime of a key with an expiry, in hours: a century.
 const HOURS_MAX: i64 = 100 * 366 * 24;

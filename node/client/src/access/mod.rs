@@ -22,17 +22,17 @@ use super::{
     unknown_names::{self, Names},
 };
 
-pub mod user;
-pub mod limit;
-pub mod key;
-pub mod guard;
-pub mod audit;
 pub mod approval;
+pub mod audit;
+pub mod guard;
 mod impact;
+pub mod key;
+pub mod limit;
 mod matrix;
+pub mod user;
 
-use impact::Preview;
 use crate::Readers;
+use impact::Preview;
 pub use impact::{in_words as impact_in_words, note_closed};
 
 const EXAMPLES: &str = "Examples:
@@ -191,16 +191,43 @@ fn annotation(text: &str) -> Result<ToolAnnotation, String> {
         .map_err(|_| "expected read_only, destructive, idempotent or open_world".to_owned())
 }
 
-pub async fn run(client: &Client, readers: &dyn Readers, command: AccessCommand, output: Output) -> Result<ExitCode, CliError> {
+pub async fn run(
+    client: &Client,
+    readers: &dyn Readers,
+    command: AccessCommand,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     match command {
-        AccessCommand::Allow(args) => add(client, readers, RuleEffect::Allow, args, Vec::new(), false, output).await?,
-        AccessCommand::Deny(args) => add(client, readers, RuleEffect::Deny, args, Vec::new(), false, output).await?,
+        AccessCommand::Allow(args) => {
+            add(
+                client,
+                readers,
+                RuleEffect::Allow,
+                args,
+                Vec::new(),
+                false,
+                output,
+            )
+            .await?
+        }
+        AccessCommand::Deny(args) => {
+            add(client, readers, RuleEffect::Deny, args, Vec::new(), false, output).await?
+        }
         AccessCommand::Ask {
             rule,
             approvers,
             in_person,
         } => {
-            add(client, readers, RuleEffect::Ask, rule, approvers, in_person, output).await?;
+            add(
+                client,
+                readers,
+                RuleEffect::Ask,
+                rule,
+                approvers,
+                in_person,
+                output,
+            )
+            .await?;
         }
         AccessCommand::Matrix { name } => {
             let query = Vec::from_iter(name.map(|name| ("caller", name)));

@@ -9,9 +9,9 @@ use troupe_protocol::{
     api::{PAGE_ITEMS_MAX, Page},
 };
 
+use super::key::{note_container, role};
 use crate::client::Client;
 use crate::error::CliError;
-use super::key::{note_container, role};
 use crate::output::{Output, Table, ago, quoted};
 
 #[derive(Debug, Subcommand)]

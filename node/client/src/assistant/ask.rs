@@ -12,19 +12,19 @@ use std::{
 
 use clap::Args;
 use serde_json::{Value, json};
+use troupe_machine::data_dir_default;
 use troupe_protocol::{
     conversation::{AskAnswer, ToolCall, ToolOffer, TurnStatus},
     id::ConversationId,
     language_model::ModelUsage,
     routing::Route,
 };
-use troupe_machine::data_dir_default;
 
+use super::document;
+use super::offer::{self, Work};
 use crate::Target;
 use crate::client::Client;
-use super::document;
 use crate::error::CliError;
-use super::offer::{self, Work};
 use crate::output::{Output, quoted};
 
 #[derive(Debug, Args)]

@@ -10,9 +10,9 @@ use troupe_protocol::document::{
     PassageList, SimilarPicture, SimilarPictures,
 };
 
+use super::offer::{self, Work};
 use crate::client::Client;
 use crate::error::CliError;
-use super::offer::{self, Work};
 use crate::output::{Output, Table, ago, or_dash, shortened};
 
 /// Interval at which the status of a document is polled.

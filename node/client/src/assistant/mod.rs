@@ -1,8 +1,7 @@
 //! Commands for questions, documents, the screen and language models.
 
-pub mod screen;
-pub mod offer;
-pub mod language_model;
-pub mod document;
 pub mod ask;
-
+pub mod document;
+pub mod language_model;
+pub mod offer;
+pub mod screen;

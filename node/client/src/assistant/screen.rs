@@ -6,9 +6,9 @@ use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use troupe_protocol::screen::{ScreenContext, ScreenSwitch};
 
+use super::offer::{self, Work};
 use crate::client::Client;
 use crate::error::CliError;
-use super::offer::{self, Work};
 use crate::output::{Output, ago};
 
 /// Maximum age of the shown capture in milliseconds; an older one is replaced.

@@ -12,9 +12,9 @@ use troupe_protocol::{
     trace::{Outcome, SpanTree, Trace, TraceSummary},
 };
 
+use super::node::NodeNames;
 use crate::client::Client;
 use crate::error::CliError;
-use super::node::NodeNames;
 use crate::output::{Output, Table, ago, counted, duration, or_dash, shortened};
 
 #[derive(Debug, Subcommand)]

@@ -10,9 +10,9 @@ use troupe_protocol::{
     time::Timestamp,
 };
 
+use super::node::NodeNames;
 use crate::client::Client;
 use crate::error::CliError;
-use super::node::NodeNames;
 use crate::output::{Output, Table, duration};
 use crate::unknown_names::{self, SearchedNames};
 

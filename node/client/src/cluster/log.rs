@@ -1,6 +1,5 @@
 //! `troupe log`: the latest lines of a node's own log.
 
-
 use std::{fmt::Write as _, process::ExitCode, time::Duration};
 
 use clap::{

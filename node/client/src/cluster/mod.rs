@@ -1,11 +1,10 @@
 //! Commands for operators: nodes, actors, events, logs and records.
 
-pub mod status;
-pub mod record;
-mod node_leave;
-pub mod node;
-pub mod log;
-pub mod event;
-pub mod call;
 pub mod actor;
-
+pub mod call;
+pub mod event;
+pub mod log;
+pub mod node;
+mod node_leave;
+pub mod record;
+pub mod status;

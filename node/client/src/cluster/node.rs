@@ -16,10 +16,10 @@ use troupe_protocol::{
     id::NodeId,
 };
 
-use crate::client::Client;
-use crate::error::CliError;
 use super::event;
 use super::node_leave::{self, LeaveArgs};
+use crate::client::Client;
+use crate::error::CliError;
 use crate::output::{Output, Table, or_dash};
 
 /// Timeout for the shutdown of a node with default settings, with a margin.
@@ -467,7 +467,7 @@ fn micros(us: u64) -> String {
 pub struct RecoverArgs {
     /// Confirm that the other nodes are permanently lost. Their machines can rejoin only with empty data folders.
     #[arg(long)]
-    forget_other_nodes: bool,
+    pub forget_other_nodes: bool,
 }
 
 #[cfg(test)]

@@ -10,10 +10,10 @@ use troupe_protocol::{
     routing::{IndexProgress, ModelState, ModelStatus, PlannerKind},
 };
 
+use super::node;
+use crate::assistant::offer::{FETCH, commands_in};
 use crate::client::Client;
 use crate::error::CliError;
-use crate::assistant::offer::{FETCH, commands_in};
-use super::node;
 use crate::output::{Output, counted, duration};
 
 pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> {

@@ -1,5 +1,4 @@
 //! Commands for the MCP clients on this machine: their settings, and the bridge that they start.
 
-pub mod connect;
 pub mod client_config;
-
+pub mod connect;

@@ -11,11 +11,11 @@ use troupe_protocol::{
     upstream::LoginGrant,
 };
 
+use super::secret::read_value;
+use super::server::log::{self, LogArgs};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, or_dash};
-use super::secret::read_value;
-use super::server::log::{self, LogArgs};
 
 const LOGIN_POLL: Duration = Duration::from_millis(500);
 

@@ -1,11 +1,10 @@
 //! Commands for MCP servers: their registration, tools, accounts and secrets.
 
-pub mod virtual_server;
-pub mod tool;
-pub mod setup;
-pub mod server;
-pub mod secret;
-mod held_tools;
-pub mod catalog;
 pub mod account;
-
+pub mod catalog;
+mod held_tools;
+pub mod secret;
+pub mod server;
+pub mod setup;
+pub mod tool;
+pub mod virtual_server;

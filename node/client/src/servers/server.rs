@@ -24,13 +24,13 @@ use troupe_protocol::{
     text::escaped,
 };
 
-use start::{WaitArgs, status_in_words, wait_for_start, wait_for_test};
-use words::{detail_in_words, list_in_words};
+use super::held_tools;
 use crate::client::Client;
 use crate::error::CliError;
-use super::held_tools;
 use crate::output::{Output, counted, or_dash};
-use crate::{unknown_names, Readers};
+use crate::{Readers, unknown_names};
+use start::{WaitArgs, status_in_words, wait_for_start, wait_for_test};
+use words::{detail_in_words, list_in_words};
 
 /// Timeout for the start of a registered server: an installation and the start timeout.
 const START_WITHIN: Duration = Duration::from_secs(660);
@@ -243,7 +243,12 @@ fn tool_timeout(text: &str) -> Result<(String, u32), String> {
     }
 }
 
-pub async fn run(client: &Client, readers: &dyn Readers, command: ServerCommand, output: Output) -> Result<ExitCode, CliError> {
+pub async fn run(
+    client: &Client,
+    readers: &dyn Readers,
+    command: ServerCommand,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     match command {
         ServerCommand::Add(args) => add(client, readers, args, output).await,
         ServerCommand::Test(args) => test(client, readers, args, output).await,
@@ -285,7 +290,12 @@ impl AddArgs {
         self.url.is_some() || self.openapi.is_some() || self.grpc.has_url() || !self.command.is_empty()
     }
 
-    async fn into_server(mut self, client: &Client, readers: &dyn Readers, output: Output) -> Result<NewServer, CliError> {
+    async fn into_server(
+        mut self,
+        client: &Client,
+        readers: &dyn Readers,
+        output: Output,
+    ) -> Result<NewServer, CliError> {
         if !self.has_source() {
             return Err(CliError::Usage(format!(
                 "server {name} needs a command or URL; add `-- COMMAND ARGS…`, --url URL, --openapi FILE or \
@@ -340,7 +350,12 @@ impl AddArgs {
     }
 }
 
-async fn add(client: &Client, readers: &dyn Readers, args: AddArgs, output: Output) -> Result<ExitCode, CliError> {
+async fn add(
+    client: &Client,
+    readers: &dyn Readers,
+    args: AddArgs,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     let (name, wait) = (args.name.clone(), args.wait);
     let server = args.into_server(client, readers, output).await?;
     let detail = client.post(&["servers"], &server).await?;
@@ -394,7 +409,12 @@ fn status_name(status: HealthStatus) -> &'static str {
     status.into()
 }
 
-async fn test(client: &Client, readers: &dyn Readers, args: AddArgs, output: Output) -> Result<ExitCode, CliError> {
+async fn test(
+    client: &Client,
+    readers: &dyn Readers,
+    args: AddArgs,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     let name = args.name.clone();
     if !args.has_source() {
         return probe(client, &name, output).await;

@@ -9,10 +9,10 @@ use troupe_protocol::{
     routing::{ToolMatch, ToolOutcomes},
 };
 
-use crate::client::Client;
-use crate::error::CliError;
 use super::held_tools;
 use crate::assistant::offer::{self, Work};
+use crate::client::Client;
+use crate::error::CliError;
 use crate::output::{Output, Table, ago, in_one_line, shortened};
 
 mod arguments;

@@ -1,9 +1,9 @@
 //! What owners of servers may change, and which rules owners and auditors may read.
 
-use troupe_protocol::access::{Principal, Role, Delegation, NewAccessRule};
+use troupe_edge::{ApiError, ApiResult};
+use troupe_protocol::access::{Delegation, NewAccessRule, Principal, Role};
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerPatch;
-use troupe_edge::{ApiError, ApiResult};
 
 use crate::state::ApiState;
 

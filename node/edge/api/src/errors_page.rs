@@ -4,9 +4,9 @@ use std::fmt::Write;
 
 use axum::response::{Html, IntoResponse, Response};
 use http::{HeaderMap, header};
-use troupe_protocol::error::{Code, CodeEntry};
 use troupe_edge::extract::ApiPath;
 use troupe_edge::problem::ApiError;
+use troupe_protocol::error::{Code, CodeEntry};
 
 use crate::html;
 

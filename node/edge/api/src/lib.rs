@@ -12,23 +12,23 @@
 
 #![recursion_limit = "256"]
 
-mod viewer;
-pub mod status;
-pub mod rest;
-mod probes;
-mod owners;
-mod official;
-pub mod metrics;
-mod live_channels;
-pub mod live;
-mod html;
-mod everywhere;
-mod errors_page;
-mod disk;
-mod delegation;
-mod capacity;
 mod assets;
+mod capacity;
+mod delegation;
+mod disk;
+mod errors_page;
+mod everywhere;
+mod html;
+pub mod live;
+mod live_channels;
+pub mod metrics;
+mod official;
+mod owners;
+mod probes;
+pub mod rest;
 mod state;
+pub mod status;
+mod viewer;
 
 use axum::{
     Router,

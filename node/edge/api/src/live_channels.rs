@@ -12,8 +12,8 @@ pub type Text = Arc<str>;
 /// An event for several clients, with its text.
 #[derive(Debug)]
 pub(crate) struct Published {
-    event: LiveEvent,
-    text: Text,
+    pub(crate) event: LiveEvent,
+    pub(crate) text: Text,
 }
 
 pub(crate) type Channel = broadcast::Sender<Arc<Published>>;
@@ -21,14 +21,14 @@ pub(crate) type Channel = broadcast::Sender<Arc<Published>>;
 /// Queues of events. A queue holds as many events as the slowest client may lag behind.
 #[derive(Debug, Clone)]
 pub struct LiveChannels {
-    servers: Channel,
+    pub(crate) servers: Channel,
     /// The same topic for administrators, who see more details of servers.
-    servers_administered: Channel,
-    actors: Channel,
-    events: Channel,
-    status: Channel,
+    pub(crate) servers_administered: Channel,
+    pub(crate) actors: Channel,
+    pub(crate) events: Channel,
+    pub(crate) status: Channel,
     /// Events of other nodes on some of these topics.
-    elsewhere: Elsewhere,
+    pub(crate) elsewhere: Elsewhere,
 }
 
 impl LiveChannels {
@@ -46,7 +46,7 @@ impl LiveChannels {
     }
 
     /// The queue of a topic; `None` if each subscriber has a source of its own.
-    fn topic(&self, topic: LiveTopic, audience: Audience) -> Option<&Channel> {
+    pub(crate) fn topic(&self, topic: LiveTopic, audience: Audience) -> Option<&Channel> {
         match topic {
             LiveTopic::Servers => Some(self.servers(audience)),
             LiveTopic::Actors => Some(&self.actors),
@@ -56,7 +56,7 @@ impl LiveChannels {
         }
     }
 
-    fn servers(&self, audience: Audience) -> &Channel {
+    pub(crate) fn servers(&self, audience: Audience) -> &Channel {
         match audience {
             Audience::Administrators => &self.servers_administered,
             Audience::Others => &self.servers,
@@ -90,7 +90,7 @@ impl Elsewhere {
     }
 
     /// The topics with subscribers, in the form that the feed expects.
-    fn watched(&self) -> Vec<&'static str> {
+    pub(crate) fn watched(&self) -> Vec<&'static str> {
         let topics = [("actors", &self.actors), ("events", &self.events)];
         topics
             .into_iter()
@@ -99,7 +99,7 @@ impl Elsewhere {
             .collect()
     }
 
-    fn put(&self, line: String) {
+    pub(crate) fn put(&self, line: String) {
         // The viewer cannot judge an event that this release does not know.
         let Ok(event) = serde_json::from_str(&line) else {
             return;

@@ -15,7 +15,9 @@ use axum::{
 };
 use http::{HeaderMap, StatusCode};
 use serde::Deserialize;
-use troupe_registry::RegistryError;
+use troupe_edge::Caller;
+use troupe_edge::extract::{ApiPath, ApiQuery};
+use troupe_edge::problem::{ApiResult, PROBLEM_JSON};
 use troupe_protocol::{
     error::{Code, Problem},
     server::{
@@ -23,9 +25,7 @@ use troupe_protocol::{
         manifest::{Input, KeyValueInput, Remote, TransportKind},
     },
 };
-use troupe_edge::{Caller, };
-use troupe_edge::extract::{ApiPath, ApiQuery};
-use troupe_edge::problem::{ApiResult, PROBLEM_JSON};
+use troupe_registry::RegistryError;
 
 use crate::state::ApiState;
 

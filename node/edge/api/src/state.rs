@@ -93,7 +93,7 @@ impl ApiState {
     }
 
     /// A weak reference, for parts that the state itself refers to.
-    pub(crate) fn downgrade(&self) -> WeakApiState {
+    pub fn downgrade(&self) -> WeakApiState {
         WeakApiState(self.0.downgrade())
     }
 
@@ -110,7 +110,7 @@ impl ApiState {
 
 /// See [`ApiState::downgrade`].
 #[derive(Clone)]
-pub(crate) struct WeakApiState(Weak<ApiContext>);
+pub struct WeakApiState(Weak<ApiContext>);
 
 impl WeakApiState {
     /// The state, while the node runs.

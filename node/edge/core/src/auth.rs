@@ -1,11 +1,10 @@
 //! Authentication and access checks: a key, token or browser session becomes a principal; the rules are in [`super::rules`].
 
-
 use axum::{
-    extract::{ Request},
+    extract::Request,
     response::{IntoResponse, Response},
 };
-use http::{HeaderMap, HeaderValue, Method, header, };
+use http::{HeaderMap, HeaderValue, Method, header};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::{
     access::{Principal, Role},
@@ -13,12 +12,12 @@ use troupe_protocol::{
 };
 
 use crate::address::CookieScope;
-use crate::rules::{MEMBERS_PATH, Access};
-use crate::{cors, resource, withdrawals};
+use crate::caller::{Caller, Proof, unauthenticated};
 use crate::peer::{FromNode, asserted_principal};
 use crate::problem::{ApiError, ApiResult};
+use crate::rules::{Access, MEMBERS_PATH};
 use crate::state::EdgeState;
-use crate::caller::{Proof, Caller, unauthenticated};
+use crate::{cors, resource, withdrawals};
 
 /// The cookie that holds a browser's session.
 pub const SESSION_COOKIE: &str = "troupe_session";

@@ -11,8 +11,8 @@ use troupe_protocol::{
     json_error,
 };
 
-use crate::caller::Caller;
 use crate::body::{BodyLimits, STRANGERS_BYTES_MAX, read_body};
+use crate::caller::Caller;
 use crate::problem::{ApiError, ApiResult};
 use crate::state::EdgeState;
 

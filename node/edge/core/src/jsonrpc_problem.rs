@@ -1,16 +1,15 @@
 //! Problem documents as JSON-RPC errors, for MCP clients whose message the common layers refuse.
 
 use axum::body::Body;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
-use http::{Method, HeaderValue};
+use http::{HeaderValue, Method};
 use serde::Serialize;
 use serde_json::{Value, json};
 use troupe_protocol::error::Problem;
 use troupe_protocol::jsonrpc::code as jsonrpc_code;
 
 use crate::ApiError;
-use axum::response::IntoResponse;
 
 /// A problem document that is a JSON-RPC error response, too.
 #[derive(Serialize)]
@@ -62,7 +61,9 @@ pub fn reshaped(response: Response) -> Response {
     let body = serde_json::to_vec(&ProblemResponse::new(problem)).unwrap_or_default();
     let (mut parts, _) = response.into_parts();
     parts.headers.remove(CONTENT_LENGTH);
-    parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    parts
+        .headers
+        .insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     Response::from_parts(parts, Body::from(body))
 }
 
@@ -89,8 +90,8 @@ mod tests {
         assert_eq!(response.status(), StatusCode::UNAUTHORIZED);
         assert!(response.headers().contains_key(http::header::WWW_AUTHENTICATE));
         assert_eq!(response.headers()[CONTENT_TYPE], "application/json");
-let body = axum::body::to_bytes(response.into_body(), 10_000).await.unwrap();
-let body: Value = serde_json::from_slice(&body).unwrap();
+        let body = axum::body::to_bytes(response.into_body(), 10_000).await.unwrap();
+        let body: Value = serde_json::from_slice(&body).unwrap();
         let error = json!({ "code": -32600, "message": "unknown key", "data": { "code": "T4001" } });
         assert_eq!((&body["jsonrpc"], &body["error"]), (&json!("2.0"), &error));
         assert!(body.get("id").is_some_and(Value::is_null), "{body}");

@@ -11,8 +11,8 @@ use http::{HeaderMap, Uri, header, uri::Authority};
 use troupe_protocol::error::Code;
 
 use crate::address::NodeAddress;
-use crate::problem::{ApiError, ApiResult};
 use crate::certificates::CertificateStore;
+use crate::problem::{ApiError, ApiResult};
 
 /// The names this node answers to and the origins that may call it.
 #[derive(Debug, Clone)]

@@ -10,20 +10,19 @@ use axum::{
 };
 use futures::FutureExt;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Version};
-use troupe_runtime::trace::{self, new_correlation_id};
 use troupe_protocol::{
     error::{Code, Problem},
-    
     mcp::meta,
     trace::{Outcome, TraceParent},
 };
+use troupe_runtime::trace::{self, new_correlation_id};
 
-use crate::{auth, headers, jsonrpc_problem};
 use crate::caller::Caller;
 use crate::cors::Readers;
 use crate::problem::{self, ApiError, CORRELATION};
 use crate::rules::{Access, access_of, access_of_unrouted};
 use crate::state::EdgeState;
+use crate::{auth, headers, jsonrpc_problem};
 
 const CORRELATION_HEADER: HeaderName = HeaderName::from_static("x-correlation-id");
 const TRACEPARENT_HEADER: HeaderName = HeaderName::from_static(meta::TRACEPARENT);

@@ -15,8 +15,8 @@ use troupe_protocol::{
     error::Code,
 };
 
-use crate::{ApiError, EdgeState};
 use crate::state::OUT_OF_DATE;
+use crate::{ApiError, EdgeState};
 
 /// What operators read to find out what is wrong with a node.
 const DIAGNOSTIC_PATHS: [&str; 3] = ["/api/v1/status", "/api/v1/cluster", "/metrics"];

@@ -1,12 +1,12 @@
 //! The trace of a client that names its step in the message (`_meta.traceparent`, SEP-414) instead of an HTTP header. Used only
 //! if traces are exported.
 
-use troupe_runtime::trace;
 use troupe_protocol::{
     jsonrpc::{Message, edit},
     mcp::meta,
     trace::{Outcome, TraceParent},
 };
+use troupe_runtime::trace;
 
 use crate::McpState;
 

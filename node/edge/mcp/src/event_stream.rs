@@ -7,20 +7,16 @@
 use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
-use std::time::Duration;
 
 use axum::body::Body;
 use axum::response::Response;
 use bytes::{Bytes, BytesMut};
 use futures::stream;
-use http::HeaderValue;
-use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use tokio::sync::mpsc;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
+use tokio::time::Interval;
 use troupe_calls::{Answer, Notice, NoticeFeed, StreamInSession};
-use troupe_protocol::jsonrpc::RawMessage;
-use troupe_edge::headers::UNBUFFERED;
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive, response};
+use troupe_protocol::jsonrpc::RawMessage;
 
 use crate::resumption::{Numbered, PendingCall};
 

@@ -2,19 +2,13 @@
 
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
-use http::header::{CONNECTION, CONTENT_LENGTH, CONTENT_TYPE};
-use http::{HeaderValue, Method, StatusCode};
-use serde::Serialize;
+use http::header::{CONNECTION, CONTENT_TYPE};
+use http::{HeaderValue, StatusCode};
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
 use troupe_calls::Refusal;
 use troupe_protocol::error::{Code, Coded, Problem};
 use troupe_protocol::jsonrpc::{Kind, Message, ParseError, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::{ProtocolVersion, code as mcp_code};
-use troupe_edge::ApiError;
-use troupe_edge::jsonrpc_problem::{has_message, refused, reshaped};
-
-use crate::AGGREGATE_PATH;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
@@ -318,6 +312,7 @@ impl IntoResponse for Fault {
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use serde_json::Value;
 
     async fn json_of(response: Response) -> Value {
         assert_eq!(response.headers()[CONTENT_TYPE], "application/json");
@@ -343,5 +338,4 @@ mod tests {
             assert!(response.get("id").is_some_and(Value::is_null), "{response}");
         }
     }
-
 }

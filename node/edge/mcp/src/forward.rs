@@ -14,15 +14,15 @@ use axum::response::Response;
 use futures::StreamExt;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use tokio::time::Instant;
-use troupe_cluster::{ClusterHandle, Nowhere};
-use troupe_runtime::Deadline;
 use troupe_calls::SessionPlace;
+use troupe_cluster::{ClusterHandle, Nowhere};
+use troupe_edge::peer::{self, PeerError};
 use troupe_protocol::cluster::{Epoch, MemberState};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{Kind, Message};
 use troupe_protocol::mcp::method::TOOLS_CALL;
 use troupe_protocol::server::ServerName;
-use troupe_edge::peer::{self, PeerError};
+use troupe_runtime::Deadline;
 
 use crate::Context;
 use crate::fault::Fault;

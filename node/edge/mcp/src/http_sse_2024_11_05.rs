@@ -5,7 +5,6 @@
 //! session are one: the end of the connection ends the session and its calls. Only the node with the connection knows the
 //! session; other nodes forward its messages.
 
-use std::collections::HashMap;
 use std::convert::Infallible;
 use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
@@ -19,26 +18,27 @@ use axum::routing::{get, post};
 use bytes::Bytes;
 use futures::stream;
 use http::{HeaderMap, Method, header};
-use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, Sleep, sleep};
 use tokio_util::sync::CancellationToken;
-use troupe_runtime::trace;
-use troupe_calls::{Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Endpoint, Notice, Notices, Refusal, Session, SessionId, StreamInSession};
+use troupe_calls::{
+    Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Notice, Notices, Refusal, Session, SessionId, StreamInSession,
+};
+use troupe_edge::port::FinalSlash;
+use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
+use troupe_edge::{Caller, sse};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage};
 use troupe_protocol::mcp::{Era, method};
-use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
-use troupe_edge::{Caller, };
-use troupe_edge::port::FinalSlash;
+use troupe_runtime::trace;
 
-use crate::{event_stream, At, Context, McpHeaders, forward, read_message, with_request_id};
 use crate::fault::Fault;
 use crate::legacy::{self, NOTIFICATIONS_MAX};
 use crate::negotiation::{self, Accepts};
 use crate::reply::accepted;
 use crate::state::McpState;
 use crate::streams::{StreamItem, ToClient};
+use crate::{At, Context, McpHeaders, event_stream, forward, read_message, with_request_id};
 
 /// Queue length for a slow client; senders wait when the queue is full.
 const WAITING_MAX: usize = 64;
@@ -109,7 +109,7 @@ async fn open(
         },
     };
     let events = stream::unfold(stream, next_event);
-    Ok(event_stream::response(Body::from_stream(events)))
+    Ok(sse::response(Body::from_stream(events)))
 }
 
 /// Whether the client resolves the address for its messages against the address of the stream. A relative address then works

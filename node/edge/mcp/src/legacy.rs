@@ -10,18 +10,21 @@ use bytes::Bytes;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
-use troupe_runtime::trace;
 use troupe_calls::sessions::replay::NOTICES;
-use troupe_calls::{Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice, Refusal, Session};
+use troupe_calls::{
+    Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice,
+    Refusal, Session,
+};
 use troupe_protocol::access::{Identity, Principal};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, header, method};
+use troupe_runtime::trace;
 
-use crate::{Context, era, forward};
 use crate::event_stream::{self, NoticeStream};
-use crate::resumption::{PendingCall, self, LastSeen, Resumable};
 use crate::fault::Fault;
 use crate::reply::{ReplyTo, accepted};
+use crate::resumption::{self, LastSeen, PendingCall, Resumable};
+use crate::{Context, era, forward};
 
 /// Maximum size of the client's description of itself, in bytes: the session stores it.
 const CAPABILITIES_BYTES_MAX: usize = 16 * 1024;

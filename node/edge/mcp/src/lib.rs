@@ -38,30 +38,30 @@ mod state;
 mod streams;
 
 use std::borrow::Cow;
+use std::ops::ControlFlow;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
-use std::ops::ControlFlow;
 
 use axum::Router;
 use axum::extract::{FromRequestParts, MatchedPath, Path, Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
+use futures::future::BoxFuture;
 use http::request::Parts;
 use http::{HeaderMap, Method};
 use troupe_calls::{Endpoint, Notice};
-use troupe_protocol::access::Principal;
-use troupe_protocol::jsonrpc::{Message, ParseError};
-use troupe_protocol::mcp::Era;
-use troupe_protocol::server::ServerName;
-use troupe_edge::caller::unauthenticated;
 use troupe_edge::body::{BodyLimits, WholeBody, read_body_of};
+use troupe_edge::caller::unauthenticated;
+use troupe_edge::port::{Answered, McpEndpoints};
 use troupe_edge::problem::ApiError;
 use troupe_edge::rules::{Access, access_of};
 use troupe_edge::state::Missing;
 use troupe_edge::trace::{self, OnRoute};
 use troupe_edge::{Caller, Proof};
-use futures::future::BoxFuture;
-use troupe_edge::port::{Answered, McpEndpoints};
+use troupe_protocol::access::Principal;
+use troupe_protocol::jsonrpc::{Message, ParseError};
+use troupe_protocol::mcp::Era;
+use troupe_protocol::server::ServerName;
 
 use self::era::McpHeaders;
 use self::fault::Fault;
@@ -105,7 +105,10 @@ impl McpEndpoints for McpState {
 
 async fn end_sessions(state: McpState) {
     let mut changes = state.access.policy().changes();
-    while !matches!(tokio::time::timeout(OWNER_CHECK_INTERVAL, changes.changed()).await, Ok(Err(_))) {
+    while !matches!(
+        tokio::time::timeout(OWNER_CHECK_INTERVAL, changes.changed()).await,
+        Ok(Err(_))
+    ) {
         let policy = state.access.policy().load_full();
         state
             .sessions

@@ -4,20 +4,22 @@ use axum::response::Response;
 use http::HeaderMap;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
-use troupe_runtime::trace;
-use troupe_calls::{Answer, Client, ClientRequest, Introduction, Notice, NoticeFeed, SUBSCRIPTIONS_MAX, Subscribed};
 use troupe_calls::translation::bridge;
+use troupe_calls::{
+    Answer, Client, ClientRequest, Introduction, Notice, NoticeFeed, SUBSCRIPTIONS_MAX, Subscribed,
+};
+use troupe_edge::sse::frame;
 use troupe_protocol::jsonrpc::{Kind, Message, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, ProtocolVersion, meta, method};
-use troupe_edge::sse::frame;
+use troupe_runtime::trace;
 
-use crate::{Context, forward};
 use crate::era::{self, Meta};
 use crate::event_stream::{self, NoticeStream};
-use crate::resumption::PendingCall;
 use crate::fault::Fault;
 use crate::legacy::NOTIFICATIONS_MAX;
 use crate::reply::{ReplyTo, accepted};
+use crate::resumption::PendingCall;
+use crate::{Context, forward};
 
 /// A message of a modern client.
 pub(super) async fn receive(

@@ -12,14 +12,14 @@ use http::header::{CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_runtime::Timers;
 use troupe_calls::{Answer, NotBegun};
 use troupe_protocol::jsonrpc::{RawMessage, code as jsonrpc_code};
 use troupe_protocol::mcp::{Era, code as mcp_code};
+use troupe_runtime::Timers;
 
 use crate::event_stream;
-use crate::resumption::{PendingCall, Resumable};
 use crate::negotiation::Accepts;
+use crate::resumption::{PendingCall, Resumable};
 
 /// Without a response after this time, a stream is opened, whose comments keep the connection alive.
 const STREAM_AFTER: Duration = Duration::from_secs(10);

@@ -6,10 +6,10 @@
 //! that all lists may have changed.
 
 use std::convert::Infallible;
+use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
-use std::future::Future;
 
 use axum::body::Body;
 use axum::response::Response;
@@ -20,13 +20,14 @@ use tokio::sync::mpsc;
 use tokio::time::Interval;
 use troupe_calls::sessions::replay::{EVENT_BYTES_MAX, NOTICES};
 use troupe_calls::{Answer, EventId, Session, SessionsHandle, StreamInSession, StreamNumber};
+use troupe_edge::sse;
+use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::{RawMessage, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::header;
-use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 
-use crate::{Context, event_stream};
 use crate::fault::Fault;
+use crate::{Context, event_stream};
 
 /// Reconnection delay for clients, in milliseconds.
 const RETRY_MS: u32 = 1_000;
@@ -217,7 +218,7 @@ pub(super) fn of_call(context: &Context<'_>, session: Arc<Session>, id: EventId)
         }),
         keep_alive: keep_alive(),
     };
-    Ok(event_stream::response(Body::from_stream(stream::unfold(
+    Ok(sse::response(Body::from_stream(stream::unfold(
         state,
         next_of_resumed,
     ))))

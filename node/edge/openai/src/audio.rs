@@ -12,13 +12,13 @@ use futures::stream;
 use http::header;
 use multer::Multipart;
 use strum::VariantNames;
+use troupe_edge::body::{BodyLimits, read_body_of};
 use troupe_models::speech::Transcript;
 use troupe_models::speech::language::{Language, Spoken};
 use troupe_protocol::{
     error::Code,
     openai::audio::{Segment, TranscriptFormat, Transcription, TranscriptionUsage, VerboseTranscription},
 };
-use troupe_edge::body::{BodyLimits, read_body_of};
 
 use super::{
     error::{Answer, Refusal},

@@ -5,6 +5,7 @@ use axum::{
     extract::State,
     response::{IntoResponse, Response},
 };
+use troupe_edge::{ApiJson, Caller};
 use troupe_protocol::{
     conversation::ConversationEvent,
     error::Code,
@@ -13,7 +14,6 @@ use troupe_protocol::{
         content::text_of,
     },
 };
-use troupe_edge::{ApiJson, Caller, };
 
 use super::{
     error::{Answer, Refusal},

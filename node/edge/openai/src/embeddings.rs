@@ -3,6 +3,7 @@
 use axum::{Json, extract::State};
 use serde_json::Value;
 use tokio::time::timeout;
+use troupe_edge::ApiJson;
 use troupe_models::embedding::{EmbedError, Vector};
 use troupe_models::endpoint::EndpointError;
 use troupe_protocol::{
@@ -12,7 +13,6 @@ use troupe_protocol::{
         embeddings::{Embedding, EmbeddingsAnswer, EmbeddingsRequest, EmbeddingsUsage, Encoding},
     },
 };
-use troupe_edge::{ApiJson, };
 
 use super::{
     error::{Answer, Refusal},

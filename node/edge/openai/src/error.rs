@@ -5,15 +5,15 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderName, HeaderValue, StatusCode, header};
+use troupe_edge::ApiError;
+use troupe_edge::problem::PROBLEM_JSON;
 use troupe_protocol::{
-    error::{Code, Coded, Problem},
+    error::{Code, Problem},
     openai::{
         error::{ErrorBody, status_of},
         question::Unsupported,
     },
 };
-use troupe_edge::ApiError;
-use troupe_edge::problem::PROBLEM_JSON;
 
 const JSON: HeaderValue = HeaderValue::from_static("application/json");
 /// Tells the official clients whether to retry.
@@ -111,20 +111,14 @@ impl Refusal {
     }
 }
 
-impl From<ApiError> for Refusal {
-    fn from(answer: ApiError) -> Self {
+impl<E: Into<ApiError>> From<E> for Refusal {
+    fn from(error: E) -> Self {
         Self {
-            answer: Box::new(answer),
+            answer: Box::new(error.into()),
             param: None,
             code: None,
             is_begun: false,
         }
-    }
-}
-
-impl<E: Coded> From<E> for Refusal {
-    fn from(error: E) -> Self {
-        ApiError::from(error).into()
     }
 }
 

@@ -38,7 +38,6 @@ use axum::{
     routing::{get, post},
 };
 
-
 pub use state::{Budgets, OpenAiContext, OpenAiState};
 
 /// The routes of the OpenAI API.

@@ -4,6 +4,7 @@ use axum::{
     Json,
     extract::{Path, State},
 };
+use troupe_edge::Caller;
 use troupe_models::embedding::OwnModel;
 use troupe_models::speech::language::Spoken;
 use troupe_protocol::{
@@ -12,14 +13,13 @@ use troupe_protocol::{
     routing::ModelState,
     server::ServerName,
 };
-use troupe_edge::{Caller, };
 
 use super::{
     error::{Answer, Refusal},
     voices,
 };
 use crate::state::OpenAiState;
-use crate::voices::{SPEECH, BETTER_SPEECH};
+use crate::voices::{BETTER_SPEECH, SPEECH};
 
 /// The model that can use all tools.
 pub const ROUTER: &str = "troupe";
@@ -61,7 +61,11 @@ fn all(state: &OpenAiState, caller: &Caller) -> Vec<Model> {
     let others = virtual_servers
         .values()
         .filter(|server| server.name.as_str() != ROUTER)
-        .filter(|server| state.shows_virtual_server(&caller.principal, &server.name));
+        .filter(|server| {
+            state
+                .gateway
+                .shows_virtual_server(&caller.principal, &server.name)
+        });
     let chats = others.map(|server| {
         let created = server.updated_at.unix_ms().div_euclid(1_000);
         Model::new(server.name.as_str(), created)

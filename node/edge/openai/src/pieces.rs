@@ -7,8 +7,8 @@ use bytes::Bytes;
 use futures::stream;
 use serde::Serialize;
 use tokio::time::Interval;
-use troupe_protocol::conversation::ConversationEvent;
 use troupe_edge::sse;
+use troupe_protocol::conversation::ConversationEvent;
 
 use super::{
     error::{Answer, Refusal},

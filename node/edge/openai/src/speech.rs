@@ -8,13 +8,13 @@ use axum::{
 use bytes::Bytes;
 use futures::stream;
 use http::{HeaderValue, header};
-use troupe_models::speech::{Priority, Speech, sentences};
+use troupe_edge::ApiJson;
 use troupe_models::speech::kokoro::Voice;
-use troupe_models::speech::sound::{SPOKEN_HZ, pcm};
 use troupe_models::speech::sound::mp3::Mp3File;
 use troupe_models::speech::sound::opus::OpusFile;
+use troupe_models::speech::sound::{SPOKEN_HZ, pcm};
+use troupe_models::speech::{Priority, Speech, sentences};
 use troupe_protocol::{error::Code, openai::audio::SpeechRequest};
-use troupe_edge::{ApiJson, };
 
 use super::{
     error::{Answer, Refusal},

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use troupe_assistant::conversation::{ConversationsHandle, model_services::TokenMeter};
 use troupe_assistant::{documents::DocumentsHandle, router::RouterHandle};
+use troupe_calls::Gateway;
 use troupe_edge::{EdgeState, body::BodyBudget};
 use troupe_models::speech::Speech;
 use troupe_registry::VirtualServersHandle;
@@ -29,6 +30,8 @@ pub struct OpenAiContext {
     pub speech: Speech,
     /// Each is offered as a model.
     pub virtual_servers: VirtualServersHandle,
+    /// Knows who may use them.
+    pub gateway: Gateway,
     /// Counts the tokens of requests that go straight to a language model.
     pub meter: Arc<dyn TokenMeter>,
     pub budgets: Budgets,

@@ -1,9 +1,10 @@
 //! A question in progress, for chats and realtime sessions.
 
 use tokio::time::{Instant, timeout_at};
-use troupe_assistant::conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
 use troupe_assistant::conversation::handle::TEXT_BYTES_MAX;
+use troupe_assistant::conversation::{ConversationError, NewTurn, TurnPosition, TurnStream};
 use troupe_assistant::documents::NewDocument;
+use troupe_edge::audited::Audited;
 use troupe_protocol::{
     access::Principal,
     conversation::{ConversationEvent, Turn, TurnStatus},
@@ -12,7 +13,6 @@ use troupe_protocol::{
     id::{ConversationId, TurnId},
     openai::{content::SentFile, context::main_question, question::ChatQuestion},
 };
-use troupe_edge::audited::Audited;
 
 use super::{
     error::{Answer, Refusal},
@@ -171,7 +171,11 @@ fn asked(said: &mut ChatQuestion) -> String {
 }
 
 /// Stores the files of a question for a day, as documents of the caller. Equal files are stored once.
-async fn attached(state: &OpenAiState, files: Vec<SentFile>, principal: &Principal) -> Answer<Vec<Attachment>> {
+async fn attached(
+    state: &OpenAiState,
+    files: Vec<SentFile>,
+    principal: &Principal,
+) -> Answer<Vec<Attachment>> {
     if files.len() > ATTACHMENTS_MAX {
         let reason = format!(
             "must have at most {ATTACHMENTS_MAX} images and files in the question, not {}",

@@ -12,13 +12,13 @@ use std::{
 use futures::future::select_all;
 use serde_json::json;
 use tokio::process::Child;
+use troupe_client::Target;
+use troupe_client::client::Client;
+use troupe_client::error::CliError;
 use troupe_testbed::{
     address::lasting_address,
     node::{NodeCommand, wait_ready},
 };
-use troupe_client::Target;
-use troupe_client::client::Client;
-use troupe_client::error::CliError;
 
 use super::{OUTPUT, STEP_TIMEOUT, failed, sandbox::Sandbox};
 

@@ -5,11 +5,11 @@ use std::{cell::RefCell, collections::BTreeSet, process::ExitCode, time::Duratio
 use futures::{StreamExt, stream};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use troupe_client::error::CliError;
 use troupe_protocol::{
     jsonrpc::code,
     mcp::{ProtocolVersion, method},
 };
-use troupe_client::error::CliError;
 
 use super::{
     examples::{Examples, Fields, Server, Tool},

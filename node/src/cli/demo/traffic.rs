@@ -7,9 +7,9 @@ use std::{
 
 use futures::future::join_all;
 use serde_json::{Value, json};
-use troupe_protocol::error::Code;
 use troupe_client::client::Client;
 use troupe_client::error::CliError;
+use troupe_protocol::error::Code;
 
 use super::{
     examples::{Call, Examples},

@@ -1,10 +1,10 @@
 //! The restrictions that a sandbox has on this machine.
 
-use troupe_sandbox::{Launcher, OWN_PROGRAM};
-use troupe_config::Config;
-use troupe_protocol::server::Restriction;
 use troupe_client::Target;
 use troupe_client::client::Client;
+use troupe_config::Config;
+use troupe_protocol::server::Restriction;
+use troupe_sandbox::{Launcher, OWN_PROGRAM};
 
 use super::{Check, Verdict};
 

@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use troupe_secrets::secret_sources::SecretSources;
+use troupe_client::Target;
+use troupe_client::client::Client;
 use troupe_config::Config;
 use troupe_protocol::{
     access::SecretSourceInfo,
     api::Page,
     cluster::{ClusterStatus, MemberState},
 };
-use troupe_client::Target;
-use troupe_client::client::Client;
+use troupe_secrets::secret_sources::SecretSources;
 
 use super::{Check, Verdict};
 

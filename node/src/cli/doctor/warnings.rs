@@ -1,8 +1,8 @@
 //! What the running node has measured of its machine and its network.
 
-use troupe_protocol::api::Warning;
 use troupe_client::Target;
 use troupe_client::client::Client;
+use troupe_protocol::api::Warning;
 
 use super::{Check, Verdict};
 

@@ -24,11 +24,11 @@ use self::{
     systemd::Systemd,
     unit::{ACCOUNT, SYSTEM_DATA, Scope, Unit},
 };
-use troupe_client::{Target, program};
 use troupe_client::client::{NODE_FILE, NodeFile};
 use troupe_client::error::CliError;
 use troupe_client::output::{Output, Table};
 use troupe_client::text_file::{Access, TextFile};
+use troupe_client::{Target, program};
 use troupe_config as config;
 use troupe_config::{Config, Flags};
 use troupe_machine::data_dir_default;
@@ -156,14 +156,14 @@ fn unit_for(target: &Target, args: &InstallArgs) -> Result<Unit, CliError> {
             config: Some(config_file.clone()),
             ..Flags::default()
         };
-        config::load(&flags, iter::empty())?
+        config::load(&flags, iter::empty()).map_err(CliError::usage)?
     } else {
         Config::default()
     };
     let data = match &target.data {
         Some(data) => data.clone(),
         None if scope == Scope::System && config.node.data.is_empty() => PathBuf::from(SYSTEM_DATA),
-        None => config.data_dir()?,
+        None => config.data_dir().map_err(CliError::usage)?,
     };
     let stop_ms = config.cluster.drain_timeout_ms.get() + config.node.shutdown_timeout_ms.get();
     Ok(Unit {

@@ -107,9 +107,9 @@ fn data_folder(target: &Target, settings_file: Option<PathBuf>) -> Result<PathBu
             config: settings_file,
             ..Flags::default()
         };
-        let config = config::load(&flags, config::environment())?;
+        let config = config::load(&flags, config::environment()).map_err(CliError::usage)?;
         if !config.node.data.is_empty() {
-            return Ok(config.data_dir()?);
+            return config.data_dir().map_err(CliError::usage);
         }
     }
     client::data_folder(target)

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use troupe_assistant::chat::connected::ConnectedModels;
-use troupe_assistant::conversation::{ConversationServices, ConversationsHandle, model_services::ModelServices};
+use troupe_assistant::conversation::{
+    ConversationServices, ConversationsHandle, model_services::ModelServices,
+};
 use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
 use troupe_assistant::{documents::DocumentsHandle, screen::GlazyrHandle};
 use troupe_config::Config;
@@ -28,8 +30,20 @@ pub struct Assistant {
     pub conversations: ConversationsHandle,
 }
 
-pub(super) fn build(config: &Config, ground: &ServiceDependencies<'_>, records: &Records, upstreams: &UpstreamsHandle, children: &mut Children) -> Result<Assistant, StartError> {
-    let ServiceDependencies { system, top, store, cluster, .. } = ground;
+pub(super) fn build(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    records: &Records,
+    upstreams: &UpstreamsHandle,
+    children: &mut Children,
+) -> Result<Assistant, StartError> {
+    let ServiceDependencies {
+        system,
+        top,
+        store,
+        cluster,
+        ..
+    } = ground;
     let Records { access, registry, .. } = records;
     let (health_child, health) = health::child(
         system,
@@ -107,11 +121,32 @@ pub(super) fn build(config: &Config, ground: &ServiceDependencies<'_>, records: 
         policy: access.policy(),
     };
     builtin::register(system, looked_at, move || fares.view())?;
-    children.in_order.extend([glazyr_child, health_child, router_child, language_model_child, documents_child, conversations_child]);
-    Ok(Assistant { health, outcomes, router, language_model, vision, glazyr, documents, conversations })
+    children.in_order.extend([
+        glazyr_child,
+        health_child,
+        router_child,
+        language_model_child,
+        documents_child,
+        conversations_child,
+    ]);
+    Ok(Assistant {
+        health,
+        outcomes,
+        router,
+        language_model,
+        vision,
+        glazyr,
+        documents,
+        conversations,
+    })
 }
 
-fn language_model(config: &Config, ground: &ServiceDependencies<'_>, records: &Records, connected: &Arc<ConnectedModels>) -> Result<(LanguageModelHandle, ChildSpec), StartError> {
+fn language_model(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    records: &Records,
+    connected: &Arc<ConnectedModels>,
+) -> Result<(LanguageModelHandle, ChildSpec), StartError> {
     let parts = LanguageModelParts {
         store: ground.store.clone(),
         vault: records.vault.clone(),
@@ -122,5 +157,9 @@ fn language_model(config: &Config, ground: &ServiceDependencies<'_>, records: &R
         from_file: routing::model_from_file(&config.router)?,
         timeout: config.router.planner_timeout_ms.millis(),
     };
-    Ok(troupe_language_model::actor(ground.system, ground.top.child("language_model"), parts))
+    Ok(troupe_language_model::actor(
+        ground.system,
+        ground.top.child("language_model"),
+        parts,
+    ))
 }

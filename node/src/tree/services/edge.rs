@@ -32,8 +32,18 @@ use crate::tree::{StartError, media, settings};
 const EDGE_MAILBOX_MESSAGES_MAX: u32 = 16;
 
 /// The state of the API, which has the handles of all services.
-pub(super) fn state(config: Config, ground: &ServiceDependencies<'_>, records: Records, servers: Servers, assistant: Assistant, backups: BackupsHandle, children: &mut Children) -> Result<ApiState, StartError> {
-    let ServiceDependencies { system, top, store, .. } = *ground;
+pub(super) fn state(
+    config: Config,
+    ground: &ServiceDependencies<'_>,
+    records: Records,
+    servers: Servers,
+    assistant: Assistant,
+    backups: BackupsHandle,
+    children: &mut Children,
+) -> Result<ApiState, StartError> {
+    let ServiceDependencies {
+        system, top, store, ..
+    } = *ground;
     let (gateway, sessions) = gateway(&config, ground, &records, &servers.upstreams, children);
     let (issuers, issuer_children) = issuers(system, top, &config)?;
     children.last.extend(issuer_children);
@@ -103,7 +113,12 @@ pub(super) fn state(config: Config, ground: &ServiceDependencies<'_>, records: R
 /// The port with all routes.
 pub fn port(api: &ApiState) -> Port {
     let state = api.edge.clone();
-    let mcp = McpState::new(state.clone(), api.gateway.clone(), api.sessions.clone(), api.router.clone());
+    let mcp = McpState::new(
+        state.clone(),
+        api.gateway.clone(),
+        api.sessions.clone(),
+        api.router.clone(),
+    );
     let openai = OpenAiState::new(OpenAiContext {
         edge: state.clone(),
         conversations: api.conversations.clone(),
@@ -111,6 +126,7 @@ pub fn port(api: &ApiState) -> Port {
         router: api.router.clone(),
         speech: api.speech.clone(),
         virtual_servers: api.virtual_servers.clone(),
+        gateway: api.gateway.clone(),
         meter: Arc::new(api.language_model.clone()),
         budgets: Budgets::default(),
     });
@@ -121,17 +137,30 @@ pub fn port(api: &ApiState) -> Port {
             .merge(troupe_edge_openai::routes(openai));
         troupe_edge_openai::with_own_errors(troupe_edge::checked(routes, api.edge.clone()))
     });
-    Port { state, pages, mcp: Arc::new(mcp) }
+    Port {
+        state,
+        pages,
+        mcp: Arc::new(mcp),
+    }
 }
 
 /// The actors that need the state, in their start order.
-pub(super) fn children(state: &ApiState, ground: &ServiceDependencies<'_>, peer_streams: mpsc::Receiver<HttpStream>) -> Vec<ChildSpec> {
+pub(super) fn children(
+    state: &ApiState,
+    ground: &ServiceDependencies<'_>,
+    peer_streams: mpsc::Receiver<HttpStream>,
+) -> Vec<ChildSpec> {
     let (top, port) = (ground.top, port(state));
     let peer_streams = Arc::new(Mutex::new(peer_streams));
     let peers = peers::child(state, top.child("peers"), port.pages.clone(), peer_streams);
-    let (limits, listener) = (ConnectionLimits::new(&state.config.edge), Arc::clone(&ground.listener));
+    let (limits, listener) = (
+        ConnectionLimits::new(&state.config.edge),
+        Arc::clone(&ground.listener),
+    );
     let mailbox = Mailbox::new(&state.system, state.edge_path.clone(), EDGE_MAILBOX_MESSAGES_MAX);
-    let edge = ChildSpec::actor(mailbox, move || Edge::new(port.clone(), limits.clone(), Arc::clone(&listener)));
+    let edge = ChildSpec::actor(mailbox, move || {
+        Edge::new(port.clone(), limits.clone(), Arc::clone(&listener))
+    });
     let mut children = vec![
         events_child(state, top.child("events"), ground.generation),
         live::child(state, top.child("live")),
@@ -143,8 +172,20 @@ pub(super) fn children(state: &ApiState, ground: &ServiceDependencies<'_>, peer_
 }
 
 /// The way of MCP clients to servers, and their sessions.
-fn gateway(config: &Config, ground: &ServiceDependencies<'_>, records: &Records, upstreams: &UpstreamsHandle, children: &mut Children) -> (Gateway, SessionsHandle) {
-    let ServiceDependencies { system, top, store, cluster, .. } = ground;
+fn gateway(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    records: &Records,
+    upstreams: &UpstreamsHandle,
+    children: &mut Children,
+) -> (Gateway, SessionsHandle) {
+    let ServiceDependencies {
+        system,
+        top,
+        store,
+        cluster,
+        ..
+    } = ground;
     let (sessions_child, sessions) = troupe_calls::sessions::sessions(
         system,
         top.child("sessions"),
@@ -172,8 +213,15 @@ fn gateway(config: &Config, ground: &ServiceDependencies<'_>, records: &Records,
 }
 
 /// The certificate of the port, from files or from an authority; `None` for plain HTTP.
-fn certificates(config: &Config, ground: &ServiceDependencies<'_>, vault: &VaultHandle, children: &mut Children) -> Result<Option<CertificateStore>, StartError> {
-    let ServiceDependencies { system, top, store, .. } = *ground;
+fn certificates(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    vault: &VaultHandle,
+    children: &mut Children,
+) -> Result<Option<CertificateStore>, StartError> {
+    let ServiceDependencies {
+        system, top, store, ..
+    } = *ground;
     let files = CertificateFiles::new(&config.edge.tls);
     let mut in_use = files.as_ref().map(CertificateFiles::load).transpose()?;
     if let Some(settings) = config.edge.acme.settings()? {
@@ -186,10 +234,17 @@ fn certificates(config: &Config, ground: &ServiceDependencies<'_>, vault: &Vault
             cluster: ground.cluster.clone(),
             target: Arc::new(issued),
         };
-        children.last.push(troupe_certificates::child(system, top.child("acme"), parts));
+        children
+            .last
+            .push(troupe_certificates::child(system, top.child("acme"), parts));
     }
     if let (Some(files), Some(in_use)) = (files, in_use.clone()) {
-        children.last.push(certificates::child(system, top.child("certificate"), files, in_use));
+        children.last.push(certificates::child(
+            system,
+            top.child("certificate"),
+            files,
+            in_use,
+        ));
     }
     if config.edge.is_unencrypted() && in_use.is_none() {
         tracing::warn!(listen = %config.edge.listen, "{UNENCRYPTED}");

@@ -7,7 +7,7 @@
 //! - `edge`: the routes, and the port for people and clients
 
 mod assistant;
-mod edge;
+pub mod edge;
 mod records;
 mod servers;
 
@@ -24,7 +24,6 @@ use troupe_store::Store;
 
 use super::{StartError, settings, telemetry};
 use assistant::Assistant;
-pub use edge::port;
 use records::Records;
 
 /// The dependencies of the services.
@@ -70,13 +69,27 @@ pub async fn build(
     let catalogs_child = servers.catalogs.child(system, top.child("catalogs"));
     let (backups, backups_child) = backups(&config, ground, &records, &assistant)?;
     let steps = assistant.conversations.clone();
-    let outcomes_child = assistant.outcomes.child(system, top.child("outcomes"), move || steps.flow());
-    children.in_order.extend([catalogs_child, backups_child, outcomes_child]);
-    let state = edge::state(config, ground, records, servers, assistant, backups, &mut children)?;
+    let outcomes_child = assistant
+        .outcomes
+        .child(system, top.child("outcomes"), move || steps.flow());
+    children
+        .in_order
+        .extend([catalogs_child, backups_child, outcomes_child]);
+    let state = edge::state(
+        config,
+        ground,
+        records,
+        servers,
+        assistant,
+        backups,
+        &mut children,
+    )?;
     if let Some(exporter) = &exporter {
         telemetry::read_metrics(exporter, &state);
     }
-    children.in_order.extend(edge::children(&state, ground, peer_streams));
+    children
+        .in_order
+        .extend(edge::children(&state, ground, peer_streams));
     children.in_order.append(&mut children.last);
     Ok((state, children.in_order))
 }

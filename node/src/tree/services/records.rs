@@ -32,8 +32,18 @@ pub struct Records {
     pub guards: GuardsHandle,
 }
 
-pub(super) async fn build(config: &Config, ground: &ServiceDependencies<'_>, children: &mut Children) -> Result<Records, StartError> {
-    let ServiceDependencies { system, top, store, cluster, .. } = ground;
+pub(super) async fn build(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    children: &mut Children,
+) -> Result<Records, StartError> {
+    let ServiceDependencies {
+        system,
+        top,
+        store,
+        cluster,
+        ..
+    } = ground;
     let capacity = config.capacity.limits();
     let (access, access_child) = access::actor(system, top.child("access"), store, capacity)?;
     let keys = access.clone();
@@ -94,7 +104,19 @@ pub(super) async fn build(config: &Config, ground: &ServiceDependencies<'_>, chi
         guards_child,
     ]);
     children.last.extend(call_records_child);
-    let records = Records { access, audit_log, call_records, history, vault, secret_sources, sealer, registry, virtual_servers, limits, guards };
+    let records = Records {
+        access,
+        audit_log,
+        call_records,
+        history,
+        vault,
+        secret_sources,
+        sealer,
+        registry,
+        virtual_servers,
+        limits,
+        guards,
+    };
     refresh_views(cluster, &records);
     Ok(records)
 }

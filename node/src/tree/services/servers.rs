@@ -20,9 +20,27 @@ pub struct Servers {
     pub approvals: ApprovalsHandle,
 }
 
-pub(super) fn build(config: &Config, ground: &ServiceDependencies<'_>, records: &Records, children: &mut Children) -> Result<Servers, StartError> {
-    let ServiceDependencies { system, top, store, cluster, .. } = ground;
-    let Records { access, audit_log, vault, registry, guards, .. } = records;
+pub(super) fn build(
+    config: &Config,
+    ground: &ServiceDependencies<'_>,
+    records: &Records,
+    children: &mut Children,
+) -> Result<Servers, StartError> {
+    let ServiceDependencies {
+        system,
+        top,
+        store,
+        cluster,
+        ..
+    } = ground;
+    let Records {
+        access,
+        audit_log,
+        vault,
+        registry,
+        guards,
+        ..
+    } = records;
     let (upstreams, upstreams_child) = UpstreamsHandle::build(
         system,
         top.child("upstreams"),
@@ -45,20 +63,16 @@ pub(super) fn build(config: &Config, ground: &ServiceDependencies<'_>, records: 
     if !records.secret_sources.is_empty() {
         let in_use = secrets_in_use(registry.clone(), guards.clone(), Arc::clone(&catalogs));
         let (path, sources) = (top.child("secret_sources"), records.secret_sources.clone());
-        children.last.push(secret_sources::child(system, path, sources, in_use));
+        children
+            .last
+            .push(secret_sources::child(system, path, sources, in_use));
     }
     upstreams.gate().follow(access.policy().clone());
     if let Some(exchange) = settings::token_exchange(config)? {
         upstreams.exchange_tokens(exchange);
     }
     upstreams.gate().limit_by(Arc::new(records.limits.clone()));
-    let approvals = ApprovalsHandle::new(
-        store,
-        cluster.clone(),
-        access.policy().clone(),
-        audit_log.clone(),
-        guards.clone(),
-    );
+    let approvals = ApprovalsHandle::new(store, access.policy().clone(), audit_log.clone(), guards.clone());
     upstreams.gate().approve_with(approvals.clone());
     upstreams.gate().guard_with(guards.clone());
     guards.tag_uris_with(ground.cluster_key.as_bytes());
@@ -72,7 +86,11 @@ pub(super) fn build(config: &Config, ground: &ServiceDependencies<'_>, records: 
         (None, _) => {}
     }));
     upstreams.gate().record_to(Arc::new(records.history.clone()));
-    Ok(Servers { upstreams, catalogs, approvals })
+    Ok(Servers {
+        upstreams,
+        catalogs,
+        approvals,
+    })
 }
 
 /// The secrets to which servers, guards and catalogues refer.

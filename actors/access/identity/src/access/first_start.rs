@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use secrecy::{ExposeSecret, SecretString};
-use zeroize::Zeroizing;
 use troupe_protocol::access::{KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
 use troupe_store::{RecordBatch, Store, StoreError, TypedTree, WriteError, files};
+use zeroize::Zeroizing;
 
 use super::state::KeyRecord;
 use super::storage::AccessTrees;

@@ -8,9 +8,9 @@ use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use secrecy::SecretString;
 use tokio::sync::Semaphore;
+use troupe_policy::PolicyHandle;
 use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
-use troupe_policy::PolicyHandle;
 use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 
 use super::directory::{DirectoryMessage, DirectoryTrees, Reported};

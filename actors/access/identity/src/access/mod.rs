@@ -24,9 +24,9 @@ use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 
 use troupe_policy::{Policy, PolicyHandle};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, TreeFeed, WriteError};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 
 pub mod directory;
 mod error;

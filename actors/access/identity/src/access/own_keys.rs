@@ -1,7 +1,7 @@
 //! Keys that users create for themselves. Pure.
 
-use troupe_protocol::access::{NewKey, Principal};
 use troupe_policy::Policy;
+use troupe_protocol::access::{NewKey, Principal};
 
 use super::AccessError;
 use super::state::AccessState;

@@ -6,11 +6,11 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use troupe_policy::{KeyFacts, PolicyRecords};
 use troupe_protocol::access::{KeyId, KeyInfo, KeyScope, NewKey, Principal, Role, ToolsShown, User, UserId};
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
-use troupe_policy::{KeyFacts, PolicyRecords};
 
 use super::AccessError;
 use super::directory::Directory;

@@ -10,7 +10,9 @@ use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
-use troupe_store::{Change, RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, TypedTree, WriteError};
+use troupe_store::{
+    Change, RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, TypedTree, WriteError,
+};
 
 use super::AccessError;
 use super::directory::{DIRECTORY_TREES, DirectoryTrees, PROOFS_TREE};

@@ -8,10 +8,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
 use secrecy::ExposeSecret;
-use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::access::{
     AccessRule, NewAccessRule, Role, RuleCaller, RuleEffect, RuleId, User, UserId, UserKind,
 };
+use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::{Root, SystemConfig, testkit};
 
 use super::*;
@@ -55,11 +55,8 @@ async fn the_first_start_makes_one_administrator_key_that_only_its_owner_can_rea
 async fn a_first_start_that_was_cut_off_keeps_its_key() {
     let folder = tempfile::tempdir().unwrap();
     let key = Token::generate(TokenKind::Key).unwrap().into_secret();
-    troupe_store::files::write_private(
-        &folder.path().join("admin.key"),
-        key.expose_secret().as_bytes(),
-    )
-    .unwrap();
+    troupe_store::files::write_private(&folder.path().join("admin.key"), key.expose_secret().as_bytes())
+        .unwrap();
     let (access, first, root, _) = started(folder.path()).await;
     assert!(first.is_some() && access.authenticate(key.expose_secret()).is_some());
     let _ = root.shutdown().await;

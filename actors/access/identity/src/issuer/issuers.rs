@@ -6,11 +6,11 @@ use jsonwebtoken::decode_header;
 use troupe_protocol::access::{Account, Principal};
 use url::Url;
 
-use crate::access::token::{TokenHash, TokenKind};
 use super::{
     ComingBack, Introspection, Issuer, SignIn, TOKEN_BYTES_MAX, TokenError, invalid, is_jwt, issuer_in,
     sign_in,
 };
+use crate::access::token::{TokenHash, TokenKind};
 
 /// The authorization servers whose accounts are accepted, in the order of the settings. Cheap to clone.
 #[derive(Clone, Default)]

@@ -7,9 +7,9 @@ use http::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::RequestBuilder;
 use secrecy::ExposeSecret;
 use serde_json::Value;
+use troupe_outbound::http_client;
 use url::Url;
 use url::form_urlencoded::{Serializer, byte_serialize};
-use troupe_outbound::http_client;
 
 use super::{OwnClient, TokenError};
 

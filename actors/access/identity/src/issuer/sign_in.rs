@@ -20,10 +20,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
+use troupe_outbound::http_client::{self, NotFetched};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::innermost;
 use url::Url;
-use troupe_outbound::http_client::{self, NotFetched};
 
 use super::claims::{Claims, end_of};
 use super::keys::Keys;

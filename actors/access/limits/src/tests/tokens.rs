@@ -1,8 +1,8 @@
 //! Limits on language models.
 
+use troupe_policy::Policy;
 use troupe_protocol::error::Problem;
 use troupe_protocol::language_model::ModelUsage;
-use troupe_policy::Policy;
 
 use super::*;
 

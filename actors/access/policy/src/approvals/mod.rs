@@ -24,7 +24,6 @@ mod waiting;
 use std::fmt;
 use std::sync::Arc;
 
-use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision};
 use troupe_protocol::time::Timestamp;
@@ -59,7 +58,6 @@ pub struct ApprovalsHandle {
 
 struct ApprovalsContext {
     store: Store,
-    cluster: ClusterHandle,
     records: ReplicatedTree<ApprovalRecord>,
     policy: PolicyHandle,
     audit: AuditHandle,
@@ -74,16 +72,9 @@ impl fmt::Debug for ApprovalsHandle {
 }
 
 impl ApprovalsHandle {
-    pub fn new(
-        store: &Store,
-        cluster: ClusterHandle,
-        policy: PolicyHandle,
-        audit: AuditHandle,
-        guards: GuardsHandle,
-    ) -> Self {
+    pub fn new(store: &Store, policy: PolicyHandle, audit: AuditHandle, guards: GuardsHandle) -> Self {
         let context = ApprovalsContext {
             store: store.clone(),
-            cluster,
             records: store.replicated(TREE, SCHEMA_VERSION),
             policy,
             audit,

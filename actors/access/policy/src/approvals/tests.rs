@@ -13,16 +13,16 @@ use troupe_protocol::access::{
 };
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
-use troupe_store::replicated::testkit::{join, part};
 use troupe_runtime::{ActorPath, System, SystemConfig};
-use ulid::Ulid;
 use troupe_secrets::vault::{self, KeySource, VaultKey};
+use troupe_store::replicated::testkit::{join, part};
+use ulid::Ulid;
 
 use super::record::AskedCall;
 use super::waiting::{CLIENT_WAIT_MAX, wait_max};
 use super::*;
 use crate::audit::{self, AuditSettings};
-use crate::{guards, CallContext, CallGate, CallRefused, CallSource, KeyFacts, Policy, PolicyRecords};
+use crate::{CallContext, CallGate, CallRefused, CallSource, KeyFacts, Policy, PolicyRecords, guards};
 
 /// The longest time of a call.
 const CALL_WITHIN: Duration = Duration::from_secs(3_600);
@@ -64,7 +64,7 @@ impl Bed {
         .unwrap();
         let path = ActorPath::new("node/guards");
         let (guards, _) = guards::actor(&system, path, &store, alone(), vault, policy.clone()).unwrap();
-        let approvals = ApprovalsHandle::new(&store, alone(), policy.clone(), audit, guards);
+        let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards);
         let gate = CallGate::default();
         gate.follow(policy);
         gate.approve_with(approvals.clone());

@@ -9,9 +9,9 @@ use tokio::sync::broadcast;
 use troupe_protocol::access::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery, Principal};
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
-use ulid::Ulid;
-use troupe_store::{StoreError, TypedTree};
 use troupe_runtime::{Deadline, Mailbox, Message, Reply, trace};
+use troupe_store::{StoreError, TypedTree};
+use ulid::Ulid;
 
 use super::{AuditError, query};
 use crate::PolicyHandle;

@@ -13,8 +13,8 @@ use serde_json::json;
 use troupe_protocol::access::{AuditEvent, AuditId};
 use ulid::Ulid;
 
-use troupe_store::{Change, Store, StoreError, TypedTree};
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
+use troupe_store::{Change, Store, StoreError, TypedTree};
 
 mod error;
 mod messages;

@@ -3,9 +3,9 @@
 use std::time::{Duration, SystemTime};
 
 use troupe_protocol::access::{AuditEvent, AuditId};
-use ulid::Ulid;
 use troupe_runtime::Reply;
 use troupe_store::{StoreError, TypedTree};
+use ulid::Ulid;
 
 /// The most events that wait during a write.
 pub(super) const GATHERED_EVENTS_MAX: usize = 4096;

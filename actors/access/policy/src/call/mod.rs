@@ -6,7 +6,7 @@ use std::borrow::Cow;
 
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use troupe_protocol::access::{Principal, ToolAnnotations, RuleId};
+use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
 use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;

@@ -1,17 +1,16 @@
 //! What may hold a call at the gate, or change what its caller sees: approvals and guards.
 
-use troupe_protocol::access::{RuleId, Principal};
-use troupe_protocol::mcp::{ Descriptor, ListKind};
+use troupe_protocol::access::{Principal, RuleId};
+use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
 
+use super::CallGate;
+use crate::approvals::ApprovalsHandle;
+use crate::call::{ApprovalNeeded, Approved, CallContext};
+use crate::guards::GuardsHandle;
 use crate::rules::action::{Action, Arguments};
 use crate::rules::caller::Caller;
 use crate::rules::decision::{Decision, Policy, Reason};
-use crate::call::CallContext;
-use super::CallGate;
-use crate::approvals::ApprovalsHandle;
-use crate::guards::GuardsHandle;
-use crate::call::{ApprovalNeeded, Approved};
 
 /// The approval that a permitted request still needs.
 pub(super) fn needed(

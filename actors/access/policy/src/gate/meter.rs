@@ -14,9 +14,9 @@ use troupe_protocol::mcp::method;
 use troupe_protocol::metric::Distribution;
 use troupe_runtime::FastMap;
 
-use crate::call::recorder::FinishedCall;
 use super::interruptions::Interruptions;
 use super::recording::CALLS;
+use crate::call::recorder::FinishedCall;
 
 /// The name under which calls count when there are too many names.
 pub const OTHER: &str = "_other";
@@ -289,8 +289,8 @@ mod tests {
     use troupe_protocol::error::Code;
     use troupe_protocol::server::ServerName;
 
-    use crate::call::recorder::{CallOutcome, CallSource};
     use super::*;
+    use crate::call::recorder::{CallOutcome, CallSource};
 
     fn call(server: &str, tool: &str, outcome: CallOutcome) -> FinishedCall {
         FinishedCall {

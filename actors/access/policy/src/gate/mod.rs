@@ -11,35 +11,35 @@
 //! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets
 //! - [`meter`]: counts of all calls; [`interruptions`]: calls during which a node failed
 
-pub(crate) mod recording;
-mod pre_check;
-pub(crate) mod permit;
-pub(crate) mod meter;
-pub(crate) mod limit_check;
-pub(crate) mod interruptions;
 mod holding;
+pub(crate) mod interruptions;
+pub(crate) mod limit_check;
+pub(crate) mod meter;
+pub(crate) mod permit;
+mod pre_check;
+pub(crate) mod recording;
 
 use std::fmt;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use tokio::sync::watch;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{Principal, RuleId, ToolAnnotations};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::{Descriptor, ListKind, method};
 use troupe_protocol::server::ServerName;
-use troupe_outbound::UpstreamError;
 
+use crate::approvals::ApprovalsHandle;
+use crate::call::recorder::{CallOutcome, CallRecorder};
+use crate::call::{ApprovalNeeded, CallContext};
+use crate::guards::GuardsHandle;
 use crate::rules::action::{Action, Arguments};
-use crate::call::{ApprovalNeeded,  CallContext};
-use crate::call::recorder::{CallOutcome, CallRecorder, };
 use crate::rules::caller::Caller;
 use crate::rules::decision::{Decision, Policy};
 use crate::rules::handle::PolicyHandle;
 use limit_check::{LimitCheck, LimitPermit, RetryAfter};
 use meter::CallMeter;
 use permit::CallPermit;
-use crate::approvals::ApprovalsHandle;
-use crate::guards::GuardsHandle;
 
 /// Why a request is refused that a rule lets only a person permit.
 const NOT_APPROVABLE: &str = "an access rule requires an approval, but only tool calls can be approved; ask an \

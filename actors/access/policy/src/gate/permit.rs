@@ -7,16 +7,16 @@ use memchr::memmem::Finder;
 use serde_json::value::RawValue;
 use tokio::sync::watch;
 use tokio::time::Instant;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::RuleId;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::time::Timestamp;
-use troupe_outbound::UpstreamError;
 
-use crate::call::recorder::{CallOutcome, CallRecorder, FinishedCall};
 use super::CallRefused;
 use super::limit_check::LimitPermit;
 use super::meter::CallMeter;
+use crate::call::recorder::{CallOutcome, CallRecorder, FinishedCall};
 
 /// The member of a tool's result that says whether the tool failed.
 const IS_ERROR: &str = "isError";
@@ -211,8 +211,8 @@ mod tests {
 
     use troupe_protocol::server::ServerName;
 
-    use crate::call::recorder::CallSource;
     use super::*;
+    use crate::call::recorder::CallSource;
 
     #[derive(Default)]
     struct LastCall(parking_lot::Mutex<Option<FinishedCall>>);

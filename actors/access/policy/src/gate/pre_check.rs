@@ -4,8 +4,8 @@
 
 use troupe_protocol::error::Coded;
 
-use crate::call::CallContext;
 use super::{CallGate, CallRefused};
+use crate::call::CallContext;
 use crate::rules::handle::PolicyHandle;
 
 impl CallGate {

@@ -9,13 +9,13 @@ use troupe_protocol::access::RuleId;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 
-use crate::call::recorder::{CallOutcome, FinishedCall};
-use crate::rules::caller::Caller;
-use crate::call::CallContext;
 use super::CallGate;
-use crate::rules::handle::PolicyHandle;
 use super::meter::CallMeter;
 use super::permit::OpenRecord;
+use crate::call::CallContext;
+use crate::call::recorder::{CallOutcome, FinishedCall};
+use crate::rules::caller::Caller;
+use crate::rules::handle::PolicyHandle;
 
 /// The tool of the built-in server that calls another: that call enters by itself.
 const FORWARDING_TOOL: &str = "call_tool";

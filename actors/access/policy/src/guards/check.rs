@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use serde_json::value::RawValue;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Role;
 use troupe_protocol::call_approval::{CallApproval, CallApprovalDecision};
 use troupe_protocol::error::Code;
@@ -12,7 +13,6 @@ use troupe_protocol::limits::WhenUnavailable;
 use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_runtime::Deadline;
 use troupe_secrets::sensitive::{Found, Masker, Purpose};
-use troupe_outbound::UpstreamError;
 
 use super::change_notice::ChangeNotice;
 use super::definition::{Route, Tool};

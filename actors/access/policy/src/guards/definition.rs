@@ -2,9 +2,9 @@
 
 use troupe_protocol::access::Via;
 use troupe_protocol::guard::{Guard, GuardDefinition, GuardPlace};
+use troupe_protocol::pattern::matches;
 use troupe_protocol::server::ServerName;
 use url::Url;
-use troupe_protocol::pattern::matches;
 
 use super::GuardError;
 use crate::CallContext;

@@ -11,10 +11,10 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, Era};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 use troupe_store::apply_changes::{apply_everywhere, apply_here};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree};
-use troupe_runtime::{Deadline, Mailbox, Message, Reply};
 
 use super::definitions::{self, Compared, Definition};
 use super::kept::{self, FetchBlob, KEPT_SCHEME, KeptResult};
@@ -267,12 +267,7 @@ impl GuardsHandle {
 
     /// Whether a tool's definition has changed since it was accepted. The first definition counts as accepted once the tool is
     /// called.
-    pub async fn is_held(
-        &self,
-        server: &ServerName,
-        given: &Arc<Vec<Descriptor>>,
-        tool: &str,
-    ) -> bool {
+    pub async fn is_held(&self, server: &ServerName, given: &Arc<Vec<Descriptor>>, tool: &str) -> bool {
         let Some(compared) = self.compared(server, given) else {
             return false;
         };

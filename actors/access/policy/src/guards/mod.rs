@@ -44,12 +44,12 @@ pub use screen::Screen;
 pub use webhook::webhook_request;
 
 use crate::PolicyHandle;
-use troupe_secrets::vault::VaultHandle;
 use definitions::{ComparedLists, ToolRecord, key_of};
 use storage::{GuardTrees, View};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, System};
+use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::{WRITE_WITHIN, nudge};
 use troupe_store::{RecordBatch, Store, StoreError, TreeChange, TreeFeed, WriteError};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, System};
 
 /// The most guards.
 pub const GUARDS_MAX: usize = 200;

@@ -247,11 +247,7 @@ impl GuardsHandle {
     }
 
     /// The parameters of a read of a masked address, with the address that the server lists instead.
-    pub fn with_listed_uri(
-        &self,
-        request: &CallContext<'_>,
-        listed: &[Descriptor],
-    ) -> Option<Box<RawValue>> {
+    pub fn with_listed_uri(&self, request: &CallContext<'_>, listed: &[Descriptor]) -> Option<Box<RawValue>> {
         let (uri, key) = (request.name()?, self.uri_key());
         let resource = listed
             .iter()
@@ -264,7 +260,13 @@ impl GuardsHandle {
     }
 
     /// See `CallGate::shown_item`.
-    pub(crate) fn shown_item(&self, principal: &Principal, server: &ServerName, kind: ListKind, item: &Descriptor) -> Option<Descriptor> {
+    pub(crate) fn shown_item(
+        &self,
+        principal: &Principal,
+        server: &ServerName,
+        kind: ListKind,
+        item: &Descriptor,
+    ) -> Option<Descriptor> {
         let route = Route {
             server,
             via: principal.via.as_deref(),

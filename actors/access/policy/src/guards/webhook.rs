@@ -10,13 +10,13 @@ use jsonwebtoken::{Algorithm, EncodingKey, crypto};
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use troupe_outbound::http_client::{body_of, for_address, in_words};
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::guard::GuardWebhook;
+use troupe_runtime::Deadline;
+use troupe_secrets::vault::VaultHandle;
 use ulid::Ulid;
 use url::Url;
-use troupe_outbound::http_client::{body_of, for_address, in_words};
-use troupe_secrets::vault::VaultHandle;
-use troupe_runtime::Deadline;
 
 const TIMEOUT_MS: u32 = 5_000;
 /// The longest answer: a changed result may be in it.

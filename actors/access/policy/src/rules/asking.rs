@@ -6,9 +6,9 @@ use troupe_protocol::access::{
 };
 use troupe_protocol::time::Timestamp;
 
-use super::action::{Action, };
+use super::action::Action;
 use super::caller::{Caller, KeyFacts};
-use super::decision::{ Policy, Reason};
+use super::decision::{Policy, Reason};
 use super::rule::Applies;
 
 /// Of two rules that require approval, the one that records name: the one without the approver `caller`, else the first.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cel::common::ast::{Expr, IdedExpr, LiteralValue, operators};
-use troupe_protocol::condition::{ReadArgument, };
+use troupe_protocol::condition::ReadArgument;
 
 use super::condition::{ARGUMENTS, Condition, parts_of};
 
@@ -50,8 +50,8 @@ fn note(name: &IdedExpr, is_test: bool, found: &mut BTreeMap<String, bool>) {
 
 #[cfg(test)]
 mod tests {
-    use troupe_protocol::condition::may_have_argument;
     use serde_json::json;
+    use troupe_protocol::condition::may_have_argument;
 
     use super::*;
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use troupe_protocol::access::{
     AccessImpact, AffectedCalls, Principal, Role, RuleCaller, RuleEffect, ToolAnnotations, Via,
 };
-use troupe_protocol::virtual_server::VirtualKind;
 use troupe_protocol::pattern::without_server;
+use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::VirtualServer;
 
 use super::action::{Action, Arguments, is_usable_at};
@@ -319,8 +319,7 @@ impl Policy {
     /// Whether calls to the server need an allow rule.
     pub fn is_closed(&self, server: &str) -> bool {
         let mut rules = self.rules_about(None, server);
-        self.is_closed_by_default(server)
-            || rules.any(|compiled| compiled.rule.definition.closes(server))
+        self.is_closed_by_default(server) || rules.any(|compiled| compiled.rule.definition.closes(server))
     }
 
     fn reach(&self, principal: &Principal, server: &str, action: &Action<'_>) -> Reach {

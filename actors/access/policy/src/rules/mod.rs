@@ -19,17 +19,16 @@
 //!
 //! State: cached. The records are stored by `troupe_identity::access`.
 
-mod rule;
-mod own_keys;
-mod overview;
-pub(crate) mod impact;
-pub(crate) mod handle;
-mod explanation;
-pub(crate) mod decision;
-pub(crate) mod condition_paths;
-pub(crate) mod condition_arguments;
-pub(crate) mod condition;
-pub(crate) mod caller;
-pub(crate) mod asking;
 pub(crate) mod action;
-
+pub(crate) mod asking;
+pub(crate) mod caller;
+pub(crate) mod condition;
+pub(crate) mod condition_arguments;
+pub(crate) mod condition_paths;
+pub(crate) mod decision;
+mod explanation;
+pub(crate) mod handle;
+pub(crate) mod impact;
+mod overview;
+mod own_keys;
+mod rule;

@@ -10,8 +10,8 @@ use troupe_protocol::access::{
 use troupe_protocol::setup::Expectation;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::virtual_server::VirtualKind;
-use ulid::Ulid;
 use troupe_registry::VirtualServer;
+use ulid::Ulid;
 
 use super::action::{Action, Arguments};
 use super::decision::Policy;

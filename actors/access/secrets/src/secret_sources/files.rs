@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use zeroize::Zeroizing;
 
-use super::{SourceFailure, SECRET_BYTES_MAX};
+use super::{SECRET_BYTES_MAX, SourceFailure};
 
 /// The text of a file in the folder of a source, without its last line break.
 pub(super) async fn read(folder: &Path, path: &str) -> Result<Zeroizing<String>, SourceFailure> {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use secrecy::SecretString;
 use serde_json::value::RawValue;
 
-use super::{SourceFailure, SECRET_BYTES_MAX};
+use super::{SECRET_BYTES_MAX, SourceFailure};
 
 /// The text, or the field of the JSON object in it.
 pub(super) fn of_text(text: &str, field: Option<&str>) -> Result<SecretString, SourceFailure> {

@@ -14,9 +14,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use secrecy::{ExposeSecret, SecretString};
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::SecretName;
-use zeroize::Zeroizing;
 use troupe_store::replicated::RecordChange;
 use troupe_store::{Change, Store, StoreError};
+use zeroize::Zeroizing;
 
 use super::cipher::{self, Derivation, MasterKey, Sealed};
 use super::key::{KEY_FILE_PREFIX, PASSPHRASE_CHARS_MIN, VaultKey, WRAPPED_NAME, fits};

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
-use zeroize::Zeroizing;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{RecordVersion, WRITE_WITHIN};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, WriteError, files};
+use zeroize::Zeroizing;
 
 use super::cipher::{self, Derivation, MasterKey, Sealed};
 use super::error::VaultError;

@@ -8,13 +8,13 @@ use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{SecretInfo, SecretName, SecretTemplate, TemplatePart};
-use zeroize::Zeroizing;
-use troupe_store::{Change, RecordBatch, ReplicatedTree, TreeChange, TreeFeed, WriteError};
 use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_store::{Change, RecordBatch, ReplicatedTree, TreeChange, TreeFeed, WriteError};
+use zeroize::Zeroizing;
 
-use super::{VaultError, cipher};
 use super::key::VaultKey;
 use super::state::{VaultRecord, append, name_of, record_key};
+use super::{VaultError, cipher};
 use crate::secret_sources::SecretSources;
 
 /// How long putting and removing may take; a durable write, with room for a slow disk.

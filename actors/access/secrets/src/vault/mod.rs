@@ -23,10 +23,12 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::json;
 use troupe_protocol::access::{SecretInfo, SecretName};
 
-use troupe_store::replicated::{WRITE_WITHIN, nudge};
-use troupe_store::{Change, RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, TypedTree, WriteError};
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, Reply, System,
+};
+use troupe_store::replicated::{WRITE_WITHIN, nudge};
+use troupe_store::{
+    Change, RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, TypedTree, WriteError,
 };
 
 pub mod backup;

@@ -8,8 +8,8 @@ use troupe_protocol::access::{SecretInfo, SecretName, SecretTemplate, TemplatePa
 use troupe_protocol::time::Timestamp;
 use zeroize::Zeroizing;
 
-use super::cipher::{self, Derivation, MasterKey, Sealed};
 use super::VaultError;
+use super::cipher::{self, Derivation, MasterKey, Sealed};
 use crate::secret_sources::SECRET_BYTES_MAX;
 
 /// Users of a secret that are remembered.

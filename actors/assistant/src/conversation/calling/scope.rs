@@ -20,7 +20,7 @@ use troupe_registry::virtual_servers::view;
 use troupe_registry::{VirtualServer, VirtualServersHandle};
 use troupe_runtime::Deadline;
 
-use crate::calls::{ProgressReport, CallFailure, ToolCaller};
+use crate::calls::{CallFailure, ProgressReport, ToolCaller};
 use crate::router::{RouterHandle, ToolLens};
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;

@@ -1,10 +1,10 @@
 //! What goes into the state machine and what comes out of it.
 
 use serde_json::Value;
+use troupe_policy::guards::CHANGED_KEY;
 use troupe_protocol::error::Problem;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::TurnId;
-use troupe_policy::guards::CHANGED_KEY;
 
 use super::sight::Glance;
 use crate::tools::form::Submission;

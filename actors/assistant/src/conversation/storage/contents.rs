@@ -6,10 +6,10 @@
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::{ConversationId, TurnId};
-use ulid::Ulid;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
+use ulid::Ulid;
 
 const TREE: &str = "conversation.contents";
 const SCHEMA_VERSION: u16 = 1;

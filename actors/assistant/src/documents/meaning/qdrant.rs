@@ -24,9 +24,9 @@ use qdrant_client::qdrant::{
 use qdrant_client::{Payload, Qdrant, QdrantError};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::retry::Backoff;
+use troupe_store::BlobId;
 use url::Url;
 use uuid::Uuid;
-use troupe_store::BlobId;
 
 use super::{PassageIndex, Searched, all};
 use crate::documents::index::{CANDIDATES, Near, PassageMatch, SearchQuery, Segment, Worded};

@@ -4,11 +4,11 @@
 mod trees;
 
 use serde::{Deserialize, Serialize};
+use troupe_models::embedding::OwnModel;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId, DocumentStatus};
 use troupe_protocol::error::Problem;
 use troupe_protocol::time::Timestamp;
-use troupe_models::embedding::OwnModel;
 use troupe_reading::Kind;
 use troupe_store::BlobId;
 

@@ -1,8 +1,8 @@
 //! A node of a cluster whose disk refuses files.
 
 use futures::future::BoxFuture;
-use troupe_protocol::id::NodeId;
 use troupe_cluster::testkit::Net;
+use troupe_protocol::id::NodeId;
 use troupe_store::replicated::testkit::join;
 
 use super::*;

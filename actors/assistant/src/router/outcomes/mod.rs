@@ -25,9 +25,9 @@ use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::routing::ToolOutcomes;
 use troupe_protocol::time::Timestamp;
+use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{Store, WriteError};
-use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, System};
 
 use state::{Follower, Outcome, ToolName};
 use storage::KeptOutcomes;

@@ -3,8 +3,8 @@
 use serde_json::json;
 use troupe_protocol::event::FlowStep;
 use troupe_runtime::SystemConfig;
-use troupe_store::replicated::testkit::{join, part};
 use troupe_runtime::testkit::{PATIENCE, eventually, start};
+use troupe_store::replicated::testkit::{join, part};
 
 use super::*;
 

@@ -17,9 +17,9 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 
 use super::mapping::{self, RELATED_TASK};
-use crate::gateway::{ClientRequest, Gateway};
 use crate::answer::Answer;
 use crate::gateway::refusal::Refusal;
+use crate::gateway::{ClientRequest, Gateway};
 
 /// What the methods of notifications about tasks begin with, in both eras.
 const TASKS_NOTIFICATIONS: &str = "notifications/tasks";
@@ -58,10 +58,7 @@ pub(crate) fn announce(capabilities: &mut Value, client: Era) {
 ///
 /// # Errors
 /// If the endpoint has no such server, or the client's era does not have the method.
-pub(crate) fn about(
-    request: &ClientRequest,
-    is_part: impl Fn(&str) -> bool,
-) -> Result<AboutTask, Refusal> {
+pub(crate) fn about(request: &ClientRequest, is_part: impl Fn(&str) -> bool) -> Result<AboutTask, Refusal> {
     // Modern clients receive the result with `tasks/get`.
     if request.client.era == Era::Modern && request.method == method::TASKS_RESULT {
         return Err(Refusal::MethodNotFound(request.method.to_string()));

@@ -36,9 +36,9 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, method};
 
 use super::exchange::{Exchange, source_of};
-use super::{Client, Gateway, options_within};
 use super::permitted::denied;
 use super::refusal::Refusal;
+use super::{Client, Gateway, options_within};
 use troupe_connections::upstream::CallOptions;
 
 /// Timeout for the result of a task, including the time that the client takes to answer requests for input.

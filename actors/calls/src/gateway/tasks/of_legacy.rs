@@ -13,18 +13,18 @@ use std::time::Duration;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
+use troupe_connections::upstream::{CallOptions, Question, QuestionsTo};
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::{ListKind, Profile, method};
 use troupe_protocol::server::ServerName;
-use troupe_connections::upstream::{CallOptions, Question, QuestionsTo};
 use troupe_runtime::Deadline;
 
 use super::CALL_TIME_MAX;
 use super::mapping::{self, Support};
 use super::table::Task;
 use crate::gateway::exchange::Exchange;
-use crate::gateway::{Client, Gateway};
 use crate::gateway::refusal::Refusal;
+use crate::gateway::{Client, Gateway};
 
 /// Timeout for the first request for input after a task has the status `input_required`.
 const ASKED_WITHIN: Duration = Duration::from_millis(1_000);

@@ -21,9 +21,9 @@ use troupe_protocol::server::ServerName;
 use super::{CALL_TIME_MAX, mapping};
 use crate::endpoint::Endpoint;
 use crate::gateway::exchange::Exchange;
-use crate::gateway::{Client, Gateway};
 use crate::gateway::input::{self, InputRequest};
 use crate::gateway::refusal::Refusal;
+use crate::gateway::{Client, Gateway};
 use crate::sessions::session::Session;
 
 /// The interval between two `tasks/get`, in milliseconds: the server's `pollIntervalMs` within these bounds.

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use troupe_connections::upstream::Question;
 use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::ServerName;
-use troupe_connections::upstream::Question;
 
 /// Maximum number of tasks in the table; the oldest are removed.
 const TASKS_MAX: usize = 10_000;

@@ -1,9 +1,9 @@
 //! Servers that are processes, at `/mcp`: notifications of tasks, and the error when the connection pool is full.
 
+use troupe_policy::{Policy, PolicyHandle, PolicyRecords};
 use troupe_protocol::access::{AccessRule, NewAccessRule, RuleCaller, RuleEffect, RuleId};
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
-use troupe_policy::{Policy, PolicyHandle, PolicyRecords};
 
 use super::*;
 

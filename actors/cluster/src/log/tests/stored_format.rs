@@ -6,9 +6,9 @@ use openraft::{EntryPayload, Membership};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
-use ulid::Ulid;
 use troupe_store::pinned::{assert_binary, assert_json, assert_text};
 use troupe_store::{RecordBatch, Store};
+use ulid::Ulid;
 
 use crate::log::backup::BackupHeader;
 use crate::log::command::{Command, Entry, MemberCommand, Request, RequestId};

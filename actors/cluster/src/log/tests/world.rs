@@ -13,8 +13,8 @@ use troupe_protocol::cluster::{Generation, Member, MemberState, Role};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
-use troupe_store::{ReplicatedTree, Store, StoreError};
 use troupe_runtime::testkit::PATIENCE;
+use troupe_store::{ReplicatedTree, Store, StoreError};
 
 use super::super::*;
 use super::faulty_network::{MemoryTransport, Network, RunningLog};

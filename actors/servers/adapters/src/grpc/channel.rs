@@ -14,10 +14,10 @@ use tonic::{Code, Request, Status, Streaming};
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 use tonic_prost::ProstCodec;
+use troupe_outbound::{caller_name, http_client, trust};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::error::innermost;
 use url::Url;
-use troupe_outbound::{caller_name, http_client, trust};
 
 use super::status::{is_from_service, without_panic};
 

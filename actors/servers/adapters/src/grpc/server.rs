@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use tonic::Status;
 use tonic_health::pb::health_check_response::ServingStatus;
+use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall};
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Era, ProtocolVersion, ToolDescriptor};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_runtime::Deadline;
-use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall};
 
 use super::call;
 use super::channel::{Access, Service};

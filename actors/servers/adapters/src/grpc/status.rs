@@ -10,9 +10,9 @@ use prost::Message;
 use prost_reflect::prost_types::Any;
 use prost_reflect::{DescriptorPool, DynamicMessage};
 use tonic::{Code, ConnectError, Status};
-use troupe_protocol::error::innermost;
 use troupe_outbound::BuiltinError;
 use troupe_outbound::http_client::connection_cause;
+use troupe_protocol::error::innermost;
 
 use super::files::Files;
 use super::proto::compile_texts;

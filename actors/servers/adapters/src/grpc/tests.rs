@@ -5,15 +5,14 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tonic::{Code, Status};
-use troupe_protocol::server::GrpcSource;
 use troupe_outbound::BuiltinError;
+use troupe_protocol::server::GrpcSource;
 
 use super::call::json_of;
 use super::files::Files;
 use super::method::Methods;
-use super::proto::compile_texts;
+use super::proto::{compile_texts, in_base64};
 use super::status::{text_for_caller, without_panic};
-use super::proto::in_base64;
 use super::*;
 
 const SHOP: &str = r#"

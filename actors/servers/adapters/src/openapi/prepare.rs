@@ -7,11 +7,11 @@ use std::time::Duration;
 use reqwest::header::{CONTENT_TYPE, HeaderMap};
 use secrecy::SecretString;
 use serde_json::Value;
+use troupe_outbound::caller_name;
+use troupe_outbound::http_client::{self, NotFetched, in_words};
 use troupe_protocol::server::OpenApiSource;
 use troupe_runtime::Deadline;
 use url::Url;
-use troupe_outbound::caller_name;
-use troupe_outbound::http_client::{self, NotFetched, in_words};
 
 use super::bundle::bundle;
 use super::charset::decoded;

@@ -8,14 +8,14 @@ use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
 use reqwest::{Client, StatusCode};
 use secrecy::SecretString;
 use serde_json::{Value, json};
+use troupe_outbound::http_client::{self, in_words};
+use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall, caller_name};
 use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::MESSAGE_BYTES_MAX;
 use troupe_protocol::mcp::{Era, ProtocolVersion, ToolDescriptor};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use url::Url;
-use troupe_outbound::http_client::{self, in_words};
-use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall, caller_name};
 use troupe_runtime::Deadline;
+use url::Url;
 
 use super::answer::{failed, result_of};
 use super::document::{Document, DocumentError, checked_base, first_url};

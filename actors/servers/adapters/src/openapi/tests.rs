@@ -12,8 +12,8 @@ use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
-use troupe_protocol::access::Principal;
 use troupe_outbound::{BuiltinError, BuiltinServer};
+use troupe_protocol::access::Principal;
 use troupe_runtime::Deadline;
 
 use super::*;

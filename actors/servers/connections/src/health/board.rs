@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 use tokio::sync::broadcast;
+use troupe_cluster::shared_status::SharedStatus;
 use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_registry::Health;
-use troupe_cluster::shared_status::SharedStatus;
 
 use super::history::History;
 use super::placed::HealthNews;

@@ -10,19 +10,19 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::{Semaphore, broadcast};
 use tokio_stream::wrappers::BroadcastStream;
+use troupe_cluster::ClusterHandle;
+use troupe_cluster::shared_status::read_all;
 use troupe_protocol::cluster::EntityKind;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_registry::RegistryHandle;
-use troupe_secrets::vault;
-use troupe_cluster::ClusterHandle;
-use troupe_cluster::shared_status::read_all;
-use troupe_store::{Store, TreeFeed};
 use troupe_runtime::{
     Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Intensity, Mailbox, StartChildError,
     SupervisorHandle, SupervisorSpec, System,
 };
+use troupe_secrets::vault;
+use troupe_store::{Store, TreeFeed};
 
 use super::board::Board;
 use super::messages::{HealthError, HealthHandle, HealthSettings, KeeperMessage, ProberMessage};

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, broadcast};
+use troupe_cluster::{ActorLocation, ClusterHandle};
+use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthStatus, TestReport};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_registry::Health;
-use troupe_outbound::{ConnectOptions, UpstreamError};
-use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
 
 use super::board::Board;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use tokio::time::Instant;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, code as jsonrpc_code};
 use troupe_protocol::mcp::{Era, ListKind, method};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{StartProgress, UpstreamInfo, UpstreamState};
-use troupe_outbound::UpstreamError;
 use troupe_runtime::Deadline;
 
 use crate::upstream::{CallOptions, UpstreamsHandle};

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::BoxStream;
+use troupe_cluster::testkit::alone;
+use troupe_outbound::ConnectOptions;
 use troupe_protocol::health::HealthStatus::{self, Offline, Online};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::Era;
 use troupe_protocol::server::{ServerName, Transport};
-use troupe_outbound::ConnectOptions;
-use troupe_cluster::testkit::alone;
 use troupe_runtime::{ActorPath, Root, System, SystemConfig, testkit};
 
 use super::keeper::{EnabledServers, Parts, Servers, build};

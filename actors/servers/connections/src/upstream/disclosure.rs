@@ -2,11 +2,11 @@
 //!
 //! An [`UpstreamError`] contains the full text. Convert it here before it leaves the node's own log.
 
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::server::{Audience, ServerName, Transport};
 use troupe_protocol::text::PRIVATE;
 use troupe_protocol::upstream::{LogLine, UpstreamState};
-use troupe_outbound::UpstreamError;
 
 use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::call::pooled_server::PooledServer;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
-use troupe_outbound::UpstreamError;
 use troupe_protocol::server::audience::SET_CREDENTIALS;
 
-use super::log::LogRing;
 use super::call::retry;
+use super::log::LogRing;
 
 /// A failure of a transport, without the server's name and the method.
 #[derive(Debug, Clone, PartialEq, Eq)]

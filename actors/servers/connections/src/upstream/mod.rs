@@ -13,10 +13,10 @@
 //!
 //! All state here is cached. After a restart of the node, it is rebuilt from the registry.
 
-mod failure;
 mod call;
 mod credentials;
 mod disclosure;
+mod failure;
 mod lifecycle;
 mod log;
 mod messages;

@@ -8,16 +8,14 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use secrecy::SecretString;
-use troupe_protocol::access::{SecretName, SecretTemplate};
-use troupe_protocol::error::Code;
-use troupe_protocol::server::{
-    Accounts, GrpcDescriptors,   ServerName, Sharing, Transport,
-};
-use troupe_protocol::time::Timestamp;
 use troupe_adapters::grpc;
 use troupe_adapters::openapi::{Access, Token};
-use troupe_runtime::Deadline;
 use troupe_outbound::ConnectOptions;
+use troupe_protocol::access::{SecretName, SecretTemplate};
+use troupe_protocol::error::Code;
+use troupe_protocol::server::{Accounts, GrpcDescriptors, ServerName, Sharing, Transport};
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
 
 use crate::upstream::credentials::account::AccountKey;
 use crate::upstream::credentials::inline_secrets::TextResolver;

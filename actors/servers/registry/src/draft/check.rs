@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use troupe_adapters::grpc;
+use troupe_outbound::trust;
 use troupe_protocol::access::{SecretTemplate, TemplatePart};
 use troupe_protocol::server::validate::breaks_line;
 use troupe_protocol::server::{Accounts, Operation, Transport};
 use url::Url;
-use troupe_adapters::grpc;
-use troupe_outbound::trust;
 
 use super::{DraftTransport, DraftValue, DraftValues};
 use crate::error::RegistryError;

@@ -14,8 +14,8 @@ use troupe_protocol::server::{Input, KeyValueInput, Package, Remote, ServerJson,
 
 pub(crate) use package::{Receiver, is_bare_flag};
 
-use super::{DraftTransport, DraftValue, DraftValues};
 use super::missing::{MissingValue, escaped, inline};
+use super::{DraftTransport, DraftValue, DraftValues};
 
 /// Values that a user gives beside a manifest.
 #[derive(Debug, Default)]

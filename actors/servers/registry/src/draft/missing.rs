@@ -6,9 +6,9 @@
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::server::{ServerName, Transport};
 
+use super::seal::{own_secret_name, secret_key};
 use super::{DraftTransport, DraftValue, DraftValues};
 use crate::error::RegistryError;
-use super::seal::{own_secret_name, secret_key};
 
 const PENDING: &str = "${secret:pending/";
 /// The kind of values that have an example in the file.

@@ -2,11 +2,11 @@
 //!
 //! Drafts live only between a request and the sealing of their secrets ([`crate::draft::seal`]); they are never stored.
 
-pub(crate) mod seal;
-pub(crate) mod missing;
-pub(crate) mod derive;
 pub(crate) mod check;
+pub(crate) mod derive;
+pub(crate) mod missing;
 mod patch;
+pub(crate) mod seal;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,9 +18,12 @@ use troupe_protocol::server::{
     ServerName, Sharing, Transport, TransportKind,
 };
 
-use check::{checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout, checked_tool_timeouts};
-use derive::SuppliedValues;
 use crate::error::RegistryError;
+use check::{
+    checked_ca_certificate, checked_call_timeout, checked_calls_max, checked_labels, checked_start_timeout,
+    checked_tool_timeouts,
+};
+use derive::SuppliedValues;
 use missing::{MissingValue, name_values, named};
 
 pub(crate) use patch::patched_transport;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use troupe_adapters::openapi::is_missing_credential_note;
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::{
     GrpcSource, OpenApiDocument, OpenApiSource, ServerName, ServerPatch, Transport, TransportKind,
 };
-use troupe_adapters::openapi::is_missing_credential_note;
 
 use super::{
     DraftTransport, DraftValue, DraftValues, NEEDS_COMMAND, NEEDS_URL, NO_BASE_URL, NO_DOCUMENT, NO_GRPC_URL,

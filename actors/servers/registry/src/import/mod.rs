@@ -32,8 +32,8 @@ use troupe_protocol::server::{
 };
 
 use crate::draft::DraftTransport;
-use crate::error::RegistryError;
 use crate::draft::missing::MissingValue;
+use crate::error::RegistryError;
 use format::Recognised;
 pub use listing::{ListedVersion, entries_in};
 pub(crate) use plan::plan;

@@ -11,18 +11,18 @@ use troupe_protocol::server::{
 };
 use troupe_protocol::time::Timestamp;
 
-use crate::draft::derive::{self, SuppliedValues};
 use super::super::draft::{self, DraftTransport, DraftValue, LOCAL_NAMESPACE};
 use super::super::error::RegistryError;
-use crate::draft::missing::{MissingValue, fill_own_variables, name_values, named};
 use super::super::record::ServerRecord;
-use crate::draft::seal;
 use super::super::secrets::SecretSealer;
 use super::super::state::{Change, Publishing, Registration, RegistryState};
 use super::reimport::{
     differences, is_imported, is_listed_by_troupe, keep_added_values, mark_imported, value_names,
 };
 use super::{ENTRIES_MAX, Item, Read, as_u32};
+use crate::draft::derive::{self, SuppliedValues};
+use crate::draft::missing::{MissingValue, fill_own_variables, name_values, named};
+use crate::draft::seal;
 
 /// What an import does.
 pub(crate) struct Plan {

@@ -6,9 +6,9 @@
 use serde_json::{Map, Value};
 use troupe_protocol::server::{Fault, FieldError, OfficialStatus, ServerJson};
 
-use crate::draft::derive::{self, SuppliedValues};
 use super::super::error::RegistryError;
 use super::{Item, Read, seed};
+use crate::draft::derive::{self, SuppliedValues};
 
 /// Members that only inform people.
 const INFORMATIVE: [&str; 6] = ["$schema", "title", "websiteUrl", "repository", "icons", "_meta"];

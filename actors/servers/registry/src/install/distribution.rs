@@ -7,8 +7,8 @@ use troupe_protocol::server::catalog::SetupInput;
 use troupe_protocol::server::validate::braced_names;
 use troupe_protocol::server::{ArgumentKind, Input, Package, ServerJson, TransportKind, names_credential};
 
-use crate::draft::derive::{self, Receiver, SuppliedValues, is_bare_flag};
 use crate::draft::DraftTransport;
+use crate::draft::derive::{self, Receiver, SuppliedValues, is_bare_flag};
 use crate::draft::missing::{escaped, fill_values, input_name};
 
 const REMOTE: &str = "remote";

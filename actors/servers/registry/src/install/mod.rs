@@ -16,13 +16,13 @@ use troupe_protocol::server::{
 
 use crate::draft::check::{check_accounts, replace_transport};
 use crate::draft::derive::SuppliedValues;
+use crate::draft::missing::input_name;
 use crate::draft::{DraftValue, seal};
 use crate::error::RegistryError;
 use crate::import::name_hints;
-use crate::draft::missing::input_name;
 use crate::process;
-use distribution::Distribution;
 use crate::state::Installation;
+use distribution::Distribution;
 
 const IDLE_STOP_MS_DEFAULT: u64 = 600_000;
 

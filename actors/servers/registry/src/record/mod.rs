@@ -10,7 +10,6 @@ use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{OfficialMeta, OfficialStatus, Operation, ServerEntry, ServerJson, ServerName};
 use troupe_protocol::time::Timestamp;
 
-
 /// The most versions that are kept of one server. The oldest go first.
 const VERSIONS_MAX: usize = 500;
 

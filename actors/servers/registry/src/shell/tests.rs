@@ -8,9 +8,9 @@ use secrecy::ExposeSecret;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::{Audience, ImportFormat, OfficialQuery, ServerQuery};
-use troupe_store::{ReplicatedTree, replicated};
 use troupe_runtime::testkit::{self, Crash};
 use troupe_runtime::{Root, SystemConfig};
+use troupe_store::{ReplicatedTree, replicated};
 
 use super::*;
 

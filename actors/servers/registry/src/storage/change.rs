@@ -12,7 +12,10 @@ use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
 use troupe_store::{RecordBatch, StoreError, WriteError};
 
 use super::{RegistryStorage, SERVER_PREFIX, VERSION_PREFIX};
-use crate::record::{DeletedServer, ServerRecord, StoredRecord, Write, deleted_writes, manifest_key, removal_writes, server_key, server_writes};
+use crate::record::{
+    DeletedServer, ServerRecord, StoredRecord, Write, deleted_writes, manifest_key, removal_writes,
+    server_key, server_writes,
+};
 use crate::state::{Change, RegistryState};
 
 /// Small batches are written together up to this size.

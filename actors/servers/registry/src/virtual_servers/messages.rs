@@ -12,8 +12,8 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::virtual_server::{VirtualDefinition, VirtualItem, VirtualKind, VirtualSummary};
-use troupe_store::{ReplicatedTree, Store, WriteError};
 use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_store::{ReplicatedTree, Store, WriteError};
 
 use super::{VirtualServerError, view};
 

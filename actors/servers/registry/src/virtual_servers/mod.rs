@@ -30,9 +30,9 @@ pub use error::VirtualServerError;
 use messages::VirtualServersContext;
 pub use messages::{VirtualServer, VirtualServers, VirtualServersHandle, VirtualServersMessage};
 
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
 use troupe_store::replicated::{WRITE_WITHIN, nudge};
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, WriteError};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
 
 /// The most virtual servers.
 pub const VIRTUAL_SERVERS_MAX: usize = 1_000;

@@ -125,12 +125,7 @@ impl ReplicatedCore {
     }
 
     /// The records of a tree between two keys; the keys that come are without the tree's name.
-    pub(crate) fn range(
-        &self,
-        tree: &'static str,
-        from: Bound<Vec<u8>>,
-        to: Bound<Vec<u8>>,
-    ) -> RawRange {
+    pub(crate) fn range(&self, tree: &'static str, from: Bound<Vec<u8>>, to: Bound<Vec<u8>>) -> RawRange {
         let prefix_bytes = tree.len() + 1;
         let from = match from.map(|key| raw_key(tree, key)) {
             Bound::Unbounded => Bound::Included(raw_key(tree, "")),
@@ -174,10 +169,7 @@ impl ReplicatedCore {
     }
 
     /// Applies a write without a log, on the commit thread.
-    pub(crate) fn write_direct(
-        &self,
-        batch: RecordBatch,
-    ) -> Result<Result<LogIndex, Conflict>, EngineError> {
+    pub(crate) fn write_direct(&self, batch: RecordBatch) -> Result<Result<LogIndex, Conflict>, EngineError> {
         let mut applied = self.applying.lock();
         let index = LogIndex(self.direct_writes.fetch_add(1, Ordering::Relaxed) + 1);
         let raw = self.raw();

@@ -44,10 +44,7 @@ pub struct TreeFeed {
 }
 
 impl TreeFeed {
-    pub(crate) fn new(
-        trees: &[&'static str],
-        applied: broadcast::Receiver<Arc<AppliedChanges>>,
-    ) -> Self {
+    pub(crate) fn new(trees: &[&'static str], applied: broadcast::Receiver<Arc<AppliedChanges>>) -> Self {
         Self {
             trees: trees.to_vec(),
             applied,

@@ -9,9 +9,9 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use super::kill;
 use crate::replicated::{LogIndex, RecordBatch};
 use crate::*;
-use super::kill;
 
 const KEYS: u64 = 50;
 pub(super) const FOLDER_VARIABLE: &str = "TROUPE_STORE_KILL_APPLY_FOLDER";

@@ -5,10 +5,10 @@
 
 use std::path::Path;
 
+use super::{kill, kill_apply};
 use crate::power_cut::{Recording, cuts_wanted, seed};
 use crate::replicated::{LogIndex, RecordBatch};
 use crate::{ReplicatedTree, Store};
-use super::{kill, kill_apply};
 
 const FOLDER_VARIABLE: &str = "TROUPE_STORE_POWER_FOLDER";
 

@@ -6,13 +6,13 @@ use std::{
     path::{self, Path, PathBuf},
 };
 
-use url::Url;
 use troupe_machine::data_dir_default;
+use url::Url;
 
 use super::entry::ConnectCommand;
-use crate::{Target, program};
 use crate::client::{ADMIN_KEY_FILE, NODE_FILE};
 use crate::error::CliError;
+use crate::{Target, program};
 
 /// `troupe connect` with the flags that it needs when a desktop program starts it.
 pub fn connect_command(target: &Target, server: Option<&str>) -> Result<ConnectCommand, CliError> {

@@ -1,10 +1,7 @@
 //! The addresses of the other nodes of the cluster: `members.json` in the data folder. The running node keeps the file up to date;
 //! `troupe connect` uses it while that node is down. All nodes know the same keys. No key is sent unencrypted to another machine.
 
-use std::{
-    fs,
-    path::{Path, },
-};
+use std::{fs, path::Path};
 
 use serde::{Deserialize, Serialize};
 use url::{Host, Url};
@@ -76,7 +73,6 @@ mod tests {
         time::Timestamp,
     };
 
-
     fn member(cluster_address: &str, edge_address: &str) -> Member {
         Member {
             id: format!("{:026}", 1).parse::<NodeId>().unwrap(),
@@ -121,5 +117,4 @@ mod tests {
         let member = member("192.0.2.8:7501", "192.0.2.8:7500");
         assert_eq!(member.url(false).as_deref(), Some("http://192.0.2.8:7500"));
     }
-
 }

@@ -10,10 +10,10 @@ use http::Method;
 use serde_json::{Value, json};
 use troupe_protocol::server::catalog::{Catalog, InstallRequest, NewCatalog, OFFICIAL_REGISTRY};
 
+use super::server::{decoded, header_value, read_input};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
-use super::server::{decoded, header_value, read_input};
 
 /// Longer than the node takes to read a registry, or to install packages.
 const SLOW_WITHIN: Duration = Duration::from_secs(1_900);

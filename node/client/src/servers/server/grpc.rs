@@ -5,12 +5,12 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use clap::Args;
 use base64::{Engine, engine::general_purpose::STANDARD};
+use clap::Args;
 use troupe_protocol::server::GrpcSource;
 
-use crate::error::CliError;
 use crate::Readers;
+use crate::error::CliError;
 
 #[derive(Debug, Args)]
 pub struct GrpcArgs {

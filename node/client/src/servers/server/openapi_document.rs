@@ -1,14 +1,17 @@
 //! The OpenAPI document of a command, and the node's notes about it.
 
-
 use troupe_protocol::server::{OpenApiSource, ServerDetail, Transport};
 
+use crate::Readers;
 use crate::error::CliError;
 use crate::output::Output;
-use crate::Readers;
 
 /// The document in a file, with the files to which it refers, or the URL from which the node fetches it.
-pub(super) async fn source(place: Option<&str>, readers: &dyn Readers, output: Output) -> Result<Option<OpenApiSource>, CliError> {
+pub(super) async fn source(
+    place: Option<&str>,
+    readers: &dyn Readers,
+    output: Output,
+) -> Result<Option<OpenApiSource>, CliError> {
     let Some(place) = place else {
         return Ok(None);
     };

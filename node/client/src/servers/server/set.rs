@@ -17,7 +17,7 @@ use super::{
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
-use crate::{unknown_names, Readers};
+use crate::{Readers, unknown_names};
 
 #[derive(Debug, Args)]
 pub struct SetArgs {
@@ -180,7 +180,12 @@ fn changed(set: Vec<(String, String)>, unset: Vec<String>) -> BTreeMap<String, O
     unset.into_iter().map(|key| (key, None)).chain(set).collect()
 }
 
-pub async fn run(client: &Client, readers: &dyn Readers, mut args: SetArgs, output: Output) -> Result<ExitCode, CliError> {
+pub async fn run(
+    client: &Client,
+    readers: &dyn Readers,
+    mut args: SetArgs,
+    output: Output,
+) -> Result<ExitCode, CliError> {
     let (name, wait) = (args.name.clone(), args.wait);
     let document = openapi_document::source(args.openapi.as_deref(), readers, output).await?;
     let grpc = args.grpc.source(readers)?;

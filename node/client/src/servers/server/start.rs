@@ -13,8 +13,8 @@ use troupe_protocol::{
 use super::{openapi_document, probed_in_words, status_name};
 use crate::client::Client;
 use crate::error::CliError;
-use crate::servers::held_tools;
 use crate::output::Output;
+use crate::servers::held_tools;
 
 /// Interval at which the progress of a start is read.
 const PROGRESS_POLL: Duration = Duration::from_millis(500);

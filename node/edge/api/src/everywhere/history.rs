@@ -8,14 +8,14 @@ use std::time::Duration;
 use axum::{body::Body, extract::Request};
 use http::{HeaderValue, Method, header};
 use serde_json::json;
-use troupe_runtime::Deadline;
+use troupe_edge::{ApiError, ApiResult, Caller, peer};
 use troupe_protocol::{
     access::{AuditId, AuditPage, Principal},
     cluster::{Member, MemberState},
     error::Code,
     id::NodeId,
 };
-use troupe_edge::{ApiError, ApiResult, Caller, peer};
+use troupe_runtime::Deadline;
 
 use super::{Answer, PARAMETER, ask, with_query};
 use crate::state::ApiState;

@@ -24,19 +24,19 @@ use futures::future::join_all;
 use http::{HeaderMap, Method, StatusCode, Uri, request::Parts};
 use http_body_util::{BodyExt, Limited};
 use serde::de::DeserializeOwned;
-use troupe_runtime::Deadline;
 use troupe_protocol::{
     cluster::{Member, MemberState},
     error::Code,
     id::NodeId,
 };
+use troupe_runtime::Deadline;
 
-pub use troupe_edge::state::closing::{Closed, close, serve_closing};
 pub use history::{copy_here, copy_history};
 pub use merge::{Located, audit, calls, dead_letters, joined, located, log_lines, trace, traces};
+pub use troupe_edge::state::closing::close;
 
-use troupe_edge::{ApiError, ApiResult, Caller, peer};
 use crate::state::ApiState;
+use troupe_edge::{ApiError, ApiResult, Caller, peer};
 
 /// Timeout for the response of another node.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -193,7 +193,14 @@ async fn hand_over(state: &ApiState, node: NodeId, request: Request) -> ApiResul
             "cannot forward the request to another node, because the caller is unknown",
         )
     })?;
-    peer::send(&state.peers, node, request, &caller.principal, state.work_deadline()).await
+    peer::send(
+        &state.peers,
+        node,
+        request,
+        &caller.principal,
+        state.work_deadline(),
+    )
+    .await
 }
 
 /// Responses of the other nodes, and the nodes that did not respond.

@@ -5,11 +5,11 @@ use std::time::Duration;
 use futures::{Stream, StreamExt, stream};
 use tokio::sync::watch;
 use troupe_policy::approvals::Approver;
-use troupe_store::TreeFeed;
 use troupe_protocol::{access::Principal, call_approval::CallApproval, live::LiveEvent};
+use troupe_store::TreeFeed;
 
-use crate::live_channels::Text;
 use super::text_of;
+use crate::live_channels::Text;
 use crate::state::ApiState;
 
 /// Minimum time between two events for one client.

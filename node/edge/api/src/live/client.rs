@@ -13,17 +13,17 @@ use futures::{Stream, StreamExt, stream::select_all};
 use strum::VariantNames;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_stream::{StreamMap, wrappers::BroadcastStream};
+use troupe_edge::state::LiveClient;
+use troupe_edge::{ApiError, ApiResult, Caller};
 use troupe_protocol::{
     error::Code,
     id::ConversationId,
     live::{LiveEvent, LiveRequest, LiveTopic},
     server::Audience,
 };
-use troupe_edge::{ApiError, ApiResult, Caller, };
-use troupe_edge::state::LiveClient;
 
-use crate::live_channels::Text;
 use super::{approvals, documents, lagged, shown, text_of};
+use crate::live_channels::Text;
 use crate::state::ApiState;
 use crate::viewer::Viewer;
 

@@ -13,10 +13,10 @@ use troupe_protocol::{
     live::LiveEvent,
 };
 
-use crate::live_channels::Text;
 use super::text_of;
-use crate::state::ApiState;
+use crate::live_channels::Text;
 use crate::owners;
+use crate::state::ApiState;
 
 /// Minimum interval between two events, which show the current state.
 const LOOK_EVERY: Duration = Duration::from_millis(200);

@@ -1,26 +1,19 @@
 //! Events of other nodes, requested only while a client of this node subscribes to them.
 
-use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, io, time::Duration};
 
 use axum::body::Body;
 use futures::TryStreamExt;
 use http::{Method, Request, Uri};
-use tokio::{sync::broadcast, task::JoinSet};
+use tokio::task::JoinSet;
 use tokio_util::{
     codec::{FramedRead, LinesCodec},
     io::StreamReader,
 };
-use troupe_runtime::Deadline;
-use troupe_protocol::{
-    access::Principal,
-    cluster::MemberState,
-    error::Code,
-    id::NodeId,
-    live::{LiveEvent, LiveTopic},
-};
 use troupe_edge::{ApiError, ApiResult, peer};
+use troupe_protocol::{access::Principal, cluster::MemberState, error::Code, id::NodeId};
+use troupe_runtime::Deadline;
 
-use crate::live_channels::{Channel, Published};
 use crate::state::ApiState;
 
 /// Interval at which subscribers and members are checked; also the pause before reconnecting to a lost node.

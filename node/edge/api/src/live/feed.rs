@@ -11,13 +11,13 @@ use bytes::{BufMut, Bytes, BytesMut};
 use futures::{StreamExt, stream::select_all};
 use http::{HeaderValue, header};
 use serde::Deserialize;
+use troupe_edge::headers::UNBUFFERED;
+use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{access::Principal, error::Code, live::LiveEvent, server::Audience};
 use utoipa::IntoParams;
-use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller, };
-use troupe_edge::headers::UNBUFFERED;
 
-use crate::live_channels::Text;
 use super::shown;
+use crate::live_channels::Text;
 use crate::state::ApiState;
 
 /// Interval at which the caller's credentials are checked, because they can expire.

@@ -18,24 +18,23 @@ use std::{borrow::Cow, future::ready, sync::Arc, time::Duration};
 
 use futures::{StreamExt, stream::BoxStream};
 use serde_json::json;
-use tokio::sync::broadcast::{self, error::RecvError};
+use tokio::sync::broadcast::error::RecvError;
 use tokio_stream::wrappers::{BroadcastStream, errors::BroadcastStreamRecvError};
-use troupe_registry::RegistryEvent;
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message};
 use troupe_protocol::{
     access::Principal,
-    live::{LiveEvent, LiveTopic},
+    live::LiveEvent,
     server::{Audience, ServerName},
 };
+use troupe_registry::RegistryEvent;
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message};
 
 pub use client::*;
 pub use feed::*;
 
-
-use crate::status;
 use crate::everywhere::located;
+use crate::live_channels::{Channel, Published, Text};
 use crate::state::ApiState;
-use crate::live_channels::{Text, Published, Channel};
+use crate::status;
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 const AUDIENCES: [Audience; 2] = [Audience::Administrators, Audience::Others];

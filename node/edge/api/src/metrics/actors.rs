@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use troupe_runtime::metrics::KindTotals;
 use troupe_protocol::{
     metric::{
         MetricFamily,
@@ -11,6 +10,7 @@ use troupe_protocol::{
     },
     observe::{ActorReport, Latency},
 };
+use troupe_runtime::metrics::KindTotals;
 
 use super::{Figures, label};
 

@@ -19,18 +19,18 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderMap, header};
-use troupe_policy::call_records::CallRecordsHandle;
+use troupe_edge::certificates::CertificateStore;
 use troupe_models::endpoint::usage::EndpointTotals;
+use troupe_policy::call_records::CallRecordsHandle;
 use troupe_protocol::{
     api::NodeStatus,
     health::HealthStatus,
     metric::{MetricFamily, MetricKind, MetricLabels, MetricValue},
     time::Timestamp,
 };
-use troupe_edge::certificates::CertificateStore;
 
-use crate::status;
 use crate::state::ApiState;
+use crate::status;
 use text::Format;
 
 pub async fn metrics(State(state): State<ApiState>, headers: HeaderMap) -> Response {

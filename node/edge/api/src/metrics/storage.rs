@@ -3,8 +3,8 @@
 use troupe_protocol::{api::NodeStatus, metric::MetricKind};
 
 use super::{Figures, label, unix_seconds};
-use crate::state::ApiState;
 use crate::disk::DiskSpace;
+use crate::state::ApiState;
 
 pub fn add(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
     if let Some(space) = DiskSpace::of(state.store.folder()) {

@@ -17,18 +17,18 @@ use http::{HeaderMap, header};
 use serde::Deserialize;
 use tokio::{io::AsyncWriteExt, sync::mpsc};
 use tokio_stream::wrappers::ReceiverStream;
-use troupe_identity::access::RenamedKey;
 use troupe_backup::{BackupOptions, RestoreRequest, RestoreSummary};
-use troupe_store::files;
-use troupe_secrets::vault::BackupKey;
+use troupe_config::read_key_file;
+use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller};
+use troupe_identity::access::RenamedKey;
 use troupe_protocol::{
     api::{BACKUP_KEY_HEADER, KeyRenamed, Restored},
     error::Code,
 };
+use troupe_secrets::vault::BackupKey;
+use troupe_store::files;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller, };
-use troupe_config::read_key_file;
 
 use crate::state::ApiState;
 

@@ -9,13 +9,13 @@ use futures::future::BoxFuture;
 use http::StatusCode;
 use http_body_util::{BodyExt, Limited};
 use troupe_assistant::documents::Carrier;
+use troupe_edge::peer::send;
+use troupe_edge::state::WeakEdgeState;
+use troupe_edge::{ApiError, ApiPath, ApiResult, Caller};
+use troupe_protocol::{access::Principal, error::Code, id::NodeId};
 use troupe_runtime::Deadline;
 use troupe_store::{BLOB_BYTES_MAX, BlobId};
-use troupe_protocol::{access::Principal, error::Code, id::NodeId};
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::peer::send;
-use troupe_edge::{ApiError, ApiPath, ApiResult, Caller, EdgeState};
-use troupe_edge::state::WeakEdgeState;
 
 use crate::state::ApiState;
 

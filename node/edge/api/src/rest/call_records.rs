@@ -10,10 +10,10 @@ use axum::{
 };
 use futures::stream;
 use http::header;
+use troupe_edge::{ApiQuery, ApiResult, Caller};
 use troupe_policy::call_records::{CallRecordError, CallRecordsHandle};
 use troupe_protocol::call_record::{CallRecordPage, CallRecordQuery};
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

@@ -4,21 +4,20 @@ use axum::{Json, extract::State, response::IntoResponse};
 use http::StatusCode;
 use secrecy::ExposeSecret;
 use serde::Deserialize;
+use troupe_edge::extract::OptionalJson;
+use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, Proof};
 use troupe_policy::audit::NewAuditEvent;
 use troupe_protocol::{
-    api::{ClusterCounts, Invitation, MemberCommand, MemberCommandRequest, Severity, Warning},
-    cluster::{ClusterStatus, ClusterWarning, Member, MemberState, Role},
+    api::{Invitation, MemberCommand, MemberCommandRequest},
+    cluster::{ClusterStatus, Member, MemberState},
     error::Code,
     id::NodeId,
 };
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, Proof};
-use troupe_edge::extract::OptionalJson;
 
-use crate::state::ApiState;
 use crate::everywhere;
-use crate::status::cluster::warnings_of;
+use crate::state::ApiState;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -199,6 +198,9 @@ fn require_confirmation(given: Option<&str>, member: &Member, what: &str) -> Api
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
+    use crate::status::cluster::warnings_of;
+    use troupe_protocol::cluster::ClusterWarning;
+    use troupe_protocol::cluster::Role;
     use troupe_protocol::{
         cluster::{ClusterFormat, Epoch, Generation, LogStatus, MemberStatus},
         time::Timestamp,

@@ -7,7 +7,8 @@ use http::StatusCode;
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
 use troupe_assistant::conversation::ConversationError;
-use troupe_runtime::Deadline;
+use troupe_edge::extract::OptionalJson;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     api::{
         ApprovalDecision, AskRequest, ConversationPatch, NewConversation, Page, PageQuery, SayAccepted,
@@ -18,9 +19,8 @@ use troupe_protocol::{
     error::Code,
     id::ConversationId,
 };
+use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::extract::OptionalJson;
 
 use crate::state::ApiState;
 

@@ -8,6 +8,8 @@ use axum::{
 };
 use http::{HeaderValue, StatusCode, header};
 use troupe_assistant::documents::{NewDocument, Search};
+use troupe_edge::body::{BodyLimits, content_length, read_body_of};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     access::Role,
     document::{
@@ -20,11 +22,9 @@ use troupe_protocol::{
 use url::form_urlencoded;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::body::{BodyLimits, content_length, read_body_of};
 
-use crate::state::ApiState;
 use crate::owners;
+use crate::state::ApiState;
 
 /// The path of uploads, which may be large and have a timeout of their own.
 pub const UPLOAD_PATH: &str = "/api/v1/documents";

@@ -2,6 +2,7 @@
 
 use axum::{Json, extract::State};
 use http::StatusCode;
+use troupe_edge::{ApiJson, ApiPath, ApiResult, Caller};
 use troupe_protocol::{
     api::{PAGE_ITEMS_MAX, Page},
     language_model::{
@@ -9,7 +10,6 @@ use troupe_protocol::{
     },
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiJson, ApiPath, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

@@ -3,16 +3,15 @@
 //! A process has one logger, which starts before its node: so the lines are the process's. The logger decides what is
 //! [kept](keep), and masks secrets.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use axum::Json;
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
-use troupe_protocol::time::Timestamp;
-use utoipa::{IntoParams, ToSchema};
+use serde::Deserialize;
+use troupe_edge::ApiQuery;
+use troupe_protocol::node_log::{NodeLog, NodeLogLevel, NodeLogLine};
+use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiQuery, };
-use troupe_protocol::node_log::{NodeLogLevel, NodeLogLine, NodeLog};
 
 use crate::state::ApiState;
 
@@ -107,6 +106,8 @@ async fn show_node_log(ApiQuery(query): ApiQuery<NodeLogQuery>) -> Json<NodeLog>
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::collections::BTreeMap;
+    use troupe_protocol::time::Timestamp;
 
     fn line(at_ms: i64, level: NodeLogLevel, message: &str) -> NodeLogLine {
         NodeLogLine {

@@ -3,9 +3,9 @@
 //! Each handler declares its path and types. The router and the OpenAPI document are generated from these declarations, so both
 //! have the same routes.
 
-pub mod blobs;
 pub mod access;
 pub mod backup;
+pub mod blobs;
 mod call_records;
 pub mod cluster;
 mod console;
@@ -17,14 +17,14 @@ mod models;
 pub mod openapi;
 mod records;
 mod screen;
-mod servers;
+pub(crate) mod servers;
 pub mod setup;
 
 use axum::Router;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{live, status};
 use crate::state::ApiState;
+use crate::{live, status};
 
 /// The routes of the API.
 pub fn routes() -> Router<ApiState> {

@@ -12,10 +12,10 @@ use futures::{StreamExt, stream};
 use http::{HeaderValue, header};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
+use troupe_edge::headers::UNBUFFERED;
+use troupe_edge::{ApiPath, ApiResult, Caller};
 use troupe_protocol::model::{FetchStep, ModelShelf};
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiPath, ApiResult, Caller, };
-use troupe_edge::headers::UNBUFFERED;
 
 use crate::state::ApiState;
 

@@ -7,6 +7,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderMap, Method, header};
+use troupe_edge::auth::SESSION_COOKIE;
+use troupe_edge::rules::{Access, access_of};
 use troupe_protocol::{access::Role, error::Problem};
 use utoipa::{
     PartialSchema, ToSchema,
@@ -18,8 +20,6 @@ use utoipa::{
     },
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::auth::SESSION_COOKIE;
-use troupe_edge::rules::{Access, access_of};
 
 use crate::state::ApiState;
 

@@ -2,13 +2,13 @@
 
 use axum::{Json, extract::State};
 use http::StatusCode;
+use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     api::{Page, PageQuery},
     error::Code,
     record::{ExportedRecord, UnreadableRecord},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

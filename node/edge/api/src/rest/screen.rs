@@ -10,8 +10,10 @@ use axum::{
 };
 use http::{HeaderValue, StatusCode, header};
 use serde::Deserialize;
-use troupe_assistant::screen::{ScreenPicture, Want};
 use troupe_assistant::screen::messages::FramePlace;
+use troupe_assistant::screen::{ScreenPicture, Want};
+use troupe_edge::body::{BodyLimits, read_body};
+use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, peer};
 use troupe_protocol::{
     error::Code,
     known_fields::KnownFields,
@@ -19,8 +21,6 @@ use troupe_protocol::{
 };
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, peer};
-use troupe_edge::body::{BodyLimits, read_body};
 
 use crate::state::ApiState;
 
@@ -159,7 +159,14 @@ async fn show_frame(
             let asked = Request::get("/api/v1/screen/frame")
                 .body(Body::empty())
                 .map_err(|error| ApiError::new(Code::Internal, error.to_string()))?;
-            return peer::send(&state.peers, node, asked, &caller.principal, state.work_deadline()).await;
+            return peer::send(
+                &state.peers,
+                node,
+                asked,
+                &caller.principal,
+                state.work_deadline(),
+            )
+            .await;
         }
     };
     let media_type = HeaderValue::from_str(&media_type).unwrap_or(HeaderValue::from_static("image/jpeg"));

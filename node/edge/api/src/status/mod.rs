@@ -6,8 +6,9 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use axum::{Json, extract::State};
 use troupe_backup::LastBackup;
+use troupe_edge::certificates::CertificateStore;
 use troupe_models::speech::language::Spoken;
-use troupe_runtime::warnings::{of_offline_servers, warnings};
+use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
     api::{ActorCounts, NodeStatus, Severity, Warning},
     cluster::{ClusterStatus, LinkState},
@@ -17,14 +18,13 @@ use troupe_protocol::{
     record::UnreadableRecord,
     server::{Operation, ServerName},
 };
+use troupe_runtime::warnings::{of_offline_servers, warnings};
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::certificates::CertificateStore;
-use troupe_protocol::health::HealthStatus;
 
-use cluster::{counts_of, warnings_of};
-use crate::state::ApiState;
 use crate::capacity::{self, Usage};
 use crate::disk::DiskSpace;
+use crate::state::ApiState;
+use cluster::{counts_of, warnings_of};
 
 /// Warning for a node that serves plain HTTP on a network.
 pub const UNENCRYPTED: &str = "clients send keys and receive answers without encryption; set \

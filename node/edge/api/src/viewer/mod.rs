@@ -11,10 +11,7 @@ mod outline;
 
 use std::{borrow::Cow, sync::Arc};
 
-use troupe_policy::Action;
 use troupe_assistant::router::RouterHandle;
-use troupe_runtime::Deadline;
-use troupe_calls::Endpoint;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::{
     access::{Principal, Role},
@@ -27,6 +24,7 @@ use troupe_protocol::{
     upstream::{CallInFlight, LogLine},
     virtual_server::VirtualSummary,
 };
+use troupe_runtime::Deadline;
 
 use crate::state::ApiState;
 
@@ -44,19 +42,6 @@ impl ApiState {
             state: self,
             principal,
         }
-    }
-
-    /// Whether the principal may see a server: operators see all servers, others those that they own or of which they may use something.
-    pub fn shows_server(&self, principal: &Principal, server: &str) -> bool {
-        principal.may(Role::Operator)
-            || self.upstreams.gate().allows(principal, server, &Action::Anything)
-            || self.owns(principal, server)
-    }
-
-    /// The same for a virtual server.
-    pub fn shows_virtual_server(&self, principal: &Principal, name: &ServerName) -> bool {
-        let endpoint = Endpoint::Virtual(name.clone());
-        principal.may(Role::Operator) || self.gateway.admit(principal, &endpoint).is_ok()
     }
 }
 
@@ -192,6 +177,7 @@ impl Viewer<'_> {
             .servers
             .retain(|server| state.shows_server(principal, server.as_str()));
         state
+            .gateway
             .shows_virtual_server(principal, &summary.name)
             .then_some(summary)
     }

@@ -1,10 +1,6 @@
 //! Addresses under which a node that listens on all interfaces (`0.0.0.0`, `[::]`) can be reached.
 
-use std::{
-    
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
-    
-};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use if_addrs::{Interface, get_if_addrs};
 use troupe_machine::is_container;

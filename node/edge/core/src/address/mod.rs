@@ -12,12 +12,10 @@ mod lan;
 use std::{borrow::Cow, net::SocketAddr};
 
 use http::{HeaderMap, Uri, header};
-use url::Url;
 use troupe_config::is_plain_path;
+use url::Url;
 
 use crate::certificates::CertificateStore;
-
-pub use lan::is_container;
 
 /// Where clients look for OAuth metadata of a path: in front of the path (RFC 9728, section 3.1).
 const RESOURCE_METADATA: &str = "/.well-known/oauth-protected-resource";

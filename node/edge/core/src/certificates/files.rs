@@ -8,8 +8,8 @@ use std::{
 
 use jiff::Timestamp;
 use secrecy::{ExposeSecret, SecretString};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
 use troupe_config::{ConfigError, TlsConfig, read_secret_file};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
 
 use super::{Certificate, CertificateStore};
 

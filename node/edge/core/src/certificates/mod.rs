@@ -4,8 +4,8 @@
 //! - `certificate`: a certificate chain with its private key
 //! - `files`: certificate files, and the actor that reloads them after a change
 
-mod files;
 mod certificate;
+mod files;
 
 use std::{fmt, net::SocketAddr, sync::Arc};
 

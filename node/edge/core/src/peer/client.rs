@@ -16,9 +16,9 @@ use http::{HeaderMap, HeaderName, HeaderValue, Uri, header};
 use http_body::{Body as HttpBody, Frame, SizeHint};
 use hyper::{body::Incoming, client::conn::http1};
 use hyper_util::rt::TokioIo;
-use troupe_runtime::{Deadline, trace};
-use troupe_protocol::{access::Principal, error::Code, id::NodeId, mcp::meta};
 use troupe_cluster::ClusterHandle;
+use troupe_protocol::{access::Principal, error::Code, id::NodeId, mcp::meta};
+use troupe_runtime::{Deadline, trace};
 
 use super::{PRINCIPAL, assert_principal};
 use crate::{ApiError, ApiResult};

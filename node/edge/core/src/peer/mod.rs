@@ -16,7 +16,7 @@ mod forwarded;
 
 use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
 use http::{HeaderMap, HeaderName, HeaderValue};
-use troupe_protocol::{access::Principal,  error::Code, id::NodeId};
+use troupe_protocol::{access::Principal, error::Code, id::NodeId};
 
 pub use client::{PeerClient, PeerError, send, try_send};
 pub use forwarded::ForwardedRequests;

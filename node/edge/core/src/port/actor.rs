@@ -1,13 +1,13 @@
 //! The edge as an actor: it owns the listening socket and every connection.
 
-use std::{io, net::TcpListener as StdListener, sync::Arc, };
+use std::{io, net::TcpListener as StdListener, sync::Arc};
 
 use serde_json::json;
-use tokio::{net::TcpListener, };
+use tokio::net::TcpListener;
 use troupe_runtime::{Actor, ActorError, Context, Message};
 
-use super::{ Port, tls};
 use super::listener::{ConnectionLimits, serve};
+use super::{Port, tls};
 
 /// Messages of the edge.
 #[derive(Debug, strum::IntoStaticStr)]
@@ -63,7 +63,10 @@ impl Actor for Edge {
             serving.await;
             EdgeMessage::ListenerEnded
         });
-        ctx.spawn("end sessions without an owner", self.port.mcp.end_sessions_without_owner());
+        ctx.spawn(
+            "end sessions without an owner",
+            self.port.mcp.end_sessions_without_owner(),
+        );
         let streams = crate::withdrawals::end_streams(self.port.state.clone());
         ctx.spawn("end streams when out of date", streams);
         Ok(())

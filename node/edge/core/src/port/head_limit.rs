@@ -19,8 +19,8 @@ use tokio::{
 };
 use troupe_protocol::error::{Code, Problem};
 
-use crate::problem::ApiError;
 use crate::jsonrpc_problem;
+use crate::problem::ApiError;
 
 /// Limits of hyper: the number of headers, and the bytes of the address.
 const HEADERS_MAX: usize = 100;
@@ -47,7 +47,11 @@ pub fn refusal<B>(request: &Request<B>, bytes_max: usize) -> Option<Response> {
     }
     let detail = detail(StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE, bytes_max);
     let refusal = ApiError::new(Code::HeadersTooLarge, detail);
-    Some(jsonrpc_problem::refused(request.method(), request.uri().path(), refusal))
+    Some(jsonrpc_problem::refused(
+        request.method(),
+        request.uri().path(),
+        refusal,
+    ))
 }
 
 fn detail(status: StatusCode, bytes_max: usize) -> String {

@@ -8,10 +8,7 @@ use std::{
     io,
     net::SocketAddr,
     pin::pin,
-    sync::{
-        Arc,
-        atomic::{ Ordering},
-    },
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
@@ -26,8 +23,8 @@ use tokio::{
 };
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
-use troupe_protocol::error::{Code, Problem};
 use troupe_config::EdgeConfig;
+use troupe_protocol::error::{Code, Problem};
 
 use super::{
     Answered, Port,

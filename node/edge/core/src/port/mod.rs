@@ -6,25 +6,25 @@
 //! - [`peers`]: the same for requests of other nodes
 //! - `pages`: the router, built on first use
 
-pub mod tls;
-mod stall;
-pub mod peers;
-mod pages;
-pub mod listener;
-mod head_limit;
-mod alarm;
 pub mod actor;
+mod alarm;
+mod head_limit;
+pub mod listener;
+mod pages;
+pub mod peers;
+mod stall;
+pub mod tls;
 
-use std::net::SocketAddr;
-use std::pin::Pin;
+use crate::client_address::client_address;
+use crate::state::EdgeState;
 use axum::extract::{ConnectInfo, Request};
 use axum::response::Response;
-use crate::client_address::client_address;
-pub use pages::Pages;
-use crate::state::EdgeState;
-use std::ops::ControlFlow;
-use std::sync::Arc;
 use futures::future::BoxFuture;
+pub use pages::Pages;
+use std::net::SocketAddr;
+use std::ops::ControlFlow;
+use std::pin::Pin;
+use std::sync::Arc;
 use tower::ServiceExt;
 
 /// Marks a request whose path ended with a slash: its client resolves relative addresses one level deeper.

@@ -7,7 +7,6 @@ use std::sync::{Arc, LazyLock};
 
 use axum::Router;
 
-
 /// The router of a node. Cheap to clone.
 ///
 /// MCP messages bypass the router, so a restarted node answers them before it is built.

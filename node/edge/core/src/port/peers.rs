@@ -18,14 +18,14 @@ use tokio::{
     task::JoinSet,
 };
 use tower::ServiceExt;
-use troupe_cluster::link::HttpStream;
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message};
-use troupe_protocol::{error::Code, id::NodeId};
 use troupe_cluster::ClusterHandle;
+use troupe_cluster::link::HttpStream;
 use troupe_protocol::cluster::Membership;
+use troupe_protocol::{error::Code, id::NodeId};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message};
 
-use crate::peer::FromNode;
 use crate::ApiError;
+use crate::peer::FromNode;
 use crate::port::Pages;
 use crate::state::EdgeState;
 

@@ -10,10 +10,10 @@ use std::{
 };
 
 use futures::future::BoxFuture;
-use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
 use troupe_cluster::dispatcher::encode;
-use troupe_runtime::Deadline;
+use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
 use troupe_protocol::{cluster::MemberState, id::NodeId};
+use troupe_runtime::Deadline;
 
 use crate::{EdgeState, state::EdgeContext};
 

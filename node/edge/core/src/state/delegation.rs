@@ -1,12 +1,9 @@
 //! What owners of servers and auditors may do without the role that a route requires.
 
-use troupe_protocol::{
-    access::{Delegation,  Principal, },
-    
-    
-};
+use troupe_policy::Action;
+use troupe_protocol::access::{Delegation, Principal, Role};
 
-use crate::{  EdgeState, rules::Delegates};
+use crate::{EdgeState, rules::Delegates};
 
 const SERVERS_PATH: &str = "/api/v1/servers/";
 
@@ -24,6 +21,13 @@ impl EdgeState {
         self.delegation(principal).owns.iter().any(|name| name == server)
     }
 
+    /// Whether the principal may see a server: operators see all servers, others those that they own or of which they may use something.
+    pub fn shows_server(&self, principal: &Principal, server: &str) -> bool {
+        principal.may(Role::Operator)
+            || self.upstreams.gate().allows(principal, server, &Action::Anything)
+            || self.owns(principal, server)
+    }
+
     pub fn is_delegate(&self, principal: &Principal, delegates: Delegates, path: &str) -> bool {
         let Delegation { owns, audits } = self.delegation(principal);
         let server = path
@@ -36,5 +40,4 @@ impl EdgeState {
             Delegates::OwnersAndAuditors => is_owner || audits,
         }
     }
-
 }

@@ -1,8 +1,8 @@
 //! The state that all routes share: the settings, and the handles that the checks of a request need.
 
-mod vouching;
-mod delegation;
 pub mod closing;
+mod delegation;
+mod vouching;
 
 use std::{
     borrow::Cow,
@@ -15,32 +15,32 @@ use std::{
     time::{Duration, Instant},
 };
 
-use tokio::sync::{ watch};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
+use troupe_cluster::ClusterHandle;
+use troupe_config::Config;
+use troupe_connections::upstream::UpstreamsHandle;
 use troupe_identity::access::AccessHandle;
 use troupe_identity::issuer::Issuers;
 use troupe_policy::audit::{AuditHandle, NewAuditEvent};
-use troupe_cluster::ClusterHandle;
-use troupe_registry::{RegistryHandle, };
-use troupe_runtime::{ActorPath, Deadline, OpaqueArc, System, };
-use troupe_store::{ StoreError};
-use troupe_connections::upstream::UpstreamsHandle;
 use troupe_protocol::{
     access::{Account, Principal},
     cluster::{Epoch, NodeName},
     id::NodeId,
 };
-use troupe_config::Config;
+use troupe_registry::RegistryHandle;
+use troupe_runtime::{ActorPath, Deadline, OpaqueArc, System};
+use troupe_store::StoreError;
 
 use crate::Caller;
 use crate::address::NodeAddress;
-use crate::audited::{Audited, FailedSignIns, };
+use crate::audited::{Audited, FailedSignIns};
 use crate::body::BodyBudget;
-use closing::{Closed, serve_closing};
+use crate::certificates::CertificateStore;
 use crate::connections::ConnectionCounts;
 use crate::origin::Neighbourhood;
 use crate::peer::{ForwardedRequests, PeerClient};
-use crate::certificates::CertificateStore;
+use closing::{Closed, serve_closing};
 
 /// How long a request waits for the start of this node.
 const START_WAIT_MAX: Duration = Duration::from_secs(10);

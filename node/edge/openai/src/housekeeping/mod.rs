@@ -14,9 +14,8 @@ mod transcript;
 use std::time::Duration;
 
 use troupe_assistant::chat::{ChatMessage, ChatRequest, ToolChoice};
-use troupe_assistant::conversation::model_services::TokenMeter;
-use troupe_runtime::Deadline;
 use troupe_protocol::{access::Principal, language_model::ModelUsage};
+use troupe_runtime::Deadline;
 
 pub use request::{Housekeeping, Prompt};
 

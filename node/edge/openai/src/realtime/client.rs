@@ -6,9 +6,11 @@ use axum::extract::ws::{CloseFrame, Message, Utf8Bytes, WebSocket, close_code};
 use futures::{StreamExt, future::BoxFuture, stream::FuturesOrdered};
 use serde::Deserialize;
 use tokio::time::{Instant, MissedTickBehavior, interval};
-use troupe_models::speech::{Priority, SpeechError, Transcript};
+use troupe_edge::Caller;
+use troupe_edge::body::BodyPermit;
+use troupe_edge::state::LiveClient;
 use troupe_models::speech::listener::Heard;
-use troupe_runtime::trace::new_correlation_id;
+use troupe_models::speech::{Priority, SpeechError, Transcript};
 use troupe_protocol::{
     conversation::ConversationEvent,
     error::Code,
@@ -20,9 +22,7 @@ use troupe_protocol::{
     routing::ModelState,
     trace::Outcome,
 };
-use troupe_edge::{Caller, };
-use troupe_edge::body::BodyPermit;
-use troupe_edge::state::LiveClient;
+use troupe_runtime::trace::new_correlation_id;
 
 use super::{
     answer::{Spoken, Stop},
@@ -30,8 +30,8 @@ use super::{
     pending::PendingAnswer,
     talk::{Talk, new_id},
 };
-use crate::state::OpenAiState;
 use crate::error::{Answer, Refusal};
+use crate::state::OpenAiState;
 use crate::turn::InHand;
 use crate::voices;
 

@@ -17,8 +17,8 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use serde::Deserialize;
+use troupe_edge::{ApiQuery, Caller};
 use troupe_protocol::error::Code;
-use troupe_edge::{ApiQuery, Caller, };
 
 use super::{
     error::{Answer, Refusal},

@@ -14,6 +14,7 @@ use axum::{
 };
 use serde::Deserialize;
 use troupe_assistant::conversation::{ConversationError, TurnPosition};
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, Caller};
 use troupe_protocol::{
     conversation::{ConversationEvent, Turn, TurnStatus},
     error::Code,
@@ -29,7 +30,6 @@ use troupe_protocol::{
     },
 };
 use ulid::Ulid;
-use troupe_edge::{ApiJson, ApiPath, ApiQuery, Caller, };
 
 use self::{place::ResponsePlace, teller::Head};
 use super::{

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use troupe_policy::Policy;
 use troupe_protocol::access::{
     AccessDefault, AccessRule, NewAccessRule, NewGroup, NewUser, Role, RuleCaller, RuleId, User, UserKind,
     UserPatch,
 };
 use troupe_protocol::setup::{GroupSetup, Setup, UserSetup};
 use troupe_store::RecordBatch;
-use troupe_policy::Policy;
 
 use super::proofs::has_id_of_account;
 use super::state::opening;

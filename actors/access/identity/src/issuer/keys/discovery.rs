@@ -5,8 +5,8 @@ use std::time::Duration;
 use jsonwebtoken::jwk::{Jwk, JwkSet, PublicKeyUse};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use url::Url;
 use troupe_outbound::http_client::{self, NotFetched};
+use url::Url;
 
 use super::Keys;
 use crate::issuer::Provider;

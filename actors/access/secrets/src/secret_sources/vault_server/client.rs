@@ -8,11 +8,11 @@ use http::{HeaderMap, Method, StatusCode};
 use reqwest::{Certificate, Client, redirect};
 use secrecy::{ExposeSecret, SecretString};
 use serde::Deserialize;
+use troupe_outbound::http_client::{body_of, in_words};
 use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::retry::{Backoff, retry_after};
 use troupe_runtime::Deadline;
 use zeroize::Zeroizing;
-use troupe_outbound::http_client::{body_of, in_words};
 
 use crate::secret_sources::SourceFailure;
 use crate::secret_sources::settings::VaultServerSettings;

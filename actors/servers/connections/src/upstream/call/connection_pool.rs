@@ -6,13 +6,13 @@ use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
 use tokio::sync::broadcast;
+use troupe_cluster::ClusterHandle;
+use troupe_cluster::shared_status::SharedStatus;
+use troupe_outbound::UpstreamError;
+use troupe_policy::CallGate;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_policy::CallGate;
-use troupe_outbound::UpstreamError;
-use troupe_cluster::ClusterHandle;
-use troupe_cluster::shared_status::SharedStatus;
 use troupe_runtime::{AskError, Deadline, FastMap, Mailbox, SupervisorHandle, System};
 
 use super::connection_key::ConnectionKey;

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use tokio::sync::broadcast;
+use troupe_cluster::{ActorLocation, ClusterHandle};
+use troupe_outbound::{BuiltinServer, UpstreamError};
+use troupe_policy::{CallGate, CallSource};
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::mcp::{Era, ListKind, Profile};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
-use troupe_policy::{CallGate, CallSource};
-use troupe_cluster::{ActorLocation, ClusterHandle};
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System};
-use troupe_outbound::{UpstreamError, BuiltinServer};
 
 use super::calls::CallTable;
 use super::connection_key::{ConnectionKey, Identity, OnBehalfOf};

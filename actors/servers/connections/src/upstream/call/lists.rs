@@ -9,6 +9,7 @@ use arc_swap::ArcSwapOption;
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits};
 use troupe_protocol::jsonrpc::{self, ErrorObject, RawReply, string_of};
@@ -16,7 +17,6 @@ use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
-use troupe_outbound::UpstreamError;
 
 use super::pooled_server::PooledServer;
 use super::retry;

@@ -2,9 +2,9 @@
 //! counted.
 
 use tokio::time::Instant;
-use troupe_runtime::trace;
-use troupe_policy::CallContext;
 use troupe_outbound::UpstreamError;
+use troupe_policy::CallContext;
+use troupe_runtime::trace;
 
 use super::handle::UpstreamsHandle;
 use super::pooled_server::outcome_of;

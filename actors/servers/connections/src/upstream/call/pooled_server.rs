@@ -29,9 +29,7 @@ use super::connection_key::ConnectionKey;
 use super::connection_pool::UpstreamConnectionPool;
 use super::lists::{AnnouncedListChanges, Lists};
 use super::retry::RetryBudget;
-use troupe_policy::CallGate;
 use crate::upstream::credentials::account::AccountKey;
-use troupe_outbound::{UpstreamError, ConnectOptions};
 use crate::upstream::lifecycle::startup::{StartTimeout, Startup};
 use crate::upstream::log::LogRing;
 use crate::upstream::messages::UpstreamMessage;
@@ -40,6 +38,8 @@ use crate::upstream::to_client::watch::Subscriptions;
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 use crate::upstream::transport::stdio::single_process::SingleProcess;
+use troupe_outbound::{ConnectOptions, UpstreamError};
+use troupe_policy::CallGate;
 
 mod idle_stop;
 mod log_level;

@@ -88,8 +88,8 @@ impl RetryBudget {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_outbound::UpstreamError;
     use serde_json::value::RawValue;
+    use troupe_outbound::UpstreamError;
     use troupe_protocol::mcp::ListKind;
 
     use super::*;

@@ -9,11 +9,11 @@ use std::time::Duration;
 use tokio::sync::broadcast;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::ListKind;
 use troupe_protocol::observe::ExitReason;
 use troupe_runtime::{Actor, ActorError, Context, Deadline};
-use troupe_outbound::UpstreamError;
 
 use super::connect::{ConnectFailure, ConnectionDependencies, connect};
 use super::hang;

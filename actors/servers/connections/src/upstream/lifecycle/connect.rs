@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use secrecy::ExposeSecret;
-use troupe_protocol::mcp::{Era, Profile};
-use troupe_protocol::upstream::UpstreamInfo;
 use troupe_adapters::grpc::{self, GrpcServer};
 use troupe_adapters::openapi::{Access, Document, OpenApiServer};
-use troupe_outbound::{ConnectOptions, BuiltinServer, caller_name, http_client};
+use troupe_outbound::{BuiltinServer, ConnectOptions, caller_name, http_client};
+use troupe_protocol::mcp::{Era, Profile};
+use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::Deadline;
 
 use super::greeting::{PendingRefusal, greet_http, greet_stdio, initialize_sse};

@@ -7,11 +7,11 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::future::join_all;
 use tokio::time::Instant;
+use troupe_cluster::{ActorLocation, Nowhere};
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::{Audience, ServerName, Transport};
-use troupe_cluster::{ActorLocation, Nowhere};
 use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, OpaqueArc, StartChildError};
-use troupe_outbound::UpstreamError;
 
 use super::actor::UpstreamActor;
 use crate::upstream::call::connection_key::{ConnectionKey, Identity};

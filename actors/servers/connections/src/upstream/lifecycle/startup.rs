@@ -9,9 +9,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::{sleep, timeout};
+use troupe_outbound::programs::installs_packages;
 use troupe_protocol::server::Transport;
 use troupe_protocol::upstream::StartStep;
-use troupe_outbound::programs::installs_packages;
 
 use crate::upstream::transport::stdio::installations::Installations;
 use crate::upstream::transport::stdio::single_process::SingleProcess;

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use troupe_protocol::mcp::{ListKind, method};
-use troupe_outbound::UpstreamError;
 use troupe_cluster::retry_budget::RetryBudget;
+use troupe_outbound::UpstreamError;
+use troupe_protocol::mcp::{ListKind, method};
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::remote::{Remote, RemoteCallError};

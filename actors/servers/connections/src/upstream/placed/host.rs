@@ -12,16 +12,16 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use troupe_cluster::dispatcher::{Owned, decode, encode};
+use troupe_cluster::pieces::send_ahead;
+use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Parts, ServiceError};
+use troupe_outbound::UpstreamError;
+use troupe_policy::CallSource;
 use troupe_protocol::cluster::{EntityKind, Epoch};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Profile};
 use troupe_protocol::server::ServerName;
-use troupe_policy::CallSource;
-use troupe_outbound::UpstreamError;
-use troupe_cluster::dispatcher::{Owned, decode, encode};
-use troupe_cluster::pieces::send_ahead;
-use troupe_cluster::{ActorLocation, EntityContext, EntityHost, Parts, ServiceError};
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::finishing::{end, may_finish};
@@ -415,9 +415,22 @@ impl Uploads {
 }
 
 /// Subscribes to resources for the asking node, and answers with the refused ones. `uris` is a JSON array.
-async fn watch(connection_pool: &OpaqueArc<UpstreamConnectionPool>, server: &ServerName, connection_key: &ConnectionKey, uris: &str, context: &EntityContext) -> Answered {
+async fn watch(
+    connection_pool: &OpaqueArc<UpstreamConnectionPool>,
+    server: &ServerName,
+    connection_key: &ConnectionKey,
+    uris: &str,
+    context: &EntityContext,
+) -> Answered {
     let uris = serde_json::from_str(uris).unwrap_or_default();
-    let watching = watch_for_node(connection_pool, server, connection_key, context.from, uris, context.deadline);
+    let watching = watch_for_node(
+        connection_pool,
+        server,
+        connection_key,
+        context.from,
+        uris,
+        context.deadline,
+    );
     let refused = serde_json::to_string(&watching.await?).unwrap_or_default();
     Ok(Answer::Text(pieces(refused, &context.parts).await))
 }

@@ -8,10 +8,10 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_protocol::jsonrpc::{RawMessage, RawReply};
-use troupe_outbound::UpstreamError;
 use troupe_cluster::Parts;
 use troupe_cluster::pieces::{PIECE_BYTES_MAX, cut};
+use troupe_outbound::UpstreamError;
+use troupe_protocol::jsonrpc::{RawMessage, RawReply};
 
 use super::question::Part;
 use crate::upstream;

@@ -6,10 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
-use troupe_outbound::UpstreamError;
 use troupe_runtime::Deadline;
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;

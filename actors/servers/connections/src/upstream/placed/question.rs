@@ -4,11 +4,11 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use troupe_cluster::ObserveTopic;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{ListKind, LogLevel};
 use troupe_protocol::wire::AsJson;
-use troupe_outbound::UpstreamError;
-use troupe_cluster::ObserveTopic;
 
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::{ConnectionKey, Identity};

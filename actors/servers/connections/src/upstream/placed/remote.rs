@@ -24,13 +24,13 @@ use crate::upstream::call::calls::{CallTable, NewCall};
 use crate::upstream::call::connection_key::{ConnectionKey, Identity};
 use crate::upstream::call::lists::Lists;
 use crate::upstream::call::retry;
-use troupe_outbound::UpstreamError;
 use crate::upstream::messages::CallOptions;
 use crate::upstream::to_client::of_session::SessionNews;
 use crate::upstream::to_client::watch::Refused;
 use crate::upstream::transport::frame;
 use troupe_cluster::pieces::{self, cut};
 use troupe_cluster::{ActorLocation, ClusterError, ClusterHandle, Streamed};
+use troupe_outbound::UpstreamError;
 use troupe_runtime::Deadline;
 
 mod relay;

@@ -5,6 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::value::RawValue;
+use troupe_cluster::{ActorLocation, Nowhere};
+use troupe_outbound::UpstreamError;
+use troupe_policy::{CALLS, CallGate};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
@@ -12,9 +15,6 @@ use troupe_protocol::mcp::{Descriptor, Era, ListKind};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::trace::FORWARD_STEP;
 use troupe_protocol::upstream::{UpstreamInfo, UpstreamState};
-use troupe_policy::{CALLS, CallGate};
-use troupe_outbound::UpstreamError;
-use troupe_cluster::{ActorLocation, Nowhere};
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use super::attempts::{Attempts, here, is_repeatable};

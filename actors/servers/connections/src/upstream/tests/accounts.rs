@@ -1,6 +1,7 @@
 //! Servers that each person uses with a separate account.
 
 use serde_json::json;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{KeyId, Principal, Role};
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
@@ -9,7 +10,6 @@ use ulid::Ulid;
 
 use super::bed::*;
 use crate::upstream::*;
-use troupe_outbound::UpstreamError;
 
 const TOKEN: &str = "Token ${secret:mine/token}";
 

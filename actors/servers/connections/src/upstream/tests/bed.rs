@@ -22,9 +22,9 @@ use troupe_protocol::time::Timestamp;
 use crate::upstream::*;
 use troupe_cluster::ClusterHandle;
 use troupe_cluster::testkit::alone;
+use troupe_outbound::UpstreamError;
 pub use troupe_runtime::testkit::soon;
 use troupe_runtime::{ActorPath, Deadline, Root, System, SystemConfig, testkit};
-use troupe_outbound::UpstreamError;
 
 /// Servers and secrets kept in memory.
 pub struct Book {

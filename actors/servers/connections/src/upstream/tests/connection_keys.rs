@@ -7,16 +7,16 @@ use parking_lot::Mutex;
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, LogLevel, Profile, method};
 use troupe_protocol::server::Sharing;
+use troupe_runtime::testkit;
 
 use super::bed::*;
 use crate::upstream::*;
-use troupe_runtime::testkit;
-use troupe_outbound::UpstreamError;
 
 fn principal(name: &str) -> Principal {
     Principal {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use futures::future::{BoxFuture, join_all};
 use serde_json::{Value, json};
+use troupe_outbound::{BuiltinError, BuiltinServer, UpstreamError};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{ActorPath, CorrelationId};
@@ -18,7 +19,6 @@ use troupe_runtime::testkit::{self, Crash};
 
 use super::bed::*;
 use crate::upstream::*;
-use troupe_outbound::{BuiltinError, BuiltinServer, UpstreamError};
 
 #[tokio::test]
 async fn a_changed_transport_is_followed() {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use tokio::task::JoinHandle;
-use troupe_protocol::jsonrpc::RawReply;
 use troupe_outbound::UpstreamError;
+use troupe_protocol::jsonrpc::RawReply;
 use troupe_runtime::testkit;
 
 use super::bed::*;

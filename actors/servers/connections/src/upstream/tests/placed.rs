@@ -5,6 +5,9 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
+use troupe_cluster::ActorLocation;
+use troupe_cluster::testkit::Net;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Principal;
 use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::error::Code;
@@ -13,14 +16,11 @@ use troupe_protocol::mcp::{ClientCapabilities, ListKind, Profile, method};
 use troupe_protocol::observe::ActorCommand;
 use troupe_protocol::server::{Audience, Sharing};
 use troupe_protocol::upstream::UpstreamState;
+use troupe_runtime::{Deadline, testkit};
 
 use super::bed::*;
 use super::parallel::Client;
 use crate::upstream::*;
-use troupe_cluster::ActorLocation;
-use troupe_cluster::testkit::Net;
-use troupe_runtime::{Deadline, testkit};
-use troupe_outbound::UpstreamError;
 
 /// Nodes with the same servers registered; all processes write to the first one's log.
 pub(super) struct Nodes {

@@ -6,18 +6,18 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
+use troupe_outbound::{BuiltinError, BuiltinServer};
+use troupe_policy::{CallOutcome, CallRecorder, FinishedCall, Policy, PolicyHandle, PolicyRecords};
 use troupe_protocol::access::{AccessRule, NewAccessRule, Principal, RuleCaller, RuleEffect, RuleId};
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::{Era, ToolDescriptor, method};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use ulid::Ulid;
-use troupe_policy::{CallOutcome, CallRecorder, FinishedCall, Policy, PolicyHandle, PolicyRecords};
 use troupe_runtime::Deadline;
+use ulid::Ulid;
 
 use super::bed::{Bed, name, raw, soon};
 use crate::upstream::*;
-use troupe_outbound::{BuiltinError, BuiltinServer};
 
 /// A server that never answers a call.
 struct Endless;

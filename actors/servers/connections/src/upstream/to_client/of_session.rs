@@ -6,13 +6,13 @@ use std::time::Duration;
 use futures::future::join_all;
 use serde::{Deserialize, Serialize};
 use troupe_protocol::server::Sharing;
+use troupe_runtime::Deadline;
 
 use crate::upstream::call::calls::CallerId;
 use crate::upstream::call::connection_key::Identity;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;
 use crate::upstream::call::handle::UpstreamsHandle;
 use crate::upstream::messages::StarterMessage;
-use troupe_runtime::Deadline;
 
 /// Timeout for informing another node. Connections that it does not end then are closed when they have been idle.
 const HEARD_WITHIN: Duration = Duration::from_secs(5);

@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
+use troupe_policy::guards::Screen;
 use troupe_protocol::jsonrpc::{self, Message, RawReply, edit, string_of};
 use troupe_protocol::mcp::{Profile, method};
 use troupe_protocol::server::ServerName;
-use troupe_policy::guards::Screen;
 
 use super::roots;
 use crate::upstream::call::calls::{CallTable, CallerId, Unattributed};
@@ -348,7 +348,7 @@ impl fmt::Debug for Question {
 }
 
 #[cfg(test)]
-pub(in crate::upstream) mod tests {
+mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
     use crate::upstream::testkit::question;

@@ -25,15 +25,15 @@ use serde_json::value::{RawValue, to_raw_value};
 use tokio::sync::Notify;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::time::Instant;
+use troupe_cluster::ActorLocation;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::cluster::MemberState;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::retry::Backoff;
 use troupe_protocol::server::ServerName;
-use troupe_cluster::ActorLocation;
 use troupe_runtime::{Deadline, OpaqueArc};
-use troupe_outbound::UpstreamError;
 
 use crate::upstream::call::connection_key::ConnectionKey;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;

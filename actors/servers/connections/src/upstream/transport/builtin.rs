@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
-use troupe_protocol::access::Principal;
-use troupe_protocol::error::{ Coded};
-use troupe_protocol::jsonrpc::{self, RawReply, edit, Message};
-use troupe_protocol::mcp::{ method};
+use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall, ProgressReceiver, UpstreamError};
 use troupe_policy::CallGate;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Coded;
+use troupe_protocol::jsonrpc::{self, Message, RawReply, edit};
+use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
-use troupe_outbound::{LocalCall, UpstreamError, BuiltinServer, BuiltinError, ProgressReceiver};
 
 use super::frame;
 use crate::upstream::call::calls::{CallTable, NewCall};

@@ -8,11 +8,11 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio_util::task::AbortOnDropHandle;
+use troupe_outbound::{BuiltinServer, LocalCall};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
 use troupe_protocol::trace::TraceParent;
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_outbound::{BuiltinServer, LocalCall};
 use troupe_runtime::Deadline;
 
 use super::builtin;

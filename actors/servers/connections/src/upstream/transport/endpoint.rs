@@ -7,9 +7,9 @@ use std::sync::{Arc, LazyLock};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use secrecy::{ExposeSecret, SecretString};
-use troupe_protocol::server::Transport;
 use troupe_adapters::grpc;
 use troupe_adapters::openapi::Access;
+use troupe_protocol::server::Transport;
 
 use super::stdio::installations::Installations;
 use super::stdio::process::ProcessLimits;
@@ -87,7 +87,9 @@ impl Endpoint {
     /// The token of an OAuth login, if requests use one.
     pub(in crate::upstream) fn bearer(&self) -> Option<&Arc<Bearer>> {
         match self {
-            Self::StreamableHttp { bearer, .. } | Self::Sse { bearer, .. } | Self::OpenApi { bearer, .. } => bearer.as_ref(),
+            Self::StreamableHttp { bearer, .. } | Self::Sse { bearer, .. } | Self::OpenApi { bearer, .. } => {
+                bearer.as_ref()
+            }
             Self::Stdio { .. } | Self::Grpc { .. } => None,
         }
     }
@@ -231,7 +233,7 @@ mod tests {
             ..Access::default()
         };
         let endpoint = Endpoint::OpenApi {
-bearer: None,
+            bearer: None,
             document: "".into(),
             access: Arc::new(access),
         };

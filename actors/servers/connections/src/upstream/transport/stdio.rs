@@ -24,12 +24,12 @@ use troupe_protocol::upstream::LogSource;
 use super::connection_context::ConnectionContext;
 use super::endpoint::Endpoint;
 use super::incoming::messages_of_batch;
-use troupe_policy::is_tool_error;
 use crate::upstream::failure::Failure;
 use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use crate::upstream::lifecycle::startup::Startup;
 use crate::upstream::lifecycle::web_server::says_it_listens;
 use crate::upstream::to_client::questions::AnswerTo;
+use troupe_policy::is_tool_error;
 
 mod bundle;
 pub(in crate::upstream) mod environment;

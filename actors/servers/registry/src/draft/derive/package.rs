@@ -7,8 +7,8 @@ use troupe_protocol::server::{Argument, ArgumentKind, Input, Package, TransportK
 use url::Url;
 
 use super::{Derived, Inputs, SuppliedValues, template};
-use crate::draft::{DraftTransport, DraftValue, DraftValues};
 use crate::draft::missing::inline;
+use crate::draft::{DraftTransport, DraftValue, DraftValues};
 
 /// The registry type of MCP bundles.
 pub(super) const BUNDLE: &str = "mcpb";

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 use troupe_protocol::access::SecretTemplate;
-use troupe_protocol::server::{OfficialStatus, ServerName};
 use troupe_protocol::command_paths;
+use troupe_protocol::server::{OfficialStatus, ServerName};
 
 use super::values::Values;
 use super::{tool_choice, windows};
+use crate::draft::missing::inline;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues};
 use crate::import::{ImportContext, Item};
-use crate::draft::missing::inline;
 
 /// The most bytes of one text.
 const TEXT_BYTES_MAX: usize = 32 * 1024;
@@ -205,8 +205,11 @@ impl ServerEntry<'_> {
         let is_relative = match &cwd {
             Some(cwd) => !cwd.starts_with(['/', '$']) && !cwd.contains(':'),
             None => {
-                let is_in_project = |name: &str| self.project.is_some_and(|project| Path::new(project).join(name).exists());
-command_paths::relative_path(&line, is_in_project).is_some()
+                let is_in_project = |name: &str| {
+                    self.project
+                        .is_some_and(|project| Path::new(project).join(name).exists())
+                };
+                command_paths::relative_path(&line, is_in_project).is_some()
                     || env.iter().any(|(_, value)| command_paths::is_relative(value))
             }
         };

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::example::examples;
 use super::placeholder::{Kind, Piece, Placeholder, pieces};
-use crate::import::ImportContext;
 use crate::draft::missing::{EXAMPLE, MissingValue, escaped, own_variable};
+use crate::import::ImportContext;
 
 /// How deep defaults contain further placeholders.
 const DEFAULTS_DEPTH_MAX: u32 = 4;

@@ -115,7 +115,11 @@ fn the_urls_of_all_clients_are_read() {
             r#"{"mcpServers": {"x": {"transport": {"type": "http", "url": "https://x.example/mcp", "headers": {"Authorization": "Bearer abc"}}}}}"#,
         ),
     ] {
-        assert_eq!(received(text), ["https://x.example/mcp", "Authorization=Bearer abc"], "{client}");
+        assert_eq!(
+            received(text),
+            ["https://x.example/mcp", "Authorization=Bearer abc"],
+            "{client}"
+        );
     }
 }
 

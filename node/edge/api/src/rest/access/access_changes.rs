@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::{Json, extract::State};
 use serde::Deserialize;
+use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
 use troupe_policy::{Known, Policy, compares_paths_as_text, impact_of};
 use troupe_protocol::pattern::matches;
@@ -19,7 +20,6 @@ use troupe_protocol::{
 };
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 
@@ -208,7 +208,7 @@ async fn set_access_default(
     caller: Caller,
     ApiJson(new): ApiJson<NewAccessDefault>,
 ) -> ApiResult<Json<AccessDefault>> {
-    let default = default_after(&state, &state.access.policy().load(), new)?;
+    let default = default_after(&state, &state.access.policy().load(), new);
     let audited = state.auditing(
         &caller,
         "access.default",

@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use axum::{Json, extract::State};
 use serde_json::{Value, value::to_raw_value};
+use troupe_edge::{ApiError, ApiJson, ApiResult};
 use troupe_policy::{Action, Arguments, Reason, arguments_read_by};
 use troupe_protocol::condition::may_have_argument;
-use troupe_registry::VirtualServer;
-use troupe_runtime::Deadline;
 use troupe_protocol::text::nearest;
 use troupe_protocol::{
     access::{AccessExplanation, AccessQuestion, Principal, RuleCaller, RuleEffect, ToolAnnotations, Via},
@@ -16,8 +15,9 @@ use troupe_protocol::{
     server::{ServerName, name::BUILTIN_SERVER},
     virtual_server::{VirtualItem, VirtualKind},
 };
+use troupe_registry::VirtualServer;
+use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiResult, };
 
 use crate::rest::servers::reachable;
 use crate::state::ApiState;

@@ -10,6 +10,9 @@ use axum::{
 use http::{HeaderMap, HeaderValue, header};
 use secrecy::SecretString;
 use serde::Deserialize;
+use troupe_edge::address::CookieScope;
+use troupe_edge::auth::{SESSION_COOKIE, cookie, set_cookie};
+use troupe_edge::{ApiError, ApiQuery, ApiResult};
 use troupe_identity::access::SESSION_AGE_MAX;
 use troupe_identity::issuer::{ComingBack, SignIn};
 use troupe_protocol::{
@@ -20,9 +23,6 @@ use troupe_protocol::{
 use url::form_urlencoded;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiQuery, ApiResult, };
-use troupe_edge::address::CookieScope;
-use troupe_edge::auth::{SESSION_COOKIE, cookie, set_cookie};
 
 use crate::rest::servers::logins::Callback;
 use crate::state::ApiState;
@@ -183,11 +183,7 @@ async fn complete_sign_in(
     }
 }
 
-async fn signed_in(
-    state: &ApiState,
-    kept: &str,
-    callback: Callback,
-) -> ApiResult<(Principal, SecretString)> {
+async fn signed_in(state: &ApiState, kept: &str, callback: Callback) -> ApiResult<(Principal, SecretString)> {
     if state.issuers.is_empty() {
         return Err(no_accounts());
     }

@@ -1,13 +1,13 @@
 //! Calls that a person has to approve.
 
 use axum::{Json, extract::State};
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, Proof};
 use troupe_policy::approvals::Approver;
 use troupe_protocol::{
     api::{Page, PageQuery},
     call_approval::{ApprovalId, CallApproval, CallApprovalDecision},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, Proof};
 
 use crate::state::ApiState;
 

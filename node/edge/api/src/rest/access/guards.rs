@@ -5,8 +5,8 @@ use std::time::Duration;
 use axum::{Json, extract::State};
 use futures::{StreamExt, stream};
 use http::StatusCode;
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::guards::GuardError;
-use troupe_runtime::Deadline;
 use troupe_protocol::{
     access::Principal,
     api::{Page, PageQuery},
@@ -16,8 +16,8 @@ use troupe_protocol::{
     mcp::ListKind,
     server::ServerName,
 };
+use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 
@@ -99,7 +99,7 @@ async fn set_with_baseline(
 }
 
 /// Accepts the current tools of the servers whose changes a new guard will hold.
-pub(super) async fn accept_current_tools(
+pub(crate) async fn accept_current_tools(
     state: &ApiState,
     guard: &GuardDefinition,
 ) -> Result<(), GuardError> {

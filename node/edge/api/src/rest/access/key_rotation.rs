@@ -3,6 +3,7 @@
 use axum::{Json, extract::State};
 use http::HeaderMap;
 use secrecy::ExposeSecret;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiResult, Caller};
 use troupe_identity::access::AccessError;
 use troupe_protocol::{
     access::{KeyId, KeyInfo, KeyRotation, Principal, Role},
@@ -11,7 +12,6 @@ use troupe_protocol::{
     time::Timestamp,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

@@ -3,19 +3,19 @@
 use axum::{Json, extract::State, response::IntoResponse};
 use http::{HeaderMap, StatusCode};
 use secrecy::ExposeSecret;
-use troupe_identity::access::AccessError;
 use troupe_connections::upstream::is_secret_of_owner;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_identity::access::AccessError;
 use troupe_protocol::{
     access::{AuditPage, AuditQuery, KeyId, KeyInfo, NewKey, Role},
     api::{CreatedKey, PAGE_ITEMS_DEFAULT, Page, PageQuery},
     error::Code,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
 
+use crate::everywhere::{self, Scope, as_it_is, located};
 use crate::rest::servers::server_accounts;
 use crate::state::ApiState;
-use crate::everywhere::{self, Scope, as_it_is, located};
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()

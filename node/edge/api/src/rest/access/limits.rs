@@ -2,6 +2,7 @@
 
 use axum::{Json, extract::State};
 use http::StatusCode;
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
 use troupe_protocol::{
     access::Principal,
@@ -10,7 +11,6 @@ use troupe_protocol::{
     limits::{CallerLimit, Limit, LimitDefinition, ListedLimit},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
 
 use super::access_explanation::named;
 use crate::state::ApiState;
@@ -82,7 +82,9 @@ async fn limits_of(
     query: &PageQuery,
 ) -> Page<CallerLimit> {
     let is_shown = |server: &str| match server.parse() {
-        Ok(name) if state.virtual_servers.get(server).is_some() => state.shows_virtual_server(reader, &name),
+        Ok(name) if state.virtual_servers.get(server).is_some() => {
+            state.gateway.shows_virtual_server(reader, &name)
+        }
         Ok(_) => state.shows_server(reader, server),
         Err(_) => true, // a pattern
     };

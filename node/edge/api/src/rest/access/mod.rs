@@ -1,22 +1,23 @@
 //! Users, groups and access rules.
 
-mod session;
-mod secrets;
-mod limits;
-mod keys;
-mod key_rotation;
-pub(super) mod guards;
-mod approvals;
+pub(crate) mod access_changes;
+pub(crate) mod access_explanation;
 pub mod accounts;
-mod access_explanation;
-mod access_changes;
+pub(crate) mod approvals;
+pub(super) mod guards;
+pub(crate) mod key_rotation;
+pub(crate) mod keys;
+pub(crate) mod limits;
+pub(crate) mod secrets;
+pub(crate) mod session;
 
 use axum::{Json, extract::State, response::IntoResponse};
 use http::{HeaderMap, StatusCode};
 use secrecy::ExposeSecret;
-use troupe_identity::access::{AccessError, INVITATION_TTL};
-use troupe_registry::RegistryError;
 use troupe_connections::upstream::is_secret_of_owner;
+use troupe_edge::address::login_url;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_identity::access::{AccessError, INVITATION_TTL};
 use troupe_protocol::{
     access::{
         AccessRule, Group, NewAccessRule, NewGroup, NewLinkedAccount, NewUser, Role, RuleCaller, RuleId,
@@ -28,9 +29,8 @@ use troupe_protocol::{
     limits::LimitDefinition,
     time::Timestamp,
 };
+use troupe_registry::RegistryError;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::address::login_url;
 
 use super::servers::server_accounts;
 use crate::state::ApiState;
@@ -62,10 +62,7 @@ fn page<T>(mut items: Vec<T>, name: impl Fn(&T) -> &str, query: &PageQuery) -> J
 #[utoipa::path(
     get, path = "/api/v1/users", tag = "access", params(PageQuery), responses((status = 200, body = Page<User>))
 )]
-async fn list_users(
-    State(state): State<ApiState>,
-    ApiQuery(query): ApiQuery<PageQuery>,
-) -> Json<Page<User>> {
+async fn list_users(State(state): State<ApiState>, ApiQuery(query): ApiQuery<PageQuery>) -> Json<Page<User>> {
     page(state.access.users(), |user| user.name.as_str(), &query)
 }
 

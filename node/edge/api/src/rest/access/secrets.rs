@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use axum::{Json, extract::State};
 use http::StatusCode;
 use secrecy::SecretString;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     access::{SecretInfo, SecretName, SecretSourceInfo},
     api::{Page, PageQuery, PutSecret},
@@ -13,7 +14,6 @@ use troupe_protocol::{
     server::{ServerEntry, ServerName},
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

@@ -9,6 +9,10 @@ use axum::{
 };
 use http::{HeaderMap, StatusCode, header};
 use secrecy::{ExposeSecret, SecretString};
+use troupe_edge::address::login_url;
+use troupe_edge::auth::{SESSION_COOKIE, session_token, set_cookie};
+use troupe_edge::port::tls::OverTls;
+use troupe_edge::{ApiError, ApiJson, ApiResult, Caller, Proof};
 use troupe_identity::access::{LOGIN_CODE_TTL, SESSION_AGE_MAX};
 use troupe_protocol::{
     access::Principal,
@@ -16,10 +20,6 @@ use troupe_protocol::{
     error::Code,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiResult, Caller, Proof};
-use troupe_edge::address::login_url;
-use troupe_edge::auth::{SESSION_COOKIE, session_token, set_cookie};
-use troupe_edge::port::tls::OverTls;
 
 use crate::state::ApiState;
 

@@ -4,15 +4,15 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use axum::{Json, extract::State};
 use serde::Deserialize;
+use troupe_edge::{ApiQuery, Caller};
 use troupe_protocol::{
     console::{ActorKindTotals, ActorSummary},
     observe::{ActorReport, ActorStatus},
 };
 use utoipa::IntoParams;
-use troupe_edge::{ApiQuery, Caller, };
 
-use crate::state::ApiState;
 use crate::everywhere::{Scope, as_it_is, located};
+use crate::state::ApiState;
 
 const ACTORS_MAX: usize = 50;
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use axum::{Json, extract::State};
+use troupe_edge::Caller;
 use troupe_policy::CallFigures;
 use troupe_protocol::{
     api::Page,
@@ -12,10 +13,9 @@ use troupe_protocol::{
     observe::HistogramBar,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{Caller, };
 
-use crate::state::ApiState;
 use crate::everywhere::{Scope, as_it_is, joined};
+use crate::state::ApiState;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(list_call_statistics))

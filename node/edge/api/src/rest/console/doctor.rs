@@ -5,8 +5,8 @@ use std::{env, io};
 use axum::{Json, extract::State};
 use serde_json::Value;
 use tokio::process::Command;
+use troupe_edge::{ApiError, ApiResult};
 use troupe_protocol::error::Code;
-use troupe_edge::{ApiError, ApiResult, };
 
 use crate::state::ApiState;
 

@@ -2,6 +2,7 @@
 
 use axum::{Json, extract::State};
 use http::StatusCode;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::call_records::CallRecordError;
 use troupe_protocol::{
     call_record::{CallRecordPage, CallRecordQuery},
@@ -11,7 +12,6 @@ use troupe_protocol::{
     time::Timestamp,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use axum::{Json, extract::State};
-use troupe_runtime::Deadline;
+use troupe_edge::extract::OptionalJson;
+use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     api::{ActorCommandRequest, ActorCommandResponse, Page, PageQuery},
     error::Code,
@@ -11,12 +12,11 @@ use troupe_protocol::{
     observe::{ActorCommand, ActorDetail, ActorReport, ActorTree, DeadLetters},
     trace::{Span, Trace, TraceSummary},
 };
+use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::extract::OptionalJson;
 
-use crate::state::ApiState;
 use crate::everywhere::{self, Located, Scope, as_it_is, joined, located, whole_list};
+use crate::state::ApiState;
 
 /// Timeout for the state of an actor. After it, the last known state is shown.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -40,11 +40,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     params(("node" = Option<String>, Query, description = "name or ID of a member, or all (default)")),
     responses((status = 200, body = Page<ActorReport>))
 )]
-async fn list_actors(
-    State(state): State<ApiState>,
-    caller: Caller,
-    scope: Scope,
-) -> Json<Page<ActorReport>> {
+async fn list_actors(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<Page<ActorReport>> {
     let here = located(state.system.directory().reports(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
     Json(joined(here, others))
@@ -234,11 +230,7 @@ fn with_spans(trace: Trace, change: impl Fn(Span) -> Span) -> Trace {
     params(("node" = Option<String>, Query, description = "name or ID of a member, or all (default)")),
     responses((status = 200, body = DeadLetters))
 )]
-async fn list_dead_letters(
-    State(state): State<ApiState>,
-    caller: Caller,
-    scope: Scope,
-) -> Json<DeadLetters> {
+async fn list_dead_letters(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<DeadLetters> {
     let mut here = state.system.dead_letters().read();
     here.items = located(here.items, state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;

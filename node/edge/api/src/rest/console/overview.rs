@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use axum::{Json, extract::State};
+use troupe_edge::Caller;
 use troupe_protocol::{
     api::{Severity, Warning},
     cluster::{ClusterStatus, ClusterWarning, MemberState},
@@ -11,14 +12,13 @@ use troupe_protocol::{
     server::Audience,
     text::shortened,
 };
-use troupe_edge::{Caller, };
 
-use crate::state::ApiState;
-use crate::status::cluster::warnings_of;
-use crate::status;
 use crate::disk::DiskSpace;
 use crate::everywhere::{Scope, as_it_is};
 use crate::metrics::process;
+use crate::state::ApiState;
+use crate::status;
+use crate::status::cluster::warnings_of;
 
 const WARNINGS_MAX: usize = 100;
 const REASON_CHARS_MAX: usize = 300;

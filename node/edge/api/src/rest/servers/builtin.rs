@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use troupe_runtime::Deadline;
 use troupe_protocol::{
-    health::{HealthHistory, HealthReport, HealthStatus},
+    health::{HealthHistory, HealthReport},
     mcp::ListKind,
     server::{
         OfficialMeta, OfficialStatus, Operation, ServerDetail, ServerJson, ServerName, ServerPage,
@@ -12,6 +11,7 @@ use troupe_protocol::{
     },
     time::Timestamp,
 };
+use troupe_runtime::Deadline;
 
 use crate::state::ApiState;
 use crate::status::BUILTIN_STATUS;

@@ -9,7 +9,9 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{StatusCode, header};
-use troupe_runtime::Deadline;
+use troupe_edge::extract::{DocumentJson, OptionalJson};
+use troupe_edge::peer::{self, FromNode};
+use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     api::{Page, PageQuery},
     error::Code,
@@ -21,10 +23,8 @@ use troupe_protocol::{
         },
     },
 };
+use troupe_runtime::Deadline;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::extract::{DocumentJson, OptionalJson};
-use troupe_edge::peer::{self, FromNode};
 
 use crate::rest::servers;
 use crate::state::ApiState;

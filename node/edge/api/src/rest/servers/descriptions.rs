@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use troupe_adapters::grpc;
 use troupe_adapters::openapi::{self, DocumentError, Documents, Fetching};
+use troupe_edge::ApiResult;
 use troupe_protocol::{
     access::SecretTemplate,
     server::{ClearText, NewServer, ServerName, ServerPatch, Transport},
 };
-use troupe_edge::{ApiResult, };
 
 use crate::state::ApiState;
 

@@ -10,6 +10,8 @@ use http::{HeaderMap, HeaderValue, Uri, header};
 use serde::Deserialize;
 use troupe_connections::upstream::CompletedLogin;
 use troupe_connections::upstream::client_document::{self, CALLBACK_PATH};
+use troupe_edge::peer::{self, FromNode};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     access::Principal,
     error::Code,
@@ -20,13 +22,11 @@ use troupe_protocol::{
 use url::{Url, form_urlencoded};
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::peer::{self, FromNode};
 
-use super::server_accounts::{first_use, started_by};
 use super::reachable;
-use crate::state::ApiState;
+use super::server_accounts::{first_use, started_by};
 use crate::html;
+use crate::state::ApiState;
 
 /// Limits the length of messages from authorization servers.
 const REASON_CHARS_MAX: usize = 300;
@@ -312,7 +312,14 @@ async fn hand_over(
     if let Some(accept) = headers.get(header::ACCEPT) {
         request.headers_mut().insert(header::ACCEPT, accept.clone());
     }
-    peer::send(&state.peers, node, request, &Principal::node(), state.work_deadline()).await
+    peer::send(
+        &state.peers,
+        node,
+        request,
+        &Principal::node(),
+        state.work_deadline(),
+    )
+    .await
 }
 
 #[cfg(test)]

@@ -1,13 +1,13 @@
 //! Registered servers.
 
-mod virtual_servers;
-mod tools;
-pub(super) mod server_accounts;
-pub mod offers;
-pub(super) mod logins;
-pub mod catalogs;
 mod builtin;
+pub mod catalogs;
 pub(super) mod descriptions;
+pub(super) mod logins;
+pub mod offers;
+pub(super) mod server_accounts;
+pub(crate) mod tools;
+pub(crate) mod virtual_servers;
 
 use std::time::Duration;
 
@@ -18,10 +18,11 @@ use axum::{
 };
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use serde::Deserialize;
-use troupe_registry::{ImportContext, RegistryError, changed_sandbox, transport_to_test};
-use troupe_runtime::Deadline;
-use troupe_outbound::ConnectOptions;
 use troupe_connections::upstream::is_secret_at_server;
+use troupe_edge::extract::DocumentJson;
+use troupe_edge::state::Missing;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_outbound::ConnectOptions;
 use troupe_protocol::{
     access::Role,
     error::Code,
@@ -31,15 +32,14 @@ use troupe_protocol::{
         ServerQuery, ServerSummary, Sharing,
     },
 };
+use troupe_registry::{ImportContext, RegistryError, changed_sandbox, transport_to_test};
+use troupe_runtime::Deadline;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::state::Missing;
-use troupe_edge::extract::DocumentJson;
 
 use self::descriptions::{prepare, prepare_change};
-use crate::state::ApiState;
 use crate::delegation;
+use crate::state::ApiState;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()

@@ -7,10 +7,11 @@ use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::{json, value::RawValue};
 use tokio::time::Instant;
-use troupe_policy::{CallContext, CallSource};
-use troupe_runtime::Deadline;
 use troupe_connections::upstream::{CallOptions, OnBehalfOf, UpstreamHandle};
+use troupe_edge::extract::OptionalJson;
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_outbound::UpstreamError;
+use troupe_policy::{CallContext, CallSource};
 use troupe_protocol::{
     api::{CallToolRequest, CallToolResponse, GetPromptRequest, Page, ReadResourceRequest},
     error::Code,
@@ -20,14 +21,13 @@ use troupe_protocol::{
     time::Timestamp,
     upstream::{CallId, CallInFlight, LogLine},
 };
+use troupe_runtime::Deadline;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::extract::OptionalJson;
 
 use super::{reachable, shown};
-use crate::state::ApiState;
 use crate::everywhere::{self, Scope, as_it_is, located, log_lines};
+use crate::state::ApiState;
 
 /// Timeout for a list of a server, including its start.
 const LIST_TIMEOUT: Duration = Duration::from_secs(60);
@@ -298,11 +298,7 @@ async fn show_own_log(
     params(("node" = Option<String>, Query, description = "name or ID of a member, or all (default)")),
     responses((status = 200, body = Page<CallInFlight>))
 )]
-async fn list_calls(
-    State(state): State<ApiState>,
-    caller: Caller,
-    scope: Scope,
-) -> Json<Page<CallInFlight>> {
+async fn list_calls(State(state): State<ApiState>, caller: Caller, scope: Scope) -> Json<Page<CallInFlight>> {
     let here = located(state.upstreams.calls(), state.node_id);
     let others = scope.ask_others(&state, &caller, as_it_is).await;
     let (mut page, viewer) = (everywhere::calls(here, others), state.viewer(&caller.principal));

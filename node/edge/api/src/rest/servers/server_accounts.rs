@@ -7,9 +7,10 @@ use futures::future::join_all;
 use http::{HeaderMap, StatusCode, header};
 use secrecy::SecretString;
 use serde::Deserialize;
-use troupe_identity::access::AccessError;
-use troupe_runtime::Deadline;
 use troupe_connections::upstream::{AccountKey, CONNECT_TOOL, OnBehalfOf, Owner};
+use troupe_edge::auth::{cookie, set_cookie};
+use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_identity::access::AccessError;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::{
     access::{Role, SecretInfo, SecretName},
@@ -23,11 +24,10 @@ use troupe_protocol::{
     },
     upstream::ServerLogin,
 };
+use troupe_runtime::Deadline;
 use ulid::Ulid;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
-use troupe_edge::auth::{cookie, set_cookie};
 
 use super::logins::redirect_uri;
 use super::shown;

@@ -5,8 +5,8 @@ use std::{sync::Arc, time::Duration};
 use axum::{Json, extract::State};
 use http::StatusCode;
 use serde::Deserialize;
-use troupe_runtime::Deadline;
 use troupe_assistant::tools::document::ToolDocument;
+use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     access::Role,
     api::{Page, ToolListing},
@@ -14,9 +14,9 @@ use troupe_protocol::{
     routing::{ToolMatch, ToolOutcomes},
     server::ServerSummary,
 };
+use troupe_runtime::Deadline;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiError, ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

@@ -2,15 +2,15 @@
 
 use axum::{Json, extract::State};
 use http::StatusCode;
-use troupe_registry::VirtualServerError;
+use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     api::{Page, PageQuery},
     known_fields::KnownFields,
     server::ServerName,
     virtual_server::{VirtualDefinition, VirtualDetail, VirtualSummary},
 };
+use troupe_registry::VirtualServerError;
 use utoipa_axum::{router::OpenApiRouter, routes};
-use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller, };
 
 use crate::state::ApiState;
 

@@ -5,14 +5,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::time::Instant;
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 use troupe_machine::read_setup_files;
 use troupe_protocol::{
     access::Principal,
-    api::{Severity, Warning},
     setup::{ApplySetup, SetupFile},
     text::shortened,
 };
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 
 use crate::state::{ApiState, WeakApiState};
 
@@ -64,7 +63,8 @@ async fn follow(weak: WeakApiState) {
         }
         let folder = PathBuf::from(&state.config.node.setup_folder);
         let Ok(files) =
-            tokio::task::spawn_blocking(move || read_setup_files(&folder).map_err(|error| error.to_string())).await
+            tokio::task::spawn_blocking(move || read_setup_files(&folder).map_err(|error| error.to_string()))
+                .await
         else {
             continue;
         };

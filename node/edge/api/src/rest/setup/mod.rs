@@ -5,25 +5,25 @@ mod folder;
 use std::collections::BTreeSet;
 
 use axum::{Json, extract::State};
-use troupe_policy::audit::NewAuditEvent;
-use troupe_setup::{Plan, SetupError};
-use troupe_store::WriteError;
 use troupe_connections::upstream::is_secret_at_server;
+use troupe_policy::audit::NewAuditEvent;
 use troupe_protocol::{
     access::Principal,
     server::{NewServer, ServerName},
     setup::{ApplySetup, ExportedSetup, ManagedObject, SetupAction, SetupReport},
 };
+use troupe_setup::{Plan, SetupError};
+use troupe_store::WriteError;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-pub use folder::folder_child;
 pub use crate::status::folder_warning;
+pub use folder::folder_child;
 
 use super::access::{self, guards};
-use super::servers::{server_accounts, descriptions};
-use troupe_edge::{ApiResult, Caller, };
+use super::servers::{descriptions, server_accounts};
 use crate::state::ApiState;
 use troupe_edge::extract::DocumentJson;
+use troupe_edge::{ApiResult, Caller};
 
 /// This route has no timeout: a setup is not interrupted between its write and its audit entries.
 pub const PATH: &str = "/api/v1/setup";

@@ -10,11 +10,11 @@ use tokio::{net::TcpStream, time::timeout};
 use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 
-use crate::certificates::ACME_CHALLENGE;
 use super::{HTTP_2, OverTls, http2, plain_http};
-use crate::port::{Answered, Port};
+use crate::certificates::ACME_CHALLENGE;
 use crate::port::listener::{ConnectionLimits, serve_http1};
 use crate::port::stall::CutWhenStalled;
+use crate::port::{Answered, Port};
 
 /// First byte of a TLS handshake. No HTTP method starts with it.
 const TLS_HANDSHAKE: u8 = 0x16;

@@ -1,12 +1,13 @@
 #![allow(clippy::unwrap_used)]
 use std::time::Duration;
 
-use super::*;
-use crate::upstream::to_client::questions::Question;
-use crate::upstream::to_client::questions::tests::question;
 use troupe_protocol::jsonrpc::Message;
 use troupe_protocol::mcp::{ClientCapabilities, Profile};
 use troupe_runtime::Deadline;
+
+use super::*;
+use crate::upstream::testkit::question;
+use crate::upstream::to_client::questions::Question;
 
 fn table(calls_max: usize) -> Arc<CallTable> {
     Arc::new(CallTable::new(ServerName::new("time").unwrap(), calls_max))

@@ -7,16 +7,16 @@
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
+use troupe_outbound::UpstreamError;
+use troupe_policy::approvals::form::{self, FormAnswer};
+use troupe_policy::approvals::{ApprovalError, ApprovalsHandle, Grant, Question as Approval, wait_deadline};
+use troupe_policy::guards::{Checked, no_kept_result};
+use troupe_policy::{CallContext, CallPermit, CallRefused};
 use troupe_protocol::access::Principal;
 use troupe_protocol::call_approval::{ApprovalId, CallApproval};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, ListKind, Profile, method, wants_input};
-use troupe_policy::approvals::form::{self, FormAnswer};
-use troupe_policy::approvals::{ApprovalError, ApprovalsHandle, Grant, Question as Approval, wait_deadline};
-use troupe_policy::guards::{Checked, no_kept_result};
-use troupe_policy::{CallContext, CallPermit, CallRefused};
-use troupe_outbound::UpstreamError;
 use troupe_runtime::Deadline;
 
 use super::UpstreamsHandle;

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use troupe_adapters::openapi;
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted, ServerLoginState};
 use troupe_runtime::Deadline;
-use troupe_adapters::openapi;
 
 use super::UpstreamsHandle;
 use crate::upstream::call::pooled_server::PooledServer;

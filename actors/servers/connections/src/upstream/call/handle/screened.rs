@@ -4,11 +4,11 @@ use std::pin::pin;
 
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
+use troupe_outbound::UpstreamError;
+use troupe_policy::CallContext;
+use troupe_policy::guards::{GuardsHandle, Screen};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ListKind, method};
-use troupe_policy::guards::{GuardsHandle, Screen};
-use troupe_policy::CallContext;
-use troupe_outbound::UpstreamError;
 use troupe_runtime::Deadline;
 
 use super::server::UpstreamHandle;

@@ -4,6 +4,8 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde_json::value::RawValue;
+use troupe_outbound::UpstreamError;
+use troupe_policy::{CallContext, CallGate, CallPermit, CallRefused, Denial, is_server_error};
 use troupe_protocol::access::ToolAnnotations;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, edit};
@@ -13,8 +15,6 @@ use troupe_protocol::mcp::{
 };
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_policy::{CallContext, CallGate, CallPermit, CallRefused, Denial, is_server_error};
-use troupe_outbound::UpstreamError;
 use troupe_runtime::{Deadline, OpaqueArc};
 
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;

@@ -6,12 +6,12 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use secrecy::{ExposeSecret, SecretString};
 use tokio::time::Instant;
+use troupe_outbound::{ConnectOptions, UpstreamError};
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplatePart};
 use troupe_protocol::mcp::{ListKind, Profile, ToolDescriptor};
 use troupe_protocol::server::{ClearText, SandboxSupport, ServerName, Transport};
 use troupe_protocol::upstream::{LogLine, UpstreamInfo};
 use troupe_runtime::Deadline;
-use troupe_outbound::{UpstreamError, ConnectOptions};
 
 use super::UpstreamsHandle;
 use crate::upstream::call::calls::CallTable;

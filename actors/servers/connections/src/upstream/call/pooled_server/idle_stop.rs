@@ -7,9 +7,9 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use sha2::{Digest, Sha256};
+use troupe_outbound::UpstreamError;
 use troupe_protocol::mcp::Era;
 use troupe_runtime::Deadline;
-use troupe_outbound::UpstreamError;
 
 use super::PooledServer;
 use crate::upstream::transport::connection::{Connection, Link};

@@ -5,10 +5,10 @@ use std::borrow::Cow;
 
 use serde_json::value::RawValue;
 use tokio::time::{Instant, timeout_at};
+use troupe_outbound::UpstreamError;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::mcp::{LogLevel, method};
-use troupe_outbound::UpstreamError;
 
 use super::PooledServer;
 use crate::upstream::messages::CallOptions;

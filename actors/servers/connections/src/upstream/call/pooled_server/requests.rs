@@ -17,12 +17,12 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use serde_json::value::RawValue;
+use troupe_outbound::UpstreamError;
+use troupe_policy::{CALLS, is_server_error, is_tool_error};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
 use troupe_protocol::mcp::{ClientCapabilities, ListKind, code as mcp_code, method};
 use troupe_protocol::trace::{Outcome, SERVER_ERROR, TOOL_ERROR, has_public_name};
-use troupe_policy::{CALLS, is_server_error, is_tool_error};
-use troupe_outbound::UpstreamError;
 use troupe_runtime::trace::export::AttributeValue;
 use troupe_runtime::{Deadline, System, trace};
 

@@ -15,10 +15,10 @@ use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
+use troupe_outbound::http_client;
 use troupe_protocol::access::{Principal, SecretName, SecretTemplate};
 use troupe_runtime::Deadline;
 use url::{Url, form_urlencoded};
-use troupe_outbound::http_client;
 
 use super::{ACCOUNTS, AccountKey, owner_of};
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;

@@ -5,13 +5,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::Profile;
 use troupe_protocol::server::{Accounts, ServerName};
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::upstream::{ServerLogin, ServerLoginStarted};
 use troupe_runtime::Deadline;
-use troupe_outbound::UpstreamError;
 
 use super::{AccountKey, AccountSecrets};
 use crate::upstream::call::connection_key::{ConnectionKey, Identity, OnBehalfOf};

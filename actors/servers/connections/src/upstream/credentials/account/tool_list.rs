@@ -13,13 +13,13 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use serde_json::value::to_raw_value;
 use serde_json::{Value, json};
+use troupe_outbound::{BuiltinError, BuiltinServer, UpstreamError, http_client};
 use troupe_protocol::access::{Principal, SecretName};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, ToolDescriptor};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_runtime::Deadline;
 use url::Url;
-use troupe_outbound::{UpstreamError, BuiltinError, BuiltinServer, http_client};
 
 use crate::upstream::call::connection_key::OnBehalfOf;
 use crate::upstream::call::connection_pool::UpstreamConnectionPool;

@@ -9,17 +9,17 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use reqwest::header::HeaderValue;
 use rmcp::transport::auth::AuthError;
 use secrecy::{ExposeSecret, SecretString};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
+use troupe_adapters::openapi::Token;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
 use troupe_runtime::Deadline;
-use futures::future::BoxFuture;
-use troupe_adapters::openapi::Token;
 
 use super::TokenDependencies;
 use super::login::Login;

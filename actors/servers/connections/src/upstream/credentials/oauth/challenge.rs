@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use reqwest::StatusCode;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, HeaderValue, WWW_AUTHENTICATE};
+use troupe_outbound::http_client;
 use troupe_protocol::mcp::{ClientCapabilities, header, method};
 use url::Url;
-use troupe_outbound::http_client;
 
 use crate::upstream::transport::frame::Dialect;
 

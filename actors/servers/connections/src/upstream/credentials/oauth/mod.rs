@@ -404,8 +404,17 @@ impl Logins {
 }
 
 /// Registers Troupe as a client. `is_assumed`: the server has not named its authorization server.
-async fn register(manager: &mut AuthorizationManager, server: &ServerName, redirect_uri: &str, scopes: &[&str], is_assumed: bool) -> Result<OAuthClientConfig, LoginError> {
-    let refused = |reason: String| LoginError::Refused { server: server.clone(), reason };
+async fn register(
+    manager: &mut AuthorizationManager,
+    server: &ServerName,
+    redirect_uri: &str,
+    scopes: &[&str],
+    is_assumed: bool,
+) -> Result<OAuthClientConfig, LoginError> {
+    let refused = |reason: String| LoginError::Refused {
+        server: server.clone(),
+        reason,
+    };
     // The only way to set the type of application for the registration.
     let unregistered = OAuthClientConfig::new(String::new(), redirect_uri);
     manager

@@ -176,57 +176,64 @@ fn response_to(id: &Value, result: Value) -> Value {
 }
 
 /// The handshake, the streams and the end of a legacy session; `None` for other requests within it.
-fn answer_about_session(fake: &Fake, http: &axum::http::Method, headers: &HeaderMap, method: &str, id: &Value) -> Option<Response> {
+fn answer_about_session(
+    fake: &Fake,
+    http: &axum::http::Method,
+    headers: &HeaderMap,
+    method: &str,
+    id: &Value,
+) -> Option<Response> {
     let header = |name: &str| header_in(headers, name);
-        let current = format!("s{}", fake.session.load(Ordering::SeqCst));
-        match (http.as_str(), method, header("mcp-session-id")) {
-            ("POST", "server/discover", _) => {
-                let error = json!({"code": -32000, "message": "Bad Request: Server not initialized"});
-                Some(json_answer(
-                    StatusCode::BAD_REQUEST,
-                    json!({"jsonrpc": "2.0", "id": null, "error": error}),
-                ))
-            }
-            ("POST", "initialize", _) => {
-                let session = fake.session.fetch_add(1, Ordering::SeqCst) + 1;
-                let info = json!({"name": "fake", "version": "1"});
-                let body = response_to(id, 
-                    json!({"protocolVersion": "2025-11-25", "capabilities": {"tools": {}}, "serverInfo": info}),
-                );
-                let mut response = json_answer(StatusCode::OK, body);
-                response
-                    .headers_mut()
-                    .insert("mcp-session-id", format!("s{session}").parse().unwrap());
-                Some(response)
-            }
-            (_, _, session) if session != current => {
-                let (status, body) = *fake.rejection.lock();
-                let status = StatusCode::from_u16(status).unwrap();
-                let body = body.replace("$ID", &id.to_string());
-                Some((status, [("content-type", "application/json")], body).into_response())
-            }
-            ("GET", ..)
-                if header("last-event-id") == "busy" && fake.refused.fetch_add(1, Ordering::SeqCst) == 0 =>
-            {
-                Some(StatusCode::SERVICE_UNAVAILABLE.into_response())
-            }
-            ("GET", ..) if ["e1", "away", "busy"].contains(&header("last-event-id").as_str()) => {
-                let id = fake.interrupted.load(Ordering::SeqCst);
-                let content = json!({"content": [{"type": "text", "text": "resumed"}]});
-                let response = json!({"jsonrpc": "2.0", "id": id, "result": content});
-                Some((
+    let current = format!("s{}", fake.session.load(Ordering::SeqCst));
+    match (http.as_str(), method, header("mcp-session-id")) {
+        ("POST", "server/discover", _) => {
+            let error = json!({"code": -32000, "message": "Bad Request: Server not initialized"});
+            Some(json_answer(
+                StatusCode::BAD_REQUEST,
+                json!({"jsonrpc": "2.0", "id": null, "error": error}),
+            ))
+        }
+        ("POST", "initialize", _) => {
+            let session = fake.session.fetch_add(1, Ordering::SeqCst) + 1;
+            let info = json!({"name": "fake", "version": "1"});
+            let body = response_to(
+                id,
+                json!({"protocolVersion": "2025-11-25", "capabilities": {"tools": {}}, "serverInfo": info}),
+            );
+            let mut response = json_answer(StatusCode::OK, body);
+            response
+                .headers_mut()
+                .insert("mcp-session-id", format!("s{session}").parse().unwrap());
+            Some(response)
+        }
+        (_, _, session) if session != current => {
+            let (status, body) = *fake.rejection.lock();
+            let status = StatusCode::from_u16(status).unwrap();
+            let body = body.replace("$ID", &id.to_string());
+            Some((status, [("content-type", "application/json")], body).into_response())
+        }
+        ("GET", ..)
+            if header("last-event-id") == "busy" && fake.refused.fetch_add(1, Ordering::SeqCst) == 0 =>
+        {
+            Some(StatusCode::SERVICE_UNAVAILABLE.into_response())
+        }
+        ("GET", ..) if ["e1", "away", "busy"].contains(&header("last-event-id").as_str()) => {
+            let id = fake.interrupted.load(Ordering::SeqCst);
+            let content = json!({"content": [{"type": "text", "text": "resumed"}]});
+            let response = json!({"jsonrpc": "2.0", "id": id, "result": content});
+            Some(
+                (
                     [("content-type", "text/event-stream")],
                     format!("data: {response}\n\n"),
                 )
-                    .into_response())
-            }
-            ("GET", ..) => Some(StatusCode::METHOD_NOT_ALLOWED.into_response()),
-            ("DELETE", ..) => Some(StatusCode::OK.into_response()),
-            (_, method, _) if method.starts_with("notifications/") => {
-                Some(StatusCode::ACCEPTED.into_response())
-            }
-            _ => None,
+                    .into_response(),
+            )
         }
+        ("GET", ..) => Some(StatusCode::METHOD_NOT_ALLOWED.into_response()),
+        ("DELETE", ..) => Some(StatusCode::OK.into_response()),
+        (_, method, _) if method.starts_with("notifications/") => Some(StatusCode::ACCEPTED.into_response()),
+        _ => None,
+    }
 }
 
 async fn answer_call(fake: &Arc<Fake>, headers: &HeaderMap, message: &Value) -> Response {

@@ -7,9 +7,9 @@ use reqwest::header::{HeaderMap, HeaderValue, WWW_AUTHENTICATE};
 use troupe_protocol::retry::retry_after;
 use url::Url;
 
+use super::response::Response;
 use crate::upstream::failure::Failure;
 use crate::upstream::transport::LARGE_MESSAGE_BYTES;
-use super::response::Response;
 
 /// Maximum length of an error body in messages to people.
 const REFUSAL_BYTES_MAX: usize = 300;

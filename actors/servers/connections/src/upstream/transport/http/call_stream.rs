@@ -9,16 +9,16 @@ use troupe_protocol::jsonrpc::{ErrorObject, Kind, Message, ParseError, RawReply,
 use troupe_protocol::mcp::Era;
 use troupe_protocol::upstream::LogSource;
 
-use crate::upstream::failure::Failure;
-use crate::upstream::transport::connection_context::reply_of;
-use crate::upstream::transport::forbidden::{forbidden_request, is_forbidden_request};
-use crate::upstream::transport::incoming::{Incoming, decide, messages_of_batch};
-use super::{Outgoing, listen};
 use super::answer::{self, Body};
 use super::events::Events;
 use super::exchange::HttpLinkState;
 use super::response::Response;
 use super::unknown_session::names_unknown_session;
+use super::{Outgoing, listen};
+use crate::upstream::failure::Failure;
+use crate::upstream::transport::connection_context::reply_of;
+use crate::upstream::transport::forbidden::{forbidden_request, is_forbidden_request};
+use crate::upstream::transport::incoming::{Incoming, decide, messages_of_batch};
 
 /// Maximum number of times that the stream of one request is resumed.
 const RESUMPTIONS_MAX: usize = 1_000;

@@ -16,11 +16,6 @@ use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, meta, method};
 use troupe_protocol::retry::retry_after;
 use troupe_protocol::server::audience::SET_URL;
 
-use crate::upstream::call::calls;
-use crate::upstream::failure::Failure;
-use crate::upstream::to_client::questions::AnswerTo;
-use crate::upstream::transport::connection_context::{ConnectionContext, Notice};
-use crate::upstream::transport::frame::{self, Dialect};
 use super::Outgoing;
 use super::answer::{self, Body};
 use super::call_stream::{answer_in, result_at, result_span};
@@ -28,6 +23,11 @@ use super::http1_pool::SendError;
 use super::response::Response;
 use super::transport::{Header, Target};
 use super::unknown_session::{self, SessionVerdict, error_names_unknown_session};
+use crate::upstream::call::calls;
+use crate::upstream::failure::Failure;
+use crate::upstream::to_client::questions::AnswerTo;
+use crate::upstream::transport::connection_context::{ConnectionContext, Notice};
+use crate::upstream::transport::frame::{self, Dialect};
 
 /// Time for which a 400 response without a reason does not count as an unknown MCP session, after a new session did
 /// not help.

@@ -23,8 +23,10 @@ use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tower_service::Service;
+use troupe_outbound::http_client::{
+    CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, IDLE_TIMEOUT, connection_cause,
+};
 use troupe_protocol::error::innermost;
-use troupe_outbound::http_client::{CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, IDLE_TIMEOUT, connection_cause};
 
 use connection::{Connection, Readiness};
 use framing::{Head, Next};

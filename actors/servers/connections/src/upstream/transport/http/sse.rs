@@ -19,12 +19,6 @@ use tokio_util::task::AbortOnDropHandle;
 use troupe_protocol::jsonrpc::{Message, ParseError, RawReply};
 use url::Url;
 
-use crate::upstream::failure::Failure;
-use crate::upstream::lifecycle::connect::ConnectionDependencies;
-use crate::upstream::to_client::questions::AnswerTo;
-use crate::upstream::transport::connection_context::ConnectionContext;
-use crate::upstream::transport::endpoint::Endpoint;
-use crate::upstream::transport::incoming::messages_of_batch;
 use super::FAREWELL_TIMEOUT;
 use super::answer::{self, Body};
 use super::events::{Event, Events};
@@ -32,6 +26,12 @@ use super::http1_pool::SendError;
 use super::response::Response;
 use super::transport::Target;
 use super::unknown_session::names_unknown_session;
+use crate::upstream::failure::Failure;
+use crate::upstream::lifecycle::connect::ConnectionDependencies;
+use crate::upstream::to_client::questions::AnswerTo;
+use crate::upstream::transport::connection_context::ConnectionContext;
+use crate::upstream::transport::endpoint::Endpoint;
+use crate::upstream::transport::incoming::messages_of_batch;
 
 /// Timeout for the event `endpoint` after the stream was opened.
 const ENDPOINT_WITHIN: Duration = Duration::from_secs(10);

@@ -7,13 +7,13 @@ use reqwest::StatusCode;
 use reqwest::header::{HeaderMap, WWW_AUTHENTICATE};
 use rmcp::transport::auth::WWWAuthenticateParams;
 use troupe_protocol::jsonrpc::RawReply;
-use url::Url;
 use troupe_runtime::Deadline;
+use url::Url;
 
-use crate::upstream::failure::Failure;
 use super::Outgoing;
 use super::exchange::{HttpLinkState, Session};
 use super::response::Response;
+use crate::upstream::failure::Failure;
 
 /// Time for which a call waits for a token with more scopes.
 const WIDENED_WITHIN: Duration = Duration::from_secs(45);

@@ -14,17 +14,17 @@ use reqwest::header::{
 };
 use reqwest::{Method, StatusCode};
 use tokio::sync::OnceCell;
+use troupe_outbound::caller_name;
+use troupe_outbound::http_client::{AGENT, check_decoded, for_server, in_words, with_remedy};
 use troupe_protocol::address::is_on_this_machine;
 use url::Url;
-use troupe_outbound::http_client::{AGENT, check_decoded, for_server, in_words, with_remedy};
-use troupe_outbound::caller_name;
 
-use crate::upstream::credentials::oauth::{Bearer, has_authorization_server};
-use crate::upstream::failure::Failure;
+use super::answer;
 use super::cookies::Cookies;
 use super::http1_pool::{Http1Pool, SendError};
 use super::response::Response;
-use super::answer;
+use crate::upstream::credentials::oauth::{Bearer, has_authorization_server};
+use crate::upstream::failure::Failure;
 
 /// The variables that name a proxy for plain HTTP.
 const PROXY_VARIABLES: [&str; 4] = ["http_proxy", "HTTP_PROXY", "all_proxy", "ALL_PROXY"];

@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
+use troupe_outbound::KeptFiles;
 use troupe_protocol::server::Sandbox;
 use troupe_sandbox::{Request, Running};
-use troupe_outbound::KeptFiles;
 
 use super::environment::{certificate_files, for_sandbox};
 use super::process::{self, Pipes, ProcessTree, SpawnError};

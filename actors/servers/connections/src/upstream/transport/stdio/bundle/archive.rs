@@ -9,9 +9,9 @@ use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::task::spawn_blocking;
+use troupe_outbound::http_client;
 use url::Url;
 use zip::ZipArchive;
-use troupe_outbound::http_client;
 
 use super::{Source, manifest};
 
@@ -116,8 +116,12 @@ fn temporary_in(bundles: &Path) -> Result<TempDir, String> {
 
 /// Downloads an archive. Returns its SHA-256.
 async fn download(url: Url, file: &Path) -> Result<String, String> {
-    let failed =
-        |error: reqwest::Error| format!("the bundle cannot be downloaded ({})", http_client::in_words(&error));
+    let failed = |error: reqwest::Error| {
+        format!(
+            "the bundle cannot be downloaded ({})",
+            http_client::in_words(&error)
+        )
+    };
     let mut response = http_client::for_download(&url)?
         .get(url)
         .send()
