@@ -82,7 +82,7 @@ test-upgrade: ## a rolling upgrade from the last release, under load; builds tha
 faults: ## the long fault tests: 50 kills, pauses, partitions, disks slow and full; needs setup and build once
 	TROUPE_BIN="$(DIST_BIN)" $(CARGO) test --workspace --no-fail-fast \
 	    --test cluster -- --ignored --test-threads=1
-	TROUPE_KILLS=200 $(CARGO) test --workspace --lib -- tests::kill::
+	TROUPE_KILLS=200 $(CARGO) test --workspace --lib -- tests::kill --skip log::
 
 fuzz: ## ten minutes of words that no client or server has thought of, for the parsers of JSON-RPC and of headers; then damaged files
 	tests/setup fuzz

@@ -8,8 +8,6 @@
 //!
 //! Settings are in `troupe-config`, the port for people and clients in `troupe-edge`.
 
-#![forbid(unsafe_code)]
-
 mod bench;
 pub mod cli;
 mod stored_trees;

@@ -1,7 +1,5 @@
 //! The `troupe` program.
 
-#![forbid(unsafe_code)]
-
 use std::process::ExitCode;
 
 use mimalloc::MiMalloc;

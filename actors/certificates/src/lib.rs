@@ -27,7 +27,7 @@ use troupe_protocol::cluster::{Address, EntityKind};
 use troupe_protocol::time::Timestamp;
 
 use troupe_cluster::{ActorLocation, ClusterHandle};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 use troupe_store::replicated::nudge;
@@ -100,12 +100,6 @@ pub enum AcmeMessage {
     Check,
     /// An order has ended.
     OrderEnded(Result<(), AcmeError>),
-}
-
-impl Message for AcmeMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// What the actor needs.

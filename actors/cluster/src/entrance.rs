@@ -15,7 +15,7 @@ use super::context::ClusterContext;
 use super::link::{Gate, LinksHandle, Peer, ServiceError};
 use super::log::{LogHandle, MemberCommand};
 use super::trust::Trust;
-use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, Message, System};
+use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, System};
 
 /// How long one attempt to say that this node has started may take.
 const ANNOUNCE_WITHIN: Duration = Duration::from_secs(5);
@@ -31,12 +31,6 @@ pub(super) enum EntranceMessage {
     Applied(Arc<Membership>),
     /// The cluster knows of this start.
     Announced,
-}
-
-impl Message for EntranceMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// What the entrance works with.

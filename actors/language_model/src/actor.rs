@@ -10,7 +10,7 @@ use tokio::task::AbortHandle;
 use troupe_assistant::chat::ChatClient;
 use troupe_assistant::chat::models::LanguageModels;
 use troupe_protocol::language_model::LanguageModelTrial;
-use troupe_runtime::{Actor, ActorError, Context, Message, Reply, TimerHandle};
+use troupe_runtime::{Actor, ActorError, Context, Reply, TimerHandle};
 use troupe_store::replicated::nudge;
 
 use crate::context::{self, ReadContext};
@@ -43,12 +43,6 @@ pub(super) enum LanguageModelMessage {
     /// Ask the endpoints for their context lengths, which also shows whether they respond.
     ReadContexts,
     ContextsRead(Vec<(Arc<ChatClient>, ReadContext)>),
-}
-
-impl Message for LanguageModelMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 pub(super) struct LanguageModelActor {

@@ -39,7 +39,7 @@ pub use actor::supervisor::{
     ChildSpec, Intensity, Restart, StartChildError, Strategy, SupervisorHandle, SupervisorSpec,
 };
 pub use actor::system::{Root, System, SystemConfig};
-pub use actor::{Actor, ActorError, Message, context, directory, mailbox, supervisor, system};
+pub use actor::{Actor, ActorError, Message, NoMessage, context, directory, mailbox, supervisor, system};
 pub use deadline::Deadline;
 pub use opaque::OpaqueArc;
 pub use timers::Timers;

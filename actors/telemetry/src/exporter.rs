@@ -17,9 +17,7 @@ use serde_json::json;
 use troupe_protocol::id::CorrelationId;
 use troupe_protocol::metric::MetricFamily;
 use troupe_runtime::trace::export::{FinishedSpan, SpanExporter};
-use troupe_runtime::{
-    Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, Message, System,
-};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 
 use crate::collector::{Collector, Outlet};
 use crate::log_layer::{self, now_unix_ns};
@@ -45,12 +43,6 @@ pub enum TelemetryMessage {
     /// The pause between two exports of a signal is over.
     ExportDue(Signal),
     Exported(Signal),
-}
-
-impl Message for TelemetryMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The exporter of a node. Cheap to clone.

@@ -11,8 +11,6 @@
 //! - `node`: nodes of the benchmarks; `proxy`: the reverse proxies for comparison
 //! - [`report`]: figures, their limits, and text
 
-#![forbid(unsafe_code)]
-
 pub mod cluster;
 pub mod company;
 pub mod fixture;

@@ -12,8 +12,6 @@
 //!
 //! An empty text means "not set". `cluster.toml` at the top of the repository documents every setting; a test compares both.
 
-#![forbid(unsafe_code)]
-
 mod address;
 mod backup;
 mod bounded;

@@ -7,36 +7,35 @@ use troupe_assistant::documents::{
     DocumentServices, DocumentsHandle, PassageSearch, QdrantSettings, ReadPicture,
 };
 use troupe_assistant::router::RouterHandle;
-use troupe_cluster::ClusterHandle;
 use troupe_config::{Config, DocumentsConfig, read_key_file};
 use troupe_models::reranking::Reranker;
 use troupe_models::vision::{Priority, Vision};
-use troupe_runtime::{ActorPath, ChildSpec, System};
-use troupe_store::Store;
+use troupe_runtime::ChildSpec;
 
-use super::{StartError, media::model_folders};
+use super::{StartError, media::model_folders, services::ServiceDependencies};
 
 /// This program itself parses files, in separate processes.
 pub fn build(
-    system: &System,
-    path: ActorPath,
     config: &Config,
-    store: &Store,
+    ground: &ServiceDependencies<'_>,
     router: &RouterHandle,
     vision: &Vision,
-    cluster: &ClusterHandle,
 ) -> Result<(DocumentsHandle, ChildSpec), StartError> {
     let services = DocumentServices {
-        store: store.clone(),
+        store: ground.store.clone(),
         parser_process: parser_process(),
         read_picture: read_picture(vision.clone()),
         embedder: router.embedder().clone(),
         passages: passages(&config.documents)?,
-        reranker: Reranker::new(model_folders(config, store.folder())),
-        cluster: cluster.clone(),
+        reranker: Reranker::new(model_folders(config, ground.store.folder())),
+        cluster: ground.cluster.clone(),
         capacity: config.capacity.limits(),
     };
-    Ok(DocumentsHandle::build(system, path, services)?)
+    Ok(DocumentsHandle::build(
+        ground.system,
+        ground.top.child("documents"),
+        services,
+    )?)
 }
 
 fn passages(config: &DocumentsConfig) -> Result<PassageSearch, StartError> {

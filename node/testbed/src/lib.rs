@@ -9,8 +9,6 @@
 //! - [`address`]: free ports
 //! - [`statistics`]: percentiles and medians
 
-#![forbid(unsafe_code)]
-
 pub mod address;
 pub mod node;
 pub mod process;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use troupe_protocol::access::Principal;
 use troupe_protocol::limits::{Limit, LimitDefinition};
-use troupe_runtime::{Mailbox, Message, Reply};
+use troupe_runtime::{Mailbox, Reply};
 use troupe_store::ReplicatedTree;
 use troupe_store::apply_changes::{apply_everywhere, apply_here};
 
@@ -28,12 +28,6 @@ pub enum LimitsMessage {
 
 /// A count that needs another loan.
 pub struct BorrowedCount(pub(super) Arc<Account>);
-
-impl Message for LimitsMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
-}
 
 /// Reads, changes and applies limits. Cheap to clone.
 #[derive(Clone)]

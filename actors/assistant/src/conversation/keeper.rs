@@ -10,7 +10,7 @@ use troupe_protocol::id::ConversationId;
 use super::ConversationsHandle;
 use super::storage::record::ConversationKind;
 use super::{now, watch};
-use troupe_runtime::{Actor, ActorError, Context, Message};
+use troupe_runtime::{Actor, ActorError, Context};
 
 /// How often expired conversations are deleted.
 const SWEEP_EVERY: Duration = Duration::from_secs(60);
@@ -39,12 +39,6 @@ pub(super) enum KeeperMessage {
     Abandon(ConversationId),
     /// A conversation that may be on another node has a watcher on this one.
     Follow(ConversationId),
-}
-
-impl Message for KeeperMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 impl Actor for Keeper {

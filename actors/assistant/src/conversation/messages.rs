@@ -12,7 +12,7 @@ use super::state::{ModelReply, ScreenResult};
 use super::storage::contents::PreparedContent;
 use crate::calls::CallFailure;
 use crate::responder::Response;
-use troupe_runtime::{Message, Reply};
+use troupe_runtime::Reply;
 
 pub(super) type Answer<T> = Reply<Result<T, ConversationError>>;
 
@@ -104,10 +104,4 @@ pub enum ConversationMessage {
     Sleep,
     /// The conversation moves to another node: answered when no turn is running.
     Rest(Reply<()>),
-}
-
-impl Message for ConversationMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }

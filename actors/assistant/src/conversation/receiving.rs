@@ -173,7 +173,8 @@ impl ConversationActor {
                 number,
                 progress,
             } if self.is_current(turn_id) => {
-                if self.state.call_progressed(number, progress) {
+                let has_changed = self.state.call_progressed(number, progress);
+                if has_changed {
                     self.tell_change();
                 }
             }

@@ -71,7 +71,7 @@ use handle::DocumentsContext;
 use index::Segment;
 use record::{Derived, DocumentRecord};
 use troupe_cluster::{ActorLocation, ClusterHandle};
-use troupe_runtime::{Actor, ActorError, Context, Deadline, Message, TimerHandle};
+use troupe_runtime::{Actor, ActorError, Context, Deadline, TimerHandle};
 use troupe_store::replicated::nudge;
 use troupe_store::{BlobId, Store, StoreError, TreeChange, TreeFeed};
 use view::{Segments, View};
@@ -115,12 +115,6 @@ pub struct Settled {
     loaded: Vec<(BlobId, Arc<Segment>)>,
     /// When to start the next pass.
     again_after: Option<Duration>,
-}
-
-impl Message for DocumentsMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Keeps the node's blobs and segments in line with the records, and reads the documents that are assigned to this node.

@@ -21,7 +21,7 @@ use crate::chat::connected::ConnectedModels;
 use crate::tools::document::{ContentHash, ToolDocument};
 use crate::tools::general;
 use troupe_models::embedding::Embedder;
-use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply};
 
 /// How long a question waits for its vectors before it is routed by words alone.
 const QUESTION_VECTOR_WITHIN: Duration = Duration::from_millis(500);
@@ -97,12 +97,6 @@ pub enum RouterMessage {
     PublishDue,
     /// The index was built, or the building panicked.
     Built(Result<Arc<ToolIndex>, String>),
-}
-
-impl Message for RouterMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// What the actor publishes and the handles share.

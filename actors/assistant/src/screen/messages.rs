@@ -15,7 +15,7 @@ use super::observation::{Observation, Picture, Want};
 use super::shared::{self, SharedScreen};
 use super::source::{Look, SourceError};
 use super::{ConnectorContext, Eyes, GlazyrError, Looked};
-use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply};
 
 /// Extra time for the answer after the deadline of the look.
 const GRACE: Duration = Duration::from_millis(500);
@@ -70,12 +70,6 @@ pub enum GlazyrMessage {
     },
     /// Pictures may have become too old.
     SweepDue,
-}
-
-impl Message for GlazyrMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// A picture of a screen that a principal sends.

@@ -146,11 +146,7 @@ impl Gateway {
                 .for_clients(upstream, &on_behalf_of, self.deadline(server))
                 .await?;
         }
-        let tool = params.as_deref().filter(|params| {
-            method == method::TOOLS_CALL && tasks::may_tell_of_tasks(&method, &client, Some(*params))
-        });
-        let tool = tool.and_then(|params| edit::string_member(params, "name"));
-        let tool = tool.map(Cow::into_owned);
+        let tool = tool_of_possible_task(&method, &client, params.as_deref());
         let mut exchange = Exchange {
             server,
             upstream,
@@ -421,4 +417,12 @@ fn put(
             Err(reason) => question.fail(&reason),
         }
     }
+}
+
+/// The tool of a call that may become a task.
+fn tool_of_possible_task(method: &str, client: &Client, params: Option<&RawValue>) -> Option<String> {
+    if method != method::TOOLS_CALL || !tasks::may_tell_of_tasks(method, client, Some(params?)) {
+        return None;
+    }
+    edit::string_member(params?, "name").map(Cow::into_owned)
 }

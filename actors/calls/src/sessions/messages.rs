@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use troupe_cluster::ClusterHandle;
 use troupe_connections::upstream::CallerId;
 use troupe_protocol::error::{Code, Coded};
-use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::ReplicatedTree;
 
 use super::record::SessionRecord;
@@ -47,12 +47,6 @@ pub enum SessionMessage {
     TakeOver,
     /// Sessions may have expired.
     Sweep,
-}
-
-impl Message for SessionMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Why a session could not be opened or closed.

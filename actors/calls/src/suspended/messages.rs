@@ -7,7 +7,7 @@ use serde_json::value::RawValue;
 use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::ServerName;
-use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 
 use super::call::ParkedCall;
 use super::seal::{self, Binding, StateKey, Ticket};
@@ -39,12 +39,6 @@ pub(super) enum ParkingMessage {
     Take(Taker, Reply<Option<Box<ParkedCall>>>),
     /// Remove expired calls.
     Sweep,
-}
-
-impl Message for ParkingMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Why a call could not be suspended or resumed.

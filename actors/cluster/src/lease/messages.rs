@@ -8,7 +8,7 @@ use troupe_protocol::id::{ActorPath, NodeId};
 
 use super::wire::{Renewal, Verdict};
 use crate::log::Term;
-use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply, System};
+use troupe_runtime::{AskError, Deadline, Mailbox, Reply, System};
 
 /// Messages to the lease's actor.
 #[derive(Debug, strum::IntoStaticStr)]
@@ -48,12 +48,6 @@ pub(crate) enum LeaseMessage {
     },
     /// To the leader: a node has stopped all its placed actors and leaves.
     Left(NodeId),
-}
-
-impl Message for LeaseMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 const MAILBOX_MESSAGES_MAX: u32 = 1_024;

@@ -20,7 +20,7 @@ use super::pulse;
 use super::session::RunningDispatcher;
 use super::shared::{LinkManagerState, PeerState, SessionParent};
 use super::state::{Effect, LinksState};
-use troupe_runtime::{Actor, ActorError, Context, Message, Reply};
+use troupe_runtime::{Actor, ActorError, Context, Reply};
 
 /// How often ended connections are removed and the certificate is checked.
 const TICK: Duration = Duration::from_secs(1);
@@ -55,12 +55,6 @@ pub(super) enum LinksMessage {
     DispatcherEnded,
     /// Time has passed.
     Tick,
-}
-
-impl Message for LinksMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The actor.

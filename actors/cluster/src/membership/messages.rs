@@ -4,7 +4,7 @@ use troupe_protocol::cluster::MemberState;
 use troupe_protocol::id::{ActorPath, NodeId};
 
 use crate::log::Term;
-use troupe_runtime::{Mailbox, Message, System};
+use troupe_runtime::{Mailbox, System};
 
 /// Messages to the membership's actor.
 #[derive(Debug, strum::IntoStaticStr)]
@@ -27,12 +27,6 @@ pub(crate) enum MembershipMessage {
         state: MemberState,
         is_written: bool,
     },
-}
-
-impl Message for MembershipMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 const MAILBOX_MESSAGES_MAX: u32 = 4_096;

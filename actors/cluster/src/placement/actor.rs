@@ -12,7 +12,7 @@ use troupe_protocol::id::ActorPath;
 use crate::context::ClusterContext;
 use crate::lease::LeaseHandle;
 use crate::lease_clock::LeaseClock;
-use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, System};
+use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, System};
 
 /// Messages to the placement's actor.
 #[derive(Debug, strum::IntoStaticStr)]
@@ -30,12 +30,6 @@ pub(crate) struct Settled {
     epoch: Epoch,
     /// How often the lease had been lost.
     lapses: u64,
-}
-
-impl Message for PlacementMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 const MAILBOX_MESSAGES_MAX: u32 = 256;

@@ -18,7 +18,7 @@ use troupe_protocol::observe::ExitReason;
 use troupe_protocol::server::Audience;
 use troupe_protocol::text::shortened;
 use troupe_registry::RegistryHandle;
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::{RecordBatch, WriteError};
 
@@ -66,12 +66,6 @@ impl Due {
             Self::Prune => 600,
         };
         ctx.send_after(Duration::from_secs(interval_s), self);
-    }
-}
-
-impl Message for Due {
-    fn name(&self) -> &'static str {
-        self.into()
     }
 }
 

@@ -25,14 +25,26 @@ use troupe_protocol::observe::ExitReason;
 
 use self::context::Context;
 
-/// A message to an actor. Usually an enum that derives [`strum::IntoStaticStr`].
+/// A message to an actor. Every enum that derives [`strum::IntoStaticStr`] is one.
 pub trait Message: Send + 'static {
     /// The message's name as the console shows it, as `UserQueryReceived`.
     fn name(&self) -> &'static str;
 }
 
-/// For actors that only run tasks.
-impl Message for std::convert::Infallible {
+impl<M: Send + 'static> Message for M
+where
+    for<'a> &'a M: Into<&'static str>,
+{
+    fn name(&self) -> &'static str {
+        self.into()
+    }
+}
+
+/// The messages of an actor that only runs tasks.
+#[derive(Debug)]
+pub enum NoMessage {}
+
+impl Message for NoMessage {
     fn name(&self) -> &'static str {
         match *self {}
     }

@@ -1,7 +1,6 @@
 //! Follows the catalogues of the cluster, and refreshes them on the leader.
 
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +9,7 @@ use troupe_protocol::retry::Backoff;
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
 use crate::{Catalogs, now};
+use troupe_runtime::NoMessage;
 
 /// The official registry expects about one reading an hour.
 const REFRESH_EVERY: Duration = Duration::from_secs(3_600);
@@ -23,7 +23,7 @@ const BACKOFF: Backoff = Backoff {
 struct CatalogsActor(Arc<Catalogs>);
 
 impl Actor for CatalogsActor {
-    type Message = Infallible;
+    type Message = NoMessage;
     const KIND: &'static str = "catalogs";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
@@ -32,7 +32,7 @@ impl Actor for CatalogsActor {
         Ok(())
     }
 
-    async fn handle(&mut self, message: Infallible, _: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: NoMessage, _: &Context<Self>) -> Result<(), ActorError> {
         match message {}
     }
 

@@ -11,7 +11,7 @@ use troupe_protocol::error::Coded;
 use troupe_protocol::server::{
     ImportReport, ImportSource, NewServer, ServerEntry, ServerJson, ServerName, ServerPatch,
 };
-use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 use troupe_store::Store;
 
 use crate::error::RegistryError;
@@ -95,12 +95,6 @@ pub enum RegistryMessage {
         /// Where the report goes.
         reply: Answer<ImportReport>,
     },
-}
-
-impl Message for RegistryMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Reads and changes the registry. Cheap to clone.
@@ -251,25 +245,6 @@ impl RegistryHandle {
                 reply,
             },
             CHANGE_WITHIN,
-        )
-        .await
-    }
-
-    /// Enables or disables a server.
-    ///
-    /// # Errors
-    /// When there is no such server, or it has no transport and cannot be enabled.
-    pub async fn set_enabled(
-        &self,
-        name: &ServerName,
-        enabled: bool,
-    ) -> Result<Arc<ServerEntry>, RegistryError> {
-        self.update(
-            name,
-            ServerPatch {
-                enabled: Some(enabled),
-                ..ServerPatch::default()
-            },
         )
         .await
     }

@@ -14,9 +14,7 @@ use super::error::BackupError;
 use super::restore::{RestoreRequest, RestoreSummary};
 use super::schedule::{ScheduleSettings, Shelf};
 use super::{Backups, in_background};
-use troupe_runtime::{
-    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Message, Reply, System,
-};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
 
 const MAILBOX_MESSAGES_MAX: u32 = 16;
 /// The pause before a failed backup is tried again, unless the interval is shorter.
@@ -33,12 +31,6 @@ pub enum BackupsMessage {
     Due,
     /// A scheduled backup was written, or not.
     Written(Result<PathBuf, BackupError>),
-}
-
-impl Message for BackupsMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The last scheduled backup of this node.

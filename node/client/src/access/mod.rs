@@ -197,38 +197,16 @@ pub async fn run(
     command: AccessCommand,
     output: Output,
 ) -> Result<ExitCode, CliError> {
+    let add_rule =
+        |effect, args, approvers, in_person| add(client, readers, effect, args, approvers, in_person, output);
     match command {
-        AccessCommand::Allow(args) => {
-            add(
-                client,
-                readers,
-                RuleEffect::Allow,
-                args,
-                Vec::new(),
-                false,
-                output,
-            )
-            .await?
-        }
-        AccessCommand::Deny(args) => {
-            add(client, readers, RuleEffect::Deny, args, Vec::new(), false, output).await?
-        }
+        AccessCommand::Allow(args) => add_rule(RuleEffect::Allow, args, Vec::new(), false).await?,
+        AccessCommand::Deny(args) => add_rule(RuleEffect::Deny, args, Vec::new(), false).await?,
         AccessCommand::Ask {
             rule,
             approvers,
             in_person,
-        } => {
-            add(
-                client,
-                readers,
-                RuleEffect::Ask,
-                rule,
-                approvers,
-                in_person,
-                output,
-            )
-            .await?;
-        }
+        } => add_rule(RuleEffect::Ask, rule, approvers, in_person).await?,
         AccessCommand::Matrix { name } => {
             let query = Vec::from_iter(name.map(|name| ("caller", name)));
             output.show(client.get(&["access", "matrix"], &query).await?, matrix::in_words)?;

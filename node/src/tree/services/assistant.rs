@@ -81,15 +81,7 @@ pub(super) fn build(
             node: cluster.node_id(),
         },
     )?;
-    let (documents, documents_child) = documents::build(
-        system,
-        top.child("documents"),
-        config,
-        store,
-        &router,
-        &vision,
-        cluster,
-    )?;
+    let (documents, documents_child) = documents::build(config, ground, &router, &vision)?;
     let calculator = builtin::calculator();
     let services = ConversationServices {
         store: ground.store.clone(),

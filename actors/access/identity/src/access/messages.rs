@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use troupe_policy::PolicyHandle;
 use troupe_protocol::access::{KeyId, KeyInfo, NewKey, Principal, Role};
 use troupe_protocol::cluster::NodeName;
-use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply};
 
 use super::directory::{DirectoryMessage, DirectoryTrees, Reported};
 use super::storage::AccessTrees;
@@ -82,12 +82,6 @@ pub enum AccessMessage {
     Refresh { reply: Reply<()> },
     /// Store times of last use and remove expired records; sent by the actor's timer.
     Tidy,
-}
-
-impl Message for AccessMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Authenticates callers, and changes keys and sessions. Cheap to clone.

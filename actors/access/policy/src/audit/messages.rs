@@ -9,7 +9,7 @@ use tokio::sync::broadcast;
 use troupe_protocol::access::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery, Principal};
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::{Deadline, Mailbox, Message, Reply, trace};
+use troupe_runtime::{Deadline, Mailbox, Reply, trace};
 use troupe_store::{StoreError, TypedTree};
 use ulid::Ulid;
 
@@ -32,12 +32,6 @@ pub enum AuditMessage {
     Flush(Reply<()>),
     /// Store events of another node; the reply is the number of events that were not here.
     Adopt(Vec<AuditEvent>, Reply<Result<u64, StoreError>>),
-}
-
-impl Message for AuditMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// An event to be recorded: `NewAuditEvent::new(&principal, "server.register", "time")`, with `.failed(&error)` after a failure.

@@ -45,9 +45,7 @@ pub use segments::Retention;
 
 use crate::{CallRecorder, FinishedCall};
 use shared::RecordsContext;
-use troupe_runtime::{
-    Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, Message, System,
-};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
 
 const LIMIT_DEFAULT: u32 = 50;
 const LIMIT_MAX: u32 = 500;
@@ -83,12 +81,6 @@ pub enum CallRecordsMessage {
     Copied {
         is_complete: bool,
     },
-}
-
-impl Message for CallRecordsMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The handle, and how to start the actor. `data` is the data folder.

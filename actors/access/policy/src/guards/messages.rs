@@ -11,7 +11,7 @@ use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Descriptor, Era};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply};
 use troupe_store::apply_changes::{apply_everywhere, apply_here};
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree};
@@ -39,12 +39,6 @@ pub enum GuardsMessage {
 pub struct SeenTools {
     pub(super) server: ServerName,
     pub(super) tools: Arc<BTreeMap<String, Definition>>,
-}
-
-impl Message for GuardsMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Reads, changes and applies guards. Cheap to clone.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use troupe_protocol::access::SecretName;
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
 use super::SecretSources;
 
@@ -24,12 +24,6 @@ pub enum RefreshMessage {
     Refresh,
     /// The round is over.
     Refreshed,
-}
-
-impl Message for RefreshMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 struct Refresher {

@@ -8,7 +8,7 @@ use futures::StreamExt;
 use futures::stream::{self, BoxStream};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::access::{SecretInfo, SecretName, SecretTemplate, TemplatePart};
-use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply};
 use troupe_store::{Change, RecordBatch, ReplicatedTree, TreeChange, TreeFeed, WriteError};
 use zeroize::Zeroizing;
 
@@ -78,12 +78,6 @@ pub enum VaultMessage {
     },
     /// Write down what was used; the vault's own timer.
     WriteUsage,
-}
-
-impl Message for VaultMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The way to the vault. Cheap to clone.

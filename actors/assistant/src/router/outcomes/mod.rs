@@ -25,7 +25,7 @@ use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::routing::ToolOutcomes;
 use troupe_protocol::time::Timestamp;
-use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, Message, System};
+use troupe_runtime::{Actor, ActorError, ChildSpec, Context, Mailbox, System};
 use troupe_store::replicated::nudge;
 use troupe_store::{Store, WriteError};
 
@@ -142,12 +142,6 @@ pub enum OutcomesMessage {
     WriteDue,
     /// What was to be written is; or this is not.
     Written(HashMap<ToolName, Tally>),
-}
-
-impl Message for OutcomesMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Counts outcomes and writes them down.

@@ -11,7 +11,7 @@ use troupe_protocol::health::{HealthEvent, HealthHistory, HealthReport, HealthSt
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_registry::Health;
-use troupe_runtime::{AskError, Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{AskError, Deadline, Mailbox, Reply};
 
 use super::board::Board;
 use super::placed;
@@ -63,12 +63,6 @@ pub(super) enum ProberMessage {
     Reconfigured,
 }
 
-impl Message for ProberMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
-}
-
 /// Messages to the keeper of the probers.
 #[derive(Debug, strum::IntoStaticStr)]
 pub(super) enum KeeperMessage {
@@ -89,12 +83,6 @@ pub(super) enum KeeperMessage {
         name: ServerName,
         reply: Reply<Result<Mailbox<ProberMessage>, HealthError>>,
     },
-}
-
-impl Message for KeeperMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Why a server was not probed.

@@ -12,7 +12,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::jsonrpc::RawMessage;
 use troupe_protocol::mcp::{ClientCapabilities, Era, ListKind, LogLevel, method};
 use troupe_protocol::server::{ServerName, Transport};
-use troupe_runtime::{Deadline, Message, Reply};
+use troupe_runtime::{Deadline, Reply};
 
 use super::call::call_timeout::CallTimeout;
 use super::call::calls::CallerId;
@@ -188,18 +188,6 @@ pub(super) enum StarterMessage {
     TakeOver,
     /// Replies when all earlier messages have been handled.
     Settled(Reply<()>),
-}
-
-impl Message for UpstreamMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
-}
-
-impl Message for StarterMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The failed attempt to connect as an error for callers.

@@ -331,6 +331,11 @@ impl Assembly {
     }
 }
 
+/// Where a version stands in the list of all versions: by name in the manifest, then by version, both as text.
+pub(super) fn place(published: &PublishedVersion) -> (&str, &str) {
+    (&published.manifest.name, &published.manifest.version)
+}
+
 #[cfg(test)]
 pub(crate) mod tests {
     #![allow(clippy::unwrap_used)]
@@ -450,9 +455,4 @@ pub(crate) mod tests {
         assert_eq!(server_writes(Some(&record), &record).len(), 1);
         assert_eq!(removal_writes(&record).len(), 3);
     }
-}
-
-/// Where a version stands in the list of all versions: by name in the manifest, then by version, both as text.
-pub(super) fn place(published: &PublishedVersion) -> (&str, &str) {
-    (&published.manifest.name, &published.manifest.version)
 }

@@ -343,7 +343,7 @@ async fn a_crash_loses_nothing_and_is_not_seen_by_readers() {
         .unwrap();
     testkit::crash(&bed.system, id, Crash::Panic).unwrap();
     assert!(bed.registry.view().get("github").is_some());
-    let entry = bed.registry.set_enabled(&name("github"), false).await.unwrap();
+    let entry = bed.registry.update(&name("github"), disabling()).await.unwrap();
     assert_eq!(entry.revision, 2);
     assert_eq!(bed.registry.view().len(), 1);
 }
@@ -452,7 +452,7 @@ async fn registrations_are_replicated_with_events() {
         RegistryEvent::Registered { name: named() }
     );
     two.agree().await;
-    let entry = two.registry(1).set_enabled(&named(), false).await.unwrap();
+    let entry = two.registry(1).update(&named(), disabling()).await.unwrap();
     assert_eq!(entry.revision, 2);
     assert_eq!(
         events.recv().await.unwrap(),
@@ -554,4 +554,11 @@ async fn a_change_that_is_about_something_else_leaves_the_document_of_another_no
             .get(&pets, &Documents::digest("openapi: 3.1.1"))
             .is_err()
     );
+}
+
+fn disabling() -> ServerPatch {
+    ServerPatch {
+        enabled: Some(false),
+        ..ServerPatch::default()
+    }
 }

@@ -12,7 +12,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::virtual_server::{VirtualDefinition, VirtualItem, VirtualKind, VirtualSummary};
-use troupe_runtime::{Deadline, Mailbox, Message, Reply};
+use troupe_runtime::{Deadline, Mailbox, Reply};
 use troupe_store::{ReplicatedTree, Store, WriteError};
 
 use super::{VirtualServerError, view};
@@ -159,12 +159,6 @@ pub enum VirtualServersMessage {
     CatchUp,
     /// As `CatchUp`, and say when it is done.
     Refresh { reply: Reply<()> },
-}
-
-impl Message for VirtualServersMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Reads and changes virtual servers. Cheap to clone. Reads local state.

@@ -6,7 +6,7 @@ use troupe_protocol::id::ActorPath;
 
 use super::REQUEST_TIMEOUT;
 use troupe_runtime::{
-    Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, Message, Reply, Root, SupervisorSpec, System,
+    Actor, ActorError, ChildSpec, Context, Deadline, Mailbox, Reply, Root, SupervisorSpec, System,
     SystemConfig,
 };
 
@@ -15,12 +15,6 @@ const MAILBOX_MESSAGES_MAX: u32 = 1_024;
 #[derive(Debug, strum::IntoStaticStr)]
 enum EchoMessage {
     Echo(Bytes, Reply<Bytes>),
-}
-
-impl Message for EchoMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 struct Echo;

@@ -16,7 +16,7 @@ pub const MEMBERS_FILE: &str = "members.json";
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct MembersFile {
     /// Where clients reach the other nodes, such as `http://192.0.2.8:7500`.
-    urls: Vec<String>,
+    pub urls: Vec<String>,
 }
 
 /// The node that the flags select, followed by the other nodes of its cluster that may get the key. A node that is named by its

@@ -26,7 +26,7 @@ use troupe_protocol::{
     server::{Audience, ServerName},
 };
 use troupe_registry::RegistryEvent;
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 
 pub use client::*;
 pub use feed::*;
@@ -45,12 +45,6 @@ const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 pub enum HubMessage {
     /// A source of events has ended.
     SourceEnded,
-}
-
-impl Message for HubMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Turns news of the node's parts into events for live clients.

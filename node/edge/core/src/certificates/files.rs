@@ -9,7 +9,7 @@ use std::{
 use jiff::Timestamp;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_config::{ConfigError, TlsConfig, read_secret_file};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message, System};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
 
 use super::{Certificate, CertificateStore};
 
@@ -107,12 +107,6 @@ impl Changes {
 #[derive(Debug, strum::IntoStaticStr)]
 pub enum ReloadMessage {
     Read,
-}
-
-impl Message for ReloadMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Reloads changed certificate files. Its state is cached.

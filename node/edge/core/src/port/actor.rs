@@ -4,7 +4,7 @@ use std::{io, net::TcpListener as StdListener, sync::Arc};
 
 use serde_json::json;
 use tokio::net::TcpListener;
-use troupe_runtime::{Actor, ActorError, Context, Message};
+use troupe_runtime::{Actor, ActorError, Context};
 
 use super::listener::{ConnectionLimits, serve};
 use super::{Port, tls};
@@ -14,12 +14,6 @@ use super::{Port, tls};
 pub enum EdgeMessage {
     /// The listener has ended.
     ListenerEnded,
-}
-
-impl Message for EdgeMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Owns the listening socket and every connection.

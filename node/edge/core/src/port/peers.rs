@@ -22,7 +22,7 @@ use troupe_cluster::ClusterHandle;
 use troupe_cluster::link::HttpStream;
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::{error::Code, id::NodeId};
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, Message};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 
 use crate::ApiError;
 use crate::peer::FromNode;
@@ -46,12 +46,6 @@ pub type PeerStreams = Arc<Mutex<mpsc::Receiver<HttpStream>>>;
 pub enum PeersMessage {
     /// The source of streams has ended.
     StreamsEnded,
-}
-
-impl Message for PeersMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 struct Peers {

@@ -16,7 +16,7 @@ use url::Url;
 
 use self::discovery::{Failure, fetch};
 use super::{Provider, TokenError};
-use troupe_runtime::{Actor, ActorError, Context, Mailbox, Message, TimerHandle};
+use troupe_runtime::{Actor, ActorError, Context, Mailbox, TimerHandle};
 
 const FETCHED_WITHIN: Duration = Duration::from_secs(10);
 /// Interval of fetches. A key that the server withdraws is accepted for at most this long.
@@ -84,12 +84,6 @@ pub(super) enum KeysMessage {
     Fetched(Result<Box<Keys>, Failure>),
     /// The pause after a fetch is over.
     Rested,
-}
-
-impl Message for KeysMessage {
-    fn name(&self) -> &'static str {
-        self.into()
-    }
 }
 
 /// Reads the keys, and requests new ones.

@@ -1,6 +1,5 @@
 //! Applies the folder in `node.setup_folder` at the start and when its files change. Only the leader does so.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -14,6 +13,7 @@ use troupe_protocol::{
 use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
 
 use crate::state::{ApiState, WeakApiState};
+use troupe_runtime::NoMessage;
 
 const SOURCE: &str = "node.setup_folder";
 const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -24,7 +24,7 @@ const ERROR_CHARS_MAX: usize = 2_000;
 struct SetupFolder(WeakApiState);
 
 impl Actor for SetupFolder {
-    type Message = Infallible;
+    type Message = NoMessage;
     const KIND: &'static str = "setup_folder";
 
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
@@ -32,7 +32,7 @@ impl Actor for SetupFolder {
         Ok(())
     }
 
-    async fn handle(&mut self, message: Infallible, _: &Context<Self>) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: NoMessage, _: &Context<Self>) -> Result<(), ActorError> {
         match message {}
     }
 

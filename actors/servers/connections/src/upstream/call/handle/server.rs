@@ -382,17 +382,6 @@ impl UpstreamHandle {
         self.list(ListKind::Resources, deadline).await
     }
 
-    /// The server's resource templates.
-    ///
-    /// # Errors
-    /// [`UpstreamError`].
-    pub async fn resource_templates(
-        &self,
-        deadline: Deadline,
-    ) -> Result<Arc<Vec<ResourceTemplateDescriptor>>, UpstreamError> {
-        self.list(ListKind::ResourceTemplates, deadline).await
-    }
-
     /// The server's prompts.
     ///
     /// # Errors
