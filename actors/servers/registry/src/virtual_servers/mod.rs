@@ -6,7 +6,7 @@
 //! - `check`: what a definition may say, pure; [`view`]: things and calls as definitions change them, pure;
 //!   [`members`]: names that servers read in different ways, pure
 //!
-//! Answering the clients of virtual servers is the business of [`troupe_calls`].
+//! Answering the clients of virtual servers is the business of `troupe_calls`.
 //!
 //! State: replicated (tree `virtual_servers`); read back at the start of each life. A definition is written as a whole,
 //! so no two writers can make a third of their two: the later one counts.

@@ -1,5 +1,5 @@
 //! `/metrics`: metrics for Prometheus, read from existing counters on request. The exporter of
-//! [telemetry](troupe_telemetry) sends the same metrics.
+//! `troupe_telemetry` sends the same metrics.
 //!
 //! # Layout
 //! - here: the node, its servers and endpoints
