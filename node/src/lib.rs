@@ -6,7 +6,7 @@
 //! - `cli`: the command line;
 //! - `tree`: the supervision tree, which is the node; `stored_trees`: the list of what it stores.
 //!
-//! Settings are in `troupe-config`, the port for people and clients in `troupe-edge`.
+//! Settings are in `config/`, the port for people and clients in `edge/`.
 
 mod bench;
 pub mod cli;

@@ -17,7 +17,9 @@ fn crates(beginning: &str) -> Vec<String> {
     let manifest: toml::Table = manifest.parse().expect("TOML");
     let members = manifest["workspace"]["members"].as_array().expect("members");
     let folders = members.iter().filter_map(toml::Value::as_str);
-    let folders = folders.filter(|folder| folder.starts_with(beginning) && *folder != "tests");
+    // These two have no `src` with Rust.
+    let folders =
+        folders.filter(|folder| folder.starts_with(beginning) && !["tests", "web"].contains(folder));
     let folders: Vec<String> = folders.map(str::to_owned).collect();
     assert!(!folders.is_empty(), "no crate begins with {beginning}");
     folders
@@ -216,8 +218,16 @@ fn crates_stay_small() {
 }
 
 #[test]
-fn folders_of_actors_stay_readable() {
-    let sources = sources_of_crates("actors");
+fn folders_stay_readable() {
+    let sources = [
+        "actors/assistant",
+        "actors/phrasebook",
+        "actors/access",
+        "actors/calls",
+        "actors/servers",
+        "node",
+    ];
+    let sources = sources.map(sources_of_crates).concat();
     for (path, _) in &sources {
         let beside = sources
             .iter()

@@ -14,7 +14,7 @@ const PRIVACY_FILTER: &str = "ractor_cluster::net::session=error";
 
 /// Modules that write log lines, by their names in earlier releases and their later names. Filters may use either.
 const MOVED_MODULES: &[(&str, &str)] = &[
-    ("troupe::cli::connect", "troupe_client::mcp_clients::connect"),
+    ("troupe::cli::connect::members", "troupe::cli::members"),
     ("troupe_actors::access", "troupe_gateway::access"),
     ("troupe_actors::acme", "troupe_certificates"),
     ("troupe_actors::audit", "troupe_gateway::audit"),
@@ -44,11 +44,14 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ),
     ("troupe_cluster::dispatcher::host", "troupe_cluster::host"),
     ("troupe_edge::api", "troupe_edge_api::rest"),
+    ("troupe_edge::api", "troupe_edge_api::rest::access"),
+    ("troupe_edge::api", "troupe_edge_api::rest::servers"),
+    ("troupe_edge::everywhere::closing", "troupe_edge::state::closing"),
     ("troupe_edge::everywhere", "troupe_edge_api::everywhere"),
     ("troupe_edge::listener", "troupe_edge::port::listener"),
     ("troupe_edge::live", "troupe_edge_api::live"),
     ("troupe_edge::openai", "troupe_edge_openai"),
-    ("troupe_edge::peer", "troupe_edge::port::peers"),
+    ("troupe_edge::peer::server", "troupe_edge::port::peers"),
     ("troupe_edge::tls", "troupe_edge::certificates"),
     ("troupe_edge::tls", "troupe_edge::port::tls"),
     ("troupe_gateway::access", "troupe_identity::access"),
@@ -62,6 +65,7 @@ const MOVED_MODULES: &[(&str, &str)] = &[
     ("troupe_gateway::limits", "troupe_limits"),
     ("troupe_gateway::registry", "troupe_registry"),
     ("troupe_gateway::secret_sources", "troupe_secrets::secret_sources"),
+    ("troupe_gateway::session::gateway", "troupe_calls::gateway"),
     ("troupe_gateway::session", "troupe_calls::gateway"),
     ("troupe_gateway::session", "troupe_calls::sessions"),
     ("troupe_gateway::upstream", "troupe_connections::upstream"),
@@ -168,7 +172,7 @@ mod tests {
 
     #[test]
     fn module_names_of_version_0_1_still_work() {
-        let health = "info,troupe_connections::health=debug";
+        let health = "info,troupe_actors::health=debug";
         assert!(is_logged!(
             health,
             "troupe_connections::health::prober",
@@ -208,6 +212,17 @@ mod tests {
         assert!(!is_logged!(
             calls,
             "troupe_connections::upstream::log",
+            Level::DEBUG
+        ));
+        let guards = "info,troupe_edge::api::guards=debug";
+        assert!(is_logged!(
+            guards,
+            "troupe_edge_api::rest::access::guards",
+            Level::DEBUG
+        ));
+        assert!(!is_logged!(
+            guards,
+            "troupe_edge_api::rest::access::accounts",
             Level::DEBUG
         ));
         let edge = "info,troupe_edge=debug,troupe_edge::openai=off";

@@ -1,6 +1,6 @@
 //! `troupe server …`; `import`, `log`, `login` and `set` have files of their own, and so have the options of `grpc`.
 //!
-//! `start` waits for a server that is starting, `separator` corrects a forgotten `--`, `process` has the options of the sandbox, and
+//! `start` waits for a server that is starting, `process` has the options of the sandbox, and
 //! `words` prints servers.
 
 pub mod grpc;

@@ -18,7 +18,7 @@ use troupe_calls::{Answer, Notice, NoticeFeed, StreamInSession};
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive, response};
 use troupe_protocol::jsonrpc::RawMessage;
 
-use crate::resumption::{Numbered, PendingCall};
+use crate::resumption::{Numbered, PendingCall, receive};
 
 /// A whole stream that is a single event.
 pub fn single_event(message: &str) -> Response {
@@ -120,14 +120,6 @@ async fn next_of_call(mut state: CallStream) -> Option<(Result<Bytes, Infallible
         }
     };
     Some((Ok(frames), state))
-}
-
-/// The next notification; never resolves if there is no source.
-pub async fn receive(notifications: &mut Option<mpsc::Receiver<RawMessage>>) -> Option<RawMessage> {
-    match notifications {
-        Some(notifications) => notifications.recv().await,
-        None => std::future::pending().await,
-    }
 }
 
 /// Formats a notice as an event for one client, a complete frame; `None` if the client has not subscribed to it.

@@ -26,8 +26,8 @@ use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::{RawMessage, code as jsonrpc_code, edit};
 use troupe_protocol::mcp::header;
 
+use crate::Context;
 use crate::fault::Fault;
-use crate::{Context, event_stream};
 
 /// Reconnection delay for clients, in milliseconds.
 const RETRY_MS: u32 = 1_000;
@@ -122,7 +122,7 @@ impl Numbered {
             let answer = loop {
                 tokio::select! {
                     biased;
-                    notification = event_stream::receive(&mut notifications) => match notification {
+                    notification = receive(&mut notifications) => match notification {
                         Some(notification) => drop(self.event(notification.as_str())),
                         None => notifications = None,
                     },
@@ -252,6 +252,14 @@ async fn next_of_resumed(mut state: Resumed) -> Option<(Result<Bytes, Infallible
 
 /// A running call.
 pub type PendingCall = Pin<Box<dyn Future<Output = Answer> + Send>>;
+
+/// The next notification; never resolves if there is no source.
+pub async fn receive(notifications: &mut Option<mpsc::Receiver<RawMessage>>) -> Option<RawMessage> {
+    match notifications {
+        Some(notifications) => notifications.recv().await,
+        None => std::future::pending().await,
+    }
+}
 
 #[cfg(test)]
 mod tests {

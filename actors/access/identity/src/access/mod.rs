@@ -1,5 +1,5 @@
 //! API keys, one-time login codes and browser sessions; users, groups and access rules ([`directory`]); tokens of authorization servers
-//! ([`issuer`]).
+//! ([`crate::issuer`]).
 //!
 //! A key is 32 random bytes. Only its SHA-256 is stored, so neither the store nor the duration of a look-up reveals a key. An immutable
 //! view ([`AccessView`]) authenticates requests without a message to the actor. The actor changes keys and sessions, stores them, and

@@ -11,7 +11,7 @@
 //! - `waiting`: a call on its way to its approval; `form`: the question in the form of the caller's own client
 //! - `record`: the record and what becomes of it; `canonical`: when two calls are the same; pure
 //!
-//! State: replicated (tree `approvals`). Which rule asks and who may approve is decided in [`crate`].
+//! State: replicated (tree `approvals`). Which rule asks and who may approve is decided in [`crate::rules`].
 
 mod canonical;
 mod error;

@@ -5,7 +5,7 @@
 //! nodes.
 //!
 //! # Layout
-//! - here: the actor, and [`CallRecordsHandle`], which takes calls at the [gate](crate)
+//! - here: the actor, and [`CallRecordsHandle`], which takes calls at the [gate](crate::gate)
 //! - `queue`: calls that wait; `line`: a call as a line of JSON; `arguments`: how arguments are recorded;
 //!   `secrets`: masking; pure
 //! - `segments`: files, and how long they are kept; `search`: finding records in them

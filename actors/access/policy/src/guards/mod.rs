@@ -1,7 +1,7 @@
 //! Guards: checks of calls and results, in addition to access rules and limits.
 //!
 //! A guard masks, refuses or notes secrets and personal data, asks a webhook, keeps large results, or holds tools whose
-//! definitions have changed. Guards never permit anything: after they have changed a call, the [gate](crate) decides.
+//! definitions have changed. Guards never permit anything: after they have changed a call, the [gate](crate::gate) decides.
 //!
 //! # Layout
 //! - here: the actor, which follows the records; `messages`: [`GuardsHandle`]

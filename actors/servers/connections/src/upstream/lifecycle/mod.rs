@@ -6,7 +6,7 @@
 //! - `connect`, `era`, `greeting`: connecting, protocol detection and handshake; `trial`: a test before a server is registered
 //! - `startup`: progress and timeout of a start; package tools such as `npx` install servers first
 //! - `crash`: the error that explains a server's end; `web_server`: detects programs that are web servers instead of
-//!   MCP servers over stdio; [`programs`]: how to install programs that start servers
+//!   MCP servers over stdio
 //! - `hang`: replaces a process that no longer responds; [`orphans`]: ends processes that outlive their node
 
 pub(super) mod actor;

@@ -9,10 +9,7 @@ use troupe_policy::{CallContext, CallGate, CallPermit, CallRefused, Denial, is_s
 use troupe_protocol::access::ToolAnnotations;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply, edit};
-use troupe_protocol::mcp::{
-    Descriptor, Era, ListKind, PromptDescriptor, ResourceDescriptor, ResourceTemplateDescriptor,
-    ToolDescriptor,
-};
+use troupe_protocol::mcp::{Descriptor, Era, ListKind, PromptDescriptor, ResourceDescriptor, ToolDescriptor};
 use troupe_protocol::server::{ServerName, Transport};
 use troupe_protocol::upstream::UpstreamInfo;
 use troupe_runtime::{Deadline, OpaqueArc};
