@@ -284,7 +284,8 @@ fn uses_of_modules(files: &[(&Path, &str)]) -> BTreeMap<String, BTreeSet<String>
                 let from = words
                     .find(|word| !["crate", "self"].contains(word))
                     .unwrap_or_default();
-                imported.extend(words.map(|word| (word.to_owned(), from.to_owned())));
+                let names = words.filter(|word| !word.is_empty());
+                imported.extend(names.map(|word| (word.to_owned(), from.to_owned())));
             }
         } else if module != "testkit" {
             let used = uses.entry(module).or_default();
@@ -364,7 +365,11 @@ fn circles_are_found_however_they_are_written() {
     ] {
         assert_eq!(in_circles(back), ["first", "second", "third"], "{back}");
     }
-    for harmless in ["use super::first;", "// crate::first", "use crate::Root;"] {
+    for harmless in [
+        "use super::first;",
+        "// crate::first",
+        "use crate::{\n    Root,\n};",
+    ] {
         assert!(in_circles(harmless).is_empty(), "{harmless}");
     }
 }

@@ -38,7 +38,7 @@ use crate::negotiation::{self, Accepts};
 use crate::reply::accepted;
 use crate::state::McpState;
 use crate::streams::{StreamItem, ToClient};
-use crate::{At, Context, McpHeaders, event_stream, forward, read_message, with_request_id};
+use crate::{At, Context, McpHeaders, forward, read_message, resumption, with_request_id};
 
 /// Queue length for a slow client; senders wait when the queue is full.
 const WAITING_MAX: usize = 64;
@@ -412,7 +412,7 @@ async fn deliver(
         tokio::select! {
             biased;
             () = to_client.sender.closed() => return,
-            notification = event_stream::receive(&mut notifications) => match notification {
+            notification = resumption::receive(&mut notifications) => match notification {
                 Some(notification) => drop(to_client.send(notification.as_str()).await),
                 None => notifications = None,
             },

@@ -19,7 +19,7 @@ use troupe_runtime::Timers;
 
 use crate::event_stream;
 use crate::negotiation::Accepts;
-use crate::resumption::{PendingCall, Resumable};
+use crate::resumption::{PendingCall, Resumable, receive};
 
 /// Without a response after this time, a stream is opened, whose comments keep the connection alive.
 const STREAM_AFTER: Duration = Duration::from_secs(10);
@@ -80,7 +80,7 @@ impl ReplyTo {
                     };
                     return self.stream(Box::pin(std::future::ready(answer)), Some(before), notifications);
                 }
-                notification = event_stream::receive(&mut notifications) => {
+                notification = receive(&mut notifications) => {
                     if notification.is_none() {
                         notifications = None;
                         continue;
