@@ -163,7 +163,7 @@ pub struct UpstreamInfo {
     pub process: ProcessInfo,
 }
 
-/// The state of a server's process.
+/// The state of a server's process or connection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ProcessInfo {
@@ -171,6 +171,12 @@ pub struct ProcessInfo {
     pub is_idle: bool,
     /// The means of its sandbox, if it has one.
     pub sandbox: Option<SandboxSupport>,
+    /// Whether the server keeps an MCP session for the connection.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_session_id: bool,
+    /// Whether the server has asked for roots that no client could give it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub asks_for_roots: bool,
 }
 
 impl ProcessInfo {
@@ -180,6 +186,11 @@ impl ProcessInfo {
 }
 
 impl UpstreamInfo {
+    /// Whether the server declares the extension for tasks, which works only in the modern era.
+    pub fn has_task_extension(&self) -> bool {
+        self.capabilities["extensions"][crate::mcp::extensions::TASKS].is_object()
+    }
+
     /// Whether the server declared the capability that this list requires.
     pub fn offers(&self, kind: ListKind) -> bool {
         self.capabilities

@@ -47,6 +47,12 @@ impl ServerSource for RegisteredServers {
         }
     }
 
+    fn has_default_sharing(&self, name: &ServerName) -> bool {
+        let view = self.0.load();
+        let entry = view.entry(name.as_str());
+        entry.is_some_and(|entry| entry.operation.sharing_chosen == Some(false))
+    }
+
     fn accounts(&self, name: &ServerName) -> Accounts {
         let view = self.0.load();
         let entry = view.entry(name.as_str());

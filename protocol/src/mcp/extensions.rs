@@ -15,8 +15,9 @@ pub const APPS: &str = "io.modelcontextprotocol/ui";
 pub const SKILLS: &str = "io.modelcontextprotocol/skills";
 /// The declaration of a client with MCP Apps, if the client's own declaration is unknown.
 const APPS_ONLY: &str = r#"{"io.modelcontextprotocol/ui":{"mimeTypes":["text/html;profile=mcp-app"]}}"#;
-/// Troupe translates tasks between the protocol generations, so it does not pass on the declarations of clients.
-const TASKS: &str = "io.modelcontextprotocol/tasks";
+/// The extension for tasks. Troupe translates them between the protocol generations, so it does not pass on the
+/// declarations of clients.
+pub const TASKS: &str = "io.modelcontextprotocol/tasks";
 
 /// Maximum number of different sets, and of different texts for them. Further clients count as clients with MCP Apps or
 /// without extensions.

@@ -45,6 +45,10 @@ impl Profile {
     /// The profile of a client without capabilities.
     pub const NONE: Self = Self(0, ExtensionSet::NONE);
 
+    /// The key of a second process that must use the modern era. No client has this profile, because context requires
+    /// sampling.
+    pub const MODERN_ERA: Self = Self(Self::SAMPLING_CONTEXT, ExtensionSet::NONE);
+
     const ELICITATION_FORM: u8 = 1;
     const ELICITATION_URL: u8 = 1 << 1;
     const SAMPLING: u8 = 1 << 2;
@@ -122,6 +126,12 @@ impl Profile {
     /// Whether a server may send requests to the client.
     pub fn can_be_asked(self) -> bool {
         self.0 != 0
+    }
+
+    /// The profile with `roots`.
+    #[must_use]
+    pub fn with_roots(self) -> Self {
+        Self(self.0 | Self::ROOTS, self.1)
     }
 
     /// The profile without `roots`.
@@ -242,6 +252,9 @@ impl Profile {
 
 impl fmt::Display for Profile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Self::MODERN_ERA {
+            return f.write_str("modern");
+        }
         let names = Self::NAMES.iter().enumerate();
         let able: Vec<&str> = names
             .filter(|(bit, _)| self.has(1 << bit))

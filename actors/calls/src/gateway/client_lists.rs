@@ -15,6 +15,9 @@ use troupe_runtime::Deadline;
 
 use super::{ClientRequest, Gateway};
 
+/// The owner of sessions in which only lists are read.
+const FOR_LISTS: &str = "lists";
+
 /// The client for which lists are read.
 #[derive(Clone)]
 pub(super) struct ListClient {
@@ -52,18 +55,21 @@ impl Gateway {
             let view = self.parts.registry.view();
             view.get(server.as_str())?.operation.clone()
         };
-        let on_behalf_of = OnBehalfOf {
+        let mut on_behalf_of = OnBehalfOf {
             profile: client.profile,
             owner: Owner::Principal(&client.principal),
             session: None,
         };
         let is_process = matches!(operation.transport, Some(Transport::Stdio { .. }));
         // The process that answers the calls of these clients may have added tools since its start.
-        let depends = !is_process
-            || (operation.process_per_capabilities && operation.sharing.is_shared())
-            || self.parts.upstreams.has_dedicated(upstream, &on_behalf_of);
-        if !depends {
+        let has_dedicated = self.parts.upstreams.has_dedicated(upstream, &on_behalf_of);
+        let is_shared = operation.sharing.is_shared() && operation.accounts.are_shared();
+        if is_process && !has_dedicated && !(operation.process_per_capabilities && operation.sharing.is_shared()) {
             return None;
+        }
+        if is_shared && !has_dedicated {
+            // A list must not open a session for each user at each server.
+            on_behalf_of.owner = Owner::Identity(FOR_LISTS);
         }
         let own = async {
             let upstreams = &self.parts.upstreams;

@@ -10,6 +10,8 @@ use troupe_protocol::time::Timestamp;
 pub struct ConnectOptions {
     /// Whether clients use the same process, whatever their capabilities are.
     pub has_one_process: bool,
+    /// Whether that process is told of roots, so that it shows whether it needs them.
+    pub declares_roots: bool,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
     pub sandbox: Option<Sandbox>,
@@ -34,6 +36,7 @@ impl ConnectOptions {
     pub fn of(operation: &Operation) -> Self {
         Self {
             has_one_process: operation.has_one_process(),
+            declares_roots: operation.has_one_process() && operation.sharing_chosen == Some(false),
             ca_certificate: operation.ca_certificate.clone(),
             sandbox: operation.sandbox.clone(),
             kept_files: KeptFiles::Nothing,

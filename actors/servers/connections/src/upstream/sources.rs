@@ -79,6 +79,11 @@ pub trait ServerSource: Send + Sync + 'static {
     /// Which users share a connection to this server. With separate accounts, a connection is for one principal.
     fn sharing(&self, name: &ServerName) -> Sharing;
 
+    /// Whether Troupe decides what callers share: the server was registered without a choice.
+    fn has_default_sharing(&self, _name: &ServerName) -> bool {
+        false
+    }
+
     /// Whose account at this server is used for calls.
     fn accounts(&self, _name: &ServerName) -> Accounts {
         Accounts::Shared

@@ -127,6 +127,8 @@ pub(in crate::upstream) struct CallTable {
     held: HeldQuestions,
     /// Whether the server supports tasks.
     has_tasks: AtomicBool,
+    /// Whether the server is one process for all clients, which is told of capabilities that a caller may lack.
+    has_one_process: AtomicBool,
     calls_max: AtomicUsize,
     begun: AtomicU64,
     /// For the timeouts of calls.
@@ -153,6 +155,7 @@ impl CallTable {
             deferred: Deferred::default(),
             held: HeldQuestions::default(),
             has_tasks: AtomicBool::new(false),
+            has_one_process: AtomicBool::new(false),
             calls_max: AtomicUsize::new(calls_max),
             begun: AtomicU64::new(0),
             timers: Timers::default(),
@@ -178,6 +181,10 @@ impl CallTable {
     /// Sets whether the server supports tasks.
     pub fn set_has_tasks(&self, has_tasks: bool) {
         self.has_tasks.store(has_tasks, Ordering::Relaxed);
+    }
+
+    pub fn set_has_one_process(&self, has_one_process: bool) {
+        self.has_one_process.store(has_one_process, Ordering::Relaxed);
     }
 
     /// Sets the maximum number of calls in flight.

@@ -12,7 +12,7 @@ use troupe_policy::{CallGate, CallSource};
 use troupe_protocol::cluster::Membership;
 use troupe_protocol::id::{ActorPath, NodeId};
 use troupe_protocol::mcp::{Era, ListKind, Profile};
-use troupe_protocol::server::{Audience, ServerName};
+use troupe_protocol::server::{Audience, ServerName, Sharing};
 use troupe_protocol::upstream::{CallId, CallInFlight, LogLine, UpstreamInfo, UpstreamState};
 use troupe_runtime::{ChildSpec, Deadline, Mailbox, OpaqueArc, SupervisorSpec, System};
 
@@ -266,7 +266,7 @@ impl UpstreamsHandle {
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
         let mut connection_key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
-        if connection_key.is_shared() {
+        if connection_key.is_shared() || self.is_second_process(&upstream) {
             return Ok(upstream);
         }
         if upstream.is_shared() && self.connection_pool.is_personal(upstream.name()) {
@@ -312,7 +312,11 @@ impl UpstreamsHandle {
         on_behalf_of: &OnBehalfOf<'_>,
         era: Era,
     ) -> ConnectionKey {
-        let identity = Identity::of(self.connection_pool.servers.sharing(name), on_behalf_of);
+        let sharing = match self.connection_pool.servers.sharing(name) {
+            Sharing::Shared if era == Era::Legacy && self.separates_sessions(name) => Sharing::PerPrincipal,
+            sharing => sharing,
+        };
+        let identity = Identity::of(sharing, on_behalf_of);
         let profile = match era {
             Era::Legacy if identity.is_one_client() => on_behalf_of.profile.of_one_client(),
             Era::Legacy
@@ -325,6 +329,21 @@ impl UpstreamsHandle {
             Era::Modern => Profile::NONE,
         };
         ConnectionKey { profile, identity }
+    }
+
+    /// Whether each principal gets its own legacy connection, although the server's entry does not require it: a server
+    /// that issues session IDs may keep state for each.
+    fn separates_sessions(&self, name: &ServerName) -> bool {
+        let shared = self.connection_pool.shared.load();
+        let Some(pooled_server) = shared.get(name) else {
+            return false;
+        };
+        // A modern connection does not show whether a legacy one would get a session.
+        let may_have_session = |info: &Arc<UpstreamInfo>| {
+            info.process.has_session_id || (info.era == Era::Modern && !pooled_server.is_process())
+        };
+        pooled_server.info.load().as_ref().is_some_and(may_have_session)
+            && self.connection_pool.servers.has_default_sharing(name)
     }
 
     /// Subscribes to a resource until the watch is dropped. Changes arrive as [`UpstreamEvent::ResourceUpdated`].

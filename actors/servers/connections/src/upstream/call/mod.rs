@@ -2,7 +2,7 @@
 //!
 //! # Layout
 //! - `handle`: how the rest of the node reaches servers; a call passes the gate here
-//! - `connection_pool` finds the connection; `connection_key`: who shares one; `older_era`: servers of both protocol generations
+//! - `connection_pool` finds the connection; `connection_key`: who shares one; `other_era`: servers of both protocol generations
 //! - `pooled_server`: one connection as its callers see it; `calls`: its calls in flight; `lists`: its cached lists
 //! - `processes`: all processes of a server, for the care of its files; `disk_writes`: evidence of such files
 //! - `call_timeout`: how long calls may take; `circuit`: the circuit breaker; `retry`: which lost calls are repeated;
@@ -17,7 +17,7 @@ mod disk_writes;
 pub(super) mod handle;
 pub(super) mod lists;
 pub(super) mod not_connected;
-pub(super) mod older_era;
+pub(super) mod other_era;
 pub(super) mod pooled_server;
 pub(super) mod processes;
 pub(super) mod retry;

@@ -261,7 +261,8 @@ impl PooledServer {
         }
     }
 
-    fn share_state(&self) {
+    /// Tells the other nodes the state and the information of the server.
+    pub fn share_state(&self) {
         self.was_further_replica
             .fetch_or(self.is_further_replica(), Ordering::AcqRel);
         // Other nodes hide arguments and addresses from people who are not administrators.

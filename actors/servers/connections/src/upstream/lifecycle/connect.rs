@@ -155,12 +155,30 @@ async fn connect_in_either_era(
     hint: Option<Era>,
     refusal: &PendingRefusal,
 ) -> Result<Connection, ConnectFailure> {
+    let connect_in = |era| try_connect(endpoint, dependencies, era, refusal);
+    if dependencies.profile == Profile::MODERN_ERA {
+        let connection = connect_in(None).await.map_err(|attempt| attempt.failure)?;
+        if connection.info.era == Era::Modern {
+            return Ok(connection);
+        }
+        connection.close().await;
+        let reason = "the server does not use protocol version 2026-07-28";
+        return Err(Failure::Protocol(reason.to_owned()).into());
+    }
     if !dependencies.profile.is_none() {
         // Only legacy servers send requests to clients.
-        let attempt = try_connect(endpoint, dependencies, Some(Era::Legacy), refusal).await;
+        let attempt = connect_in(Some(Era::Legacy)).await;
         return attempt.map_err(|attempt| attempt.failure);
     }
-    match try_connect(endpoint, dependencies, hint, refusal).await {
+    // A process keeps the era of its first request, and only in the legacy era can it send requests to its callers.
+    let prefers_legacy = hint.is_none() && dependencies.options.has_one_process;
+    let first = if prefers_legacy { Some(Era::Legacy) } else { hint };
+    match connect_in(first).await {
+        // The legacy era would lose these tasks.
+        Ok(connection) if prefers_legacy && connection.info.has_task_extension() => {
+            connection.close().await;
+            connect_in(None).await.map_err(|attempt| attempt.failure)
+        }
         // The server may use another protocol generation since its last start, or end on an unknown request.
         Err(Attempt {
             era: Some(tried),
@@ -173,7 +191,7 @@ async fn connect_in_either_era(
             };
             tracing::debug!(server = %dependencies.calls.server(), %other, reason = failure.reason(), "trying the other protocol generation");
             // The first failure explains more than that of a guess.
-            try_connect(endpoint, dependencies, Some(other), refusal)
+            connect_in(Some(other))
                 .await
                 .map_err(|_| ConnectFailure::Other(failure))
         }
@@ -218,6 +236,9 @@ async fn try_connect(
             let link = StdioLink::start(endpoint, dependencies, &connection_context)
                 .await
                 .map_err(|error| fatal(error.into()))?;
+            dependencies
+                .calls
+                .set_has_one_process(dependencies.options.has_one_process);
             let greeted = greet_stdio(&link, dependencies, hint, refusal).await;
             match greeted {
                 Ok((dialect, mut info)) => {

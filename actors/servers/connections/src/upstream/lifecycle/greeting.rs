@@ -119,7 +119,11 @@ async fn initialize_for<Sending>(
 where
     Sending: Future<Output = Result<RawReply, Failure>>,
 {
-    let (all, own) = (Profile::all_shared(), dependencies.profile);
+    let own = dependencies.profile;
+    let all = match dependencies.options.declares_roots {
+        true => Profile::all_shared().with_roots(),
+        false => Profile::all_shared(),
+    };
     let (profile, fewer) = match own.is_none() && dependencies.options.has_one_process {
         true => (all, vec![all.of_first_revisions(), Profile::NONE]),
         false => (own, vec![own.of_first_revisions()]),
@@ -233,7 +237,8 @@ async fn initialize_http(
 ) -> Result<(Dialect, UpstreamInfo), Failure> {
     link.set_dialect(Dialect::LEGACY);
     let initialize = move |id, profile, version| link.initialize(id, profile, version);
-    let (dialect, info) = initialize_for(dependencies, initialize).await?;
+    let (dialect, mut info) = initialize_for(dependencies, initialize).await?;
+    info.process.has_session_id = link.has_session();
     link.set_dialect(dialect);
     link.send(
         method::INITIALIZED,
@@ -249,7 +254,9 @@ pub(in crate::upstream) async fn initialize_sse(
     dependencies: &ConnectionDependencies,
 ) -> Result<(Dialect, UpstreamInfo), Failure> {
     let initialize = move |id, profile, version| link.call(id, None, frame::initialize(id, profile, version));
-    let (dialect, info) = initialize_for(dependencies, initialize).await?;
+    let (dialect, mut info) = initialize_for(dependencies, initialize).await?;
+    // The event stream is the session.
+    info.process.has_session_id = true;
     link.send(dialect.notification(method::INITIALIZED, None)).await?;
     Ok((dialect, info))
 }

@@ -22,6 +22,7 @@ use crate::upstream::placed;
 use crate::upstream::sources::{RegisteredServer, SecretChange, ServerChange};
 use crate::upstream::to_client::watch;
 use crate::upstream::transport::stdio::package_locks;
+use troupe_protocol::mcp::Profile;
 
 /// Timeout of the supervisor for starting or stopping a child.
 const SUPERVISOR_PATIENCE: Duration = Duration::from_secs(20);
@@ -289,7 +290,8 @@ impl Starter {
     fn transport_of(&self, pooled_server: &PooledServer) -> Result<Transport, UpstreamError> {
         let name = &pooled_server.name;
         let transport = self.registered(name)?;
-        let is_surplus = !pooled_server.connection_key.profile.is_none()
+        let of_one_process = [Profile::NONE, Profile::MODERN_ERA, Profile::all_shared()];
+        let is_surplus = !of_one_process.contains(&pooled_server.connection_key.profile)
             && self.connection_pool.servers.has_one_process(name);
         if is_surplus || pooled_server.is_personal != self.connection_pool.is_personal(name) {
             // The next call creates the connections that the entry now requires.

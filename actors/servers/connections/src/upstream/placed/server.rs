@@ -116,24 +116,25 @@ impl PlacedServer {
         }
     }
 
-    /// The same over a process of these clients that uses the older era.
+    /// The same over a process of these clients that uses this era.
     ///
-    /// If there is none: the server does not support the older era, or a node of the cluster does not know it.
-    pub async fn in_older_era(
+    /// If there is none: the server does not support the era, or a node of the cluster does not know it.
+    pub async fn in_era(
         &self,
+        era: Era,
         connection_key: ConnectionKey,
         deadline: Deadline,
     ) -> Result<Self, UpstreamError> {
         let connection_key = of_process(connection_key);
         let none = || UpstreamError::Unreachable {
             server: self.name.clone(),
-            reason: "the server does not use protocol version 2025-11-25".to_owned(),
+            reason: format!("the server does not use the {era} era"),
         };
         if !connection_key.profile.can_be_asked() {
             return Err(none());
         }
         let info = info_for(&self.connection_pool, &self.name, &connection_key, deadline).await?;
-        if info.era == Era::Modern {
+        if info.era != era {
             return Err(none());
         }
         Ok(Self {

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use troupe_policy::guards::Screen;
 use troupe_protocol::jsonrpc::{self, Message, RawReply, edit, string_of};
-use troupe_protocol::mcp::{Profile, method};
+use troupe_protocol::mcp::{Profile, code, method};
 use troupe_protocol::server::ServerName;
 
 use super::roots;
@@ -269,21 +269,33 @@ impl Question {
     /// Answers with an error, because no client can be asked for this reason.
     pub(in crate::upstream) fn refuse_because(mut self, reason: Unattributed, server: Option<&ServerName>) {
         let method = &self.method;
+        let name = server.map_or("NAME", |server| server.as_str());
         let line = match reason {
+            Unattributed::RootsOfOneClient => self.error(
+                code::MISSING_CLIENT_CAPABILITY,
+                &format!(
+                    "{method} refused: all clients share this process, so it gets no client's roots. To give each \
+                     client its own process, run `troupe server set {name} --sharing per_session`"
+                ),
+            ),
             _ if method == method::ROOTS_LIST => edit::response(self.id.get(), "result", r#"{"roots":[]}"#),
             Unattributed::Unsupported => self.error(
                 jsonrpc::code::METHOD_NOT_FOUND,
                 &format!("method not found: this client does not support {method}"),
             ),
+            Unattributed::UnsupportedByThisCaller => self.error(
+                jsonrpc::code::METHOD_NOT_FOUND,
+                &format!(
+                    "method not found: this client does not support {method}. To tell the server what each client \
+                     supports, run `troupe server set {name} --process-per-capabilities`"
+                ),
+            ),
             Unattributed::NoCall => self.refused("no client has a running call"),
             Unattributed::SlowCaller => self.refused("too many requests are waiting for the client"),
-            Unattributed::SeveralCallers => {
-                let name = server.map_or("NAME", |server| server.as_str());
-                self.refused(&format!(
+            Unattributed::SeveralCallers =>                 self.refused(&format!(
                     "several clients have running calls, and the request does not name its call. To give \
                      each client its own process, run `troupe server set {name} --sharing per_session`"
-                ))
-            }
+                )),
         };
         self.send(line);
     }

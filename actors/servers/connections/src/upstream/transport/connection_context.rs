@@ -32,6 +32,8 @@ pub(crate) enum Notice {
     SessionRenewed,
     /// A question of the server is waiting until only one client is possible.
     QuestionHeld,
+    /// The server has asked for roots, and got none.
+    RootsRefused,
     /// The connection was lost.
     Gone {
         connection: u64,
@@ -174,10 +176,14 @@ impl ConnectionContext {
             },
             Err(refused) => refused,
         };
-        self.log.note(&format!(
-            "the server's request {} was refused, because no client can answer the request",
-            question.method
-        ));
+        if question.method == method::ROOTS_LIST {
+            self.notice(Notice::RootsRefused);
+        } else {
+            self.log.note(&format!(
+                "the server's request {} was refused, because no client can answer the request",
+                question.method
+            ));
+        }
         question.refuse_because(reason, Some(self.calls.server()));
     }
 
@@ -188,12 +194,12 @@ impl ConnectionContext {
             None => self.calls.forward_to_caller(message),
         };
         let reason = match forwarded {
-            Ok(()) | Err(Unattributed::NoCall | Unattributed::Unsupported) => return,
             Err(Unattributed::SlowCaller) => "the client reads too slowly",
             Err(Unattributed::SeveralCallers) => {
                 "several clients use this process, and the messages do not name their call. To \
                  give each client its own process, use --sharing per_session"
             }
+            Ok(()) | Err(_) => return,
         };
         if self.is_first_this_minute() {
             self.log

@@ -145,6 +145,11 @@ impl HttpLink {
         self.link_state.call(&outgoing).await
     }
 
+    /// Whether the server has opened an MCP session.
+    pub fn has_session(&self) -> bool {
+        self.link_state.session.load().is_some()
+    }
+
     /// Sends `initialize` for clients with these capabilities, and stores the MCP session that the server opens.
     pub async fn initialize(
         &self,

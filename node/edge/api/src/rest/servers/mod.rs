@@ -348,6 +348,7 @@ async fn test_server(
         has_one_process: new.command.is_some()
             && new.process_per_capabilities != Some(true)
             && new.sharing != Some(Sharing::PerSession),
+        declares_roots: new.sharing.is_none(),
         ca_certificate: new.ca_certificate.clone().filter(|pem| !pem.is_empty()),
         sandbox: new
             .sandbox

@@ -10,6 +10,7 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::mpsc::error::TrySendError;
@@ -57,6 +58,10 @@ pub(in crate::upstream) enum Unattributed {
     SeveralCallers,
     /// The caller does not support such requests.
     Unsupported,
+    /// The same, at a process for all clients: it could not know that, and may have done without the request.
+    UnsupportedByThisCaller,
+    /// The caller has roots, but a process for all clients would use them for the others too.
+    RootsOfOneClient,
     /// Too many notifications wait for the caller already.
     SlowCaller,
 }
@@ -268,6 +273,14 @@ impl CallTable {
                 Err(reason) => Err((question, reason)),
             };
         }
+        if is_for_roots && self.has_one_process.load(Ordering::Relaxed) {
+            let entries = self.entries.lock();
+            let at_server = entries.values().filter(|entry| entry.is_at_server());
+            let mut clients = at_server.filter_map(|entry| entry.call.questions.as_ref());
+            if clients.any(|client| client.admits(&question)) {
+                return Err((question, Unattributed::RootsOfOneClient));
+            }
+        }
         let mut clients: Vec<(u64, QuestionsTo)> = {
             let entries = self.entries.lock();
             let may_have_them = call.is_some() || self.roots.is_some();
@@ -310,8 +323,11 @@ impl CallTable {
         // uses another call.
         clients.sort_by_cached_key(|(id, client)| (Some(*id) != first, client.put_through(), *id));
         question.may_belong_to_calls_of(self, caller);
-        QuestionsTo::put_to_first(&clients, question)
-            .map_err(|question| (question, Unattributed::Unsupported))
+        let reason = match self.has_one_process.load(Ordering::Relaxed) {
+            true => Unattributed::UnsupportedByThisCaller,
+            false => Unattributed::Unsupported,
+        };
+        QuestionsTo::put_to_first(&clients, question).map_err(|question| (question, reason))
     }
 
     /// The caller of all calls that the server is processing, if it is the same for all.
