@@ -76,7 +76,9 @@ impl Proxy {
             return Ok(None);
         };
         let pid = process.id().ok_or_else(|| failed("proxy")("it ended at once"))?;
-        wait_for(address).await?;
+        // nginx listens before it has its workers, whose CPU time counts.
+        let children = if kind == ProxyKind::Haproxy { 0 } else { WORKERS };
+        wait_for(address, pid, children).await?;
         let pids = [vec![pid], descendants(pid)].concat();
         let url = format!("http://{address}/{path}");
         Ok(Some(Self { url, pids, process }))
@@ -88,9 +90,9 @@ impl Proxy {
     }
 }
 
-async fn wait_for(address: SocketAddr) -> Result<(), BenchError> {
+async fn wait_for(address: SocketAddr, pid: u32, children: usize) -> Result<(), BenchError> {
     let listening = async {
-        while TcpStream::connect(address).await.is_err() {
+        while TcpStream::connect(address).await.is_err() || descendants(pid).len() < children {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };

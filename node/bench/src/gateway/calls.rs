@@ -9,8 +9,8 @@ use troupe_protocol::mcp::Era;
 
 use super::{GatewayArgs, access::add_rule_and_limit, call_statistics::CallStatistics};
 use crate::{
-    BenchError, Progress,
-    fixture::{HttpFixture, Transport, fixture_arguments},
+    BenchError, Progress, failed,
+    fixture::{HttpFixture, Transport, fixture_arguments, fixture_command},
     load::{self, LoadResult, MeasuredProcesses},
     node::{BenchNode, NodeSetup},
     program,
@@ -31,6 +31,8 @@ const CALLERS_WITH_LIMITS: usize = 32;
 /// CPU time of a call in a node and rate of calls, relative to the cheaper proxy that keeps its connections.
 const CPU_BY_PROXY_MAX: f64 = 2.0;
 const RATE_OF_PROXY_MIN_PERCENT: f64 = 60.0;
+/// A proxy in front of the fast server handles several calls each time it wakes, which makes it cheaper.
+const CPU_BY_PROXY_FAST_MAX: f64 = 4.0;
 
 /// What is between client and server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -71,6 +73,9 @@ pub struct CallRow {
     gateway: Gateway,
     #[serde(rename = "figures")]
     statistics: CallStatistics,
+    /// Latency of this route minus that of direct calls.
+    added_p50_us: i64,
+    added_p99_us: i64,
 }
 
 #[derive(Debug, Serialize)]
@@ -100,7 +105,12 @@ pub async fn measure(
     folder: &Path,
     progress: Progress<'_>,
 ) -> Result<CallReport, BenchError> {
-    let node = BenchNode::start(NodeSetup::new(folder, "calls")?).await?;
+    let mut setup = NodeSetup::new(folder, "calls")?;
+    if let Some(path) = &args.program {
+        // The node has another working directory.
+        setup.command.program = path.canonicalize().map_err(failed("--program"))?;
+    }
+    let node = BenchNode::start(setup).await?;
     let measured = with_node(args, folder, &node, progress).await;
     node.stop().await;
     measured
@@ -122,6 +132,8 @@ async fn with_node(
         (Transport::Http, Era::Legacy),
         (Transport::Stdio, Era::Modern),
         (Transport::Stdio, Era::Legacy),
+        (Transport::Fast, Era::Modern),
+        (Transport::Fast, Era::Legacy),
     ] {
         let name = format!("{}-{era}", transport.as_str());
         if !name.contains(&args.cases) {
@@ -153,8 +165,8 @@ async fn start_server(
     let mut routes = Vec::new();
     let (mut proxies, mut http_fixture) = (Vec::new(), None);
     match transport {
-        Transport::Http => {
-            let fixture = HttpFixture::start(era).await?;
+        Transport::Http | Transport::Fast => {
+            let fixture = HttpFixture::spawn(&mut fixture_command(transport, era)?).await?;
             node.register(&json!({ "name": name, "url": fixture.url }))
                 .await?;
             let direct = Target::http(HttpTarget::new(&fixture.url, None, era)?);
@@ -237,13 +249,17 @@ async fn measure_server(
                 result.add(load::run(&route.target, callers, turn, &route.processes).await?);
             }
         }
-        rows.extend(routes.iter().zip(&mut results).map(|(route, result)| CallRow {
+        let figures: Vec<CallStatistics> = results.iter_mut().map(CallStatistics::of).collect();
+        let direct = &figures[0];
+        rows.extend(routes.iter().zip(&figures).map(|(route, statistics)| CallRow {
             transport,
             era,
             callers,
             result_bytes,
             gateway: route.gateway,
-            statistics: CallStatistics::of(result),
+            statistics: statistics.clone(),
+            added_p50_us: statistics.latency_p50_us as i64 - direct.latency_p50_us as i64,
+            added_p99_us: statistics.latency_p99_us as i64 - direct.latency_p99_us as i64,
         }));
     }
     Ok(rows)
@@ -252,16 +268,22 @@ async fn measure_server(
 impl CallReport {
     /// CPU time and rate, relative to the cheaper proxy.
     pub fn limits(&self) -> Vec<Limit> {
-        [Era::Modern, Era::Legacy]
-            .into_iter()
-            .flat_map(|era| self.limits_of(era))
-            .collect()
+        let mut limits = Vec::new();
+        for (transport, era, server) in [
+            (Transport::Http, Era::Modern, "JSON"),
+            (Transport::Http, Era::Legacy, "event streams"),
+            (Transport::Fast, Era::Modern, "fast server"),
+            (Transport::Fast, Era::Legacy, "fast server with sessions"),
+        ] {
+            limits.extend(self.limits_of(transport, era, server));
+        }
+        limits
     }
 
-    fn limits_of(&self, era: Era) -> Vec<Limit> {
+    fn limits_of(&self, transport: Transport, era: Era, server: &str) -> Vec<Limit> {
         let statistics = |gateway: Gateway| {
             let matches = |row: &&CallRow| {
-                (row.transport, row.era, row.gateway) == (Transport::Http, era, gateway)
+                (row.transport, row.era, row.gateway) == (transport, era, gateway)
                     && (row.callers, row.result_bytes) == (CALLERS_WITH_LIMITS, SMALL_BYTES)
             };
             self.rows.iter().find(matches).map(|row| &row.statistics)
@@ -269,13 +291,8 @@ impl CallReport {
         let Some(troupe) = statistics(Gateway::Troupe) else {
             return Vec::new();
         };
-        let answers = if era == Era::Modern {
-            "JSON"
-        } else {
-            "event streams"
-        };
         let case = format!(
-            "relative to the cheaper proxy ({answers}, {SMALL_BYTES} B, {CALLERS_WITH_LIMITS} callers)"
+            "relative to the cheaper proxy ({server}, {SMALL_BYTES} B, {CALLERS_WITH_LIMITS} callers)"
         );
         let proxies = [Gateway::NginxKeepAlive, Gateway::Haproxy]
             .into_iter()
@@ -284,13 +301,13 @@ impl CallReport {
         let (cpu_us, per_s) = cheaper.map_or((f64::NAN, f64::NAN), |proxy| {
             (proxy.cpu_gateway_us, proxy.calls_per_s)
         });
+        let quantity = format!("CPU time of a call in the node, {case}");
+        let ratio = troupe.cpu_gateway_us / cpu_us;
+        if transport == Transport::Fast {
+            return vec![Limit::at_most(quantity, ratio, CPU_BY_PROXY_FAST_MAX, "x")];
+        }
         vec![
-            Limit::at_most(
-                format!("CPU time of a call in the node, {case}"),
-                troupe.cpu_gateway_us / cpu_us,
-                CPU_BY_PROXY_MAX,
-                "x",
-            ),
+            Limit::at_most(quantity, ratio, CPU_BY_PROXY_MAX, "x"),
             Limit::at_least(
                 format!("rate of calls through the node, {case}"),
                 troupe.calls_per_s * 100.0 / per_s,
@@ -312,6 +329,8 @@ impl CallReport {
             "p50 µs",
             "p99 µs",
             "p99.9 µs",
+            "+p50 µs",
+            "+p99 µs",
             "client µs",
             "between µs",
             "server µs",
@@ -336,6 +355,8 @@ impl CallReport {
                 statistics.latency_p50_us.to_string(),
                 statistics.latency_p99_us.to_string(),
                 statistics.latency_p999_us.to_string(),
+                row.added_p50_us.to_string(),
+                row.added_p99_us.to_string(),
                 format!("{:.1}", statistics.cpu_client_us),
                 format!("{:.1}", statistics.cpu_gateway_us),
                 format!("{:.1}", statistics.cpu_server_us),
@@ -343,7 +364,8 @@ impl CallReport {
         };
         let rows = self.rows.iter().map(row).collect();
         let mut text = vec![
-            "calls; the last three columns are CPU time per call\n".into(),
+            "calls; + is latency added to a direct call; the last three columns are CPU time per call\n"
+                .into(),
             Table { headings, rows }.into(),
         ];
         for (is_found, name) in [(self.has_nginx, "nginx"), (self.has_haproxy, "haproxy")] {

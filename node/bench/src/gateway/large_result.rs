@@ -55,7 +55,7 @@ pub async fn measure(folder: &Path, progress: Progress<'_>) -> Result<Vec<LargeR
 
 async fn growth_bytes(node: &BenchNode, transport: Transport, era: Era) -> Result<u64, BenchError> {
     let fixture = match transport {
-        Transport::Http => Some(HttpFixture::start(era).await?),
+        Transport::Http | Transport::Fast => Some(HttpFixture::start(era).await?),
         Transport::Stdio => None,
     };
     let server = match &fixture {

@@ -23,6 +23,8 @@ mod meter;
 mod restart;
 mod start;
 
+use std::path::PathBuf;
+
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
@@ -34,7 +36,7 @@ use crate::{
 /// The arguments of `troupe bench gateway`.
 #[derive(Debug, Args)]
 pub struct GatewayArgs {
-    /// Parts of the benchmark to run, comma-separated [default: all, which takes about three minutes].
+    /// Parts of the benchmark to run, comma-separated [default: all, which takes about five minutes].
     #[arg(long, value_delimiter = ',', value_name = "PART")]
     only: Vec<Part>,
     /// Measuring time in seconds, for each case and each route to the server (direct, through the node, through a proxy).
@@ -43,13 +45,16 @@ pub struct GatewayArgs {
     /// Number of rounds into which the measuring time is divided. Each round measures every route once.
     #[arg(long, default_value_t = 4, value_name = "NUMBER")]
     turns: u32,
-    /// Measure only cases whose name contains this text. The cases are http-modern, http-legacy, stdio-modern and
-    /// stdio-legacy.
+    /// Measure only cases whose name contains this text. The cases are http-modern, http-legacy, stdio-modern,
+    /// stdio-legacy, and, with a fast HTTP server, fast-modern and fast-legacy.
     #[arg(long, default_value = "", value_name = "TEXT")]
     cases: String,
     /// Numbers of concurrent callers to measure, comma-separated.
     #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 32], value_name = "NUMBER")]
     callers: Vec<usize>,
+    /// For the part calls: the troupe program that runs as the node [default: this program].
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
     /// For the part memory: numbers of open sessions to measure, comma-separated.
     #[arg(long, value_delimiter = ',', default_values_t = [64, 10_000], value_name = "NUMBER")]
     sessions: Vec<usize>,
@@ -147,6 +152,9 @@ impl GatewayArgs {
     }
 
     fn check(&self) -> Result<(), BenchError> {
+        if self.program.is_some() && self.only != [Part::Calls] {
+            return Err(BenchError::Usage("--program needs --only calls".to_owned()));
+        }
         let time_fits = (0.1..=600.0).contains(&self.seconds) && (1..=100).contains(&self.turns);
         let callers_fit = self.callers.iter().all(|callers| (1..=1_024).contains(callers));
         let sessions_fit = self
