@@ -4,7 +4,7 @@
 //! - [`name`]: the slug by which everything here calls a server
 //! - [`manifest`]: the official `server.json` (schema 2025-12-11), unknown fields kept
 //! - [`operation`]: our part: is it enabled, how is it reached, which secrets does it use
-//! - [`placement`]: the nodes of a process
+//! - [`placement`]: the nodes of a process; `passed_headers`: the headers of clients that a server may get
 //! - [`grpc`]: gRPC services and their descriptors
 //! - [`audience`]: how much of an entry a person sees
 //! - `hidden_args`: command lines without the credentials in them
@@ -26,6 +26,7 @@ pub mod list;
 pub mod manifest;
 pub mod official;
 pub mod operation;
+mod passed_headers;
 pub mod placement;
 pub mod register;
 pub mod validate;
@@ -47,6 +48,7 @@ pub use manifest::{
 pub use name::{InvalidServerName, ServerName};
 pub use official::{OfficialMeta, OfficialQuery, OfficialStatus, ServerList, ServerResponse};
 pub use operation::{Accounts, OpenApiDocument, Operation, Sharing, Transport};
+pub use passed_headers::may_pass_header;
 pub use placement::{ServerMove, ServerPlacement};
 pub use register::{
     ClearText, ImportFormat, ImportNote, ImportReport, ImportSource, MissingSecret, NewServer, OpenApiSource,

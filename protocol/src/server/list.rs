@@ -96,6 +96,10 @@ pub struct ServerDetail {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub placement: Option<ServerPlacement>,
+    /// What callers share, and the option that changes it; absent once someone has set `sharing`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub sharing_note: Option<String>,
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// All published versions, newest first.

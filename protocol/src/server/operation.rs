@@ -43,6 +43,14 @@ pub struct Operation {
     #[serde(default, skip_serializing_if = "Sharing::is_shared")]
     #[cfg_attr(test, ts(as = "Option<Sharing>", optional))]
     pub sharing: Sharing,
+    /// Whether someone has set `sharing`. If false, each user has a separate session at a URL that issues session IDs.
+    /// Absent for servers that were registered with release 0.3 or an earlier one, or beside such nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sharing_chosen: Option<bool>,
+    /// Names of the client's HTTP headers that the server gets, in lower case.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
+    pub pass_headers: Vec<String>,
     /// Whose account at the server is used for calls.
     #[serde(default, skip_serializing_if = "Accounts::are_shared")]
     #[cfg_attr(test, ts(as = "Option<Accounts>", optional))]

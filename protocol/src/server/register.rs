@@ -47,6 +47,10 @@ pub struct NewServer {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[cfg_attr(test, ts(as = "Option<BTreeMap<String, ClearText>>"))]
     pub headers: BTreeMap<String, ClearText>,
+    /// Names of the client's HTTP headers to pass on to an MCP server with a URL, at most 16. Credentials are refused.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
+    pub pass_headers: Vec<String>,
     /// Program, for a server that runs as a process. `mcpb` starts an MCP bundle, whose URL is the first argument.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,
@@ -81,7 +85,8 @@ pub struct NewServer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(type = "number"))]
     pub start_timeout_ms: Option<u64>,
-    /// Callers that share one connection or process. Default: all.
+    /// Callers that share one connection or process. Default: all, but each user has a separate session at a URL that
+    /// issues session IDs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sharing: Option<Sharing>,
     /// Accounts at the server that calls use. Default: `personal` if a value refers to `${secret:mine/NAME}`, otherwise
@@ -205,6 +210,9 @@ pub struct ServerPatch {
     #[cfg_attr(test, ts(as = "Option<BTreeMap<String, Option<ClearText>>>"))]
     #[schema(value_type = BTreeMap<String, String>)]
     pub headers: BTreeMap<String, Option<ClearText>>,
+    /// Names of the client's HTTP headers to pass on to an MCP server with a URL. Replaces all names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pass_headers: Option<Vec<String>>,
     /// Program. A server that had a URL then runs as a process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub command: Option<String>,

@@ -9,7 +9,7 @@
 //! - `messages`: messages to the registry, [`RegistryHandle`]
 //! - `state`: its decisions, pure; `record`: what is stored, and which version is the latest; `storage`: the replicated records
 //! - `draft`: from what a user gives to a checked operation that holds no secret; `process`: sandbox and idle stop
-//! - `placement`: the settings that say on which nodes a process may run
+//! - `placement`: the settings that say on which nodes a process may run; `passed_headers`: the headers of clients that a server gets
 //! - `setup`: servers as a setup has them, and many changes as one batch
 //! - [`install`]: an entry of a catalogue as a server
 //! - `view`, `list`, `search`, `official`: what can be read, as functions
@@ -25,6 +25,7 @@ pub mod install;
 mod list;
 mod messages;
 mod official;
+mod passed_headers;
 mod placement;
 mod process;
 mod record;

@@ -121,6 +121,7 @@ impl RegistryView {
             operation,
             restrictions: Vec::new(),
             placement: None,
+            sharing_note: None,
             official: entry.official.clone(),
             versions: self.version_names(name)?,
             revision: entry.revision,

@@ -16,6 +16,7 @@ use troupe_store::{RecordBatch, Store, WriteError};
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
+use crate::passed_headers;
 use crate::placement::{self, PlacementSettings};
 use crate::secrets::SecretSealer;
 use crate::shell::{digest_of, now, registration_of};
@@ -45,7 +46,7 @@ impl RegistryDraft {
     ) -> Result<Self, RegistryError> {
         let mut kept = RegistryStorage::new(store);
         let mut state = kept.read().await.map_err(|error| RegistryError::store(&error))?;
-        state.capacity = capacity;
+        (state.capacity, state.format) = (capacity, Some(format));
         Ok(Self {
             kept,
             state,
@@ -83,7 +84,9 @@ impl RegistryDraft {
             labels: operation.labels,
             call_timeout_ms: operation.call_timeout_ms,
             start_timeout_ms: operation.start_timeout_ms,
-            sharing: Some(operation.sharing).filter(|sharing| !sharing.is_shared()),
+            // Servers of release 0.3 name their sharing, because another cluster would give them the new default.
+            sharing: (operation.sharing_chosen != Some(false)).then_some(operation.sharing),
+            pass_headers: operation.pass_headers,
             accounts: Some(operation.accounts).filter(|accounts| !accounts.are_shared()),
             token_audience: operation.token_audience,
             tool_timeouts_ms: operation.tool_timeouts_ms,
@@ -217,12 +220,19 @@ impl RegistryDraft {
         };
         let (mut new, _) = registration_of(named, by.to_owned(), &*self.sealer, keep_values)?;
         check_accounts(&mut new.operation, wanted.accounts)?;
+        passed_headers::check(&mut new.operation, self.state.format)?;
         let known = self.state.servers().get(name).cloned();
         if let Some(known) = &known {
             let (operation, former) = (&mut new.operation, &known.operation);
             (operation.owner, operation.restarted_at) = (former.owner.clone(), former.restarted_at);
             operation.origin.clone_from(&former.origin);
             placement::follow_transport(operation, Some(former));
+            // A server of release 0.3 stays as it is, with its files of that time and with a new export.
+            if former.sharing_chosen.is_none() && operation.sharing == former.sharing {
+                operation.sharing_chosen = None;
+            } else if former.sharing_chosen.is_some() && wanted.sharing.is_none() {
+                operation.sharing_chosen = self.state.sharing_not_chosen();
+            }
             if let Some(current) = known
                 .entry()
                 .map(|entry| entry.manifest)

@@ -50,7 +50,7 @@ pub fn child(
     format: CurrentFormat,
 ) -> Result<(ChildSpec, RegistryHandle), StoreError> {
     let mailbox = Mailbox::new(system, ActorPath::new("node/registry"), MAILBOX_MESSAGES_MAX);
-    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), format);
+    let (handle, shared) = RegistryHandle::new(mailbox.clone(), store.clone(), Arc::clone(&format));
     let store = store.clone();
     let spec = ChildSpec::actor(mailbox, move || RegistryActor {
         state: RegistryState::default(),
@@ -59,6 +59,7 @@ pub fn child(
         sealer: Arc::clone(&sealer),
         shared: Arc::clone(&shared),
         capacity,
+        format: Arc::clone(&format),
     });
     Ok((spec, handle))
 }
@@ -71,6 +72,7 @@ pub struct RegistryActor {
     sealer: Arc<dyn SecretSealer>,
     shared: Arc<RegistryContext>,
     capacity: Capacity,
+    format: CurrentFormat,
 }
 
 impl Actor for RegistryActor {
@@ -401,6 +403,7 @@ impl RegistryActor {
 
     /// Applies the latest changes, and sends their events.
     async fn refresh(&mut self) -> Result<(), RegistryError> {
+        self.state.format = Some((self.format)());
         let events = self
             .catch_up()
             .await
@@ -473,6 +476,7 @@ pub(super) fn registration_of(
 ) -> Result<(Registration, Secrets), RegistryError> {
     let (sandbox, idle_stop_ms) = (new.sandbox.clone(), new.idle_stop_ms);
     let placement = PlacementSettings::of_new(&new);
+    let (sharing_chosen, pass_headers) = (new.sharing.map(|_| true), new.pass_headers.clone());
     let mut draft = Draft::from_new(new)?;
     if let Some(transport) = &mut draft.transport {
         adapt(transport);
@@ -487,6 +491,8 @@ pub(super) fn registration_of(
         call_timeout_ms: draft.call_timeout_ms,
         start_timeout_ms: draft.start_timeout_ms,
         sharing: draft.sharing,
+        sharing_chosen,
+        pass_headers,
         accounts: draft.accounts,
         token_audience: draft.token_audience,
         tool_timeouts_ms: draft.tool_timeouts_ms,

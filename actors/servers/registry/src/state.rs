@@ -9,6 +9,7 @@ use std::sync::Arc;
 use troupe_outbound::ConnectOptions;
 use troupe_protocol::access::SecretName;
 use troupe_protocol::capacity::Capacity;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::catalog::SetupInput;
 use troupe_protocol::server::validate::breaks_line;
@@ -22,8 +23,8 @@ use crate::draft::check::{
 use crate::draft::{LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
 use crate::placement::{self, PlacementSettings};
-use crate::process;
 use crate::record::{Assembly, DeletedServer, PublishedVersion, ServerRecord, version};
+use crate::{passed_headers, process};
 
 /// Removed servers that are remembered for clients that follow the registry.
 pub(crate) const DELETED_MAX: usize = 1_000;
@@ -77,6 +78,8 @@ pub(crate) struct RegistryState {
     deleted: BTreeMap<String, Arc<DeletedServer>>,
     /// The settings of this node.
     pub capacity: Capacity,
+    /// The format of the cluster, once it is known.
+    pub format: Option<ClusterFormat>,
 }
 
 impl RegistryState {
@@ -140,8 +143,15 @@ impl RegistryState {
         Ok(())
     }
 
+    /// `sharing_chosen` of a new server without `sharing`. Nodes of release 0.3 would share its sessions all the same.
+    pub fn sharing_not_chosen(&self) -> Option<bool> {
+        (self.format >= Some(ClusterFormat::V4)).then_some(false)
+    }
+
     pub fn register(&self, mut new: Registration, now: Timestamp) -> Result<Change, RegistryError> {
+        new.operation.sharing_chosen = new.operation.sharing_chosen.or(self.sharing_not_chosen());
         check_accounts(&mut new.operation, None)?;
+        passed_headers::check(&mut new.operation, self.format)?;
         placement::follow_transport(&mut new.operation, None);
         self.check_new(&new.name, &new.manifest.name)?;
         let mut change = Change::default();
@@ -228,7 +238,7 @@ impl RegistryState {
         }
         let options = ConnectOptions::of(operation);
         if let Some(sharing) = patch.sharing {
-            operation.sharing = sharing;
+            (operation.sharing, operation.sharing_chosen) = (sharing, Some(true));
         }
         if let Some(accounts) = patch.accounts {
             operation.accounts = accounts;
@@ -248,6 +258,10 @@ impl RegistryState {
             operation.ca_certificate = checked_ca_certificate(patch.ca_certificate.as_deref())?;
         }
         process::change(operation, patch.sandbox.as_ref(), patch.idle_stop_ms)?;
+        if let Some(names) = &patch.pass_headers {
+            operation.pass_headers.clone_from(names);
+        }
+        passed_headers::check(operation, self.format)?;
         PlacementSettings::of_patch(patch).apply(operation)?;
         placement::follow_transport(operation, Some(&before.operation));
         if ConnectOptions::of(operation) != options {
@@ -313,6 +327,7 @@ impl RegistryState {
         push_version(&mut record, manifest, now);
         request_restart(&mut operation, now);
         placement::follow_transport(&mut operation, Some(&record.operation));
+        passed_headers::check(&mut operation, self.format)?;
         record.operation = operation;
         Ok(self.updated_with_secrets(record, now))
     }

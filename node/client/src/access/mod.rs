@@ -33,7 +33,7 @@ pub mod user;
 
 use crate::Readers;
 use impact::Preview;
-pub use impact::{in_words as impact_in_words, note_closed};
+pub use impact::{in_words as impact_in_words, listed, note_closed};
 
 const EXAMPLES: &str = "Examples:
   troupe access allow group:sales crm  # only sales may use the server crm

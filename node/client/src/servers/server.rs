@@ -140,6 +140,10 @@ pub struct AddArgs {
     /// the value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
     #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header_value, conflicts_with = "command")]
     headers: Vec<(String, String)>,
+    /// Name of an HTTP header of clients to pass on to the server, such as X-Tenant; can be repeated. Credentials are
+    /// never passed on.
+    #[arg(long = "pass-header", value_name = "NAME", conflicts_with = "command")]
+    pass_headers: Vec<String>,
     /// Environment variable for COMMAND, such as LOG_LEVEL=debug; can be repeated. Troupe stores the value encrypted.
     /// To insert a secret, write ${secret:NAME}; see `troupe secret`.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
@@ -170,7 +174,8 @@ pub struct AddArgs {
     #[arg(long, value_name = "N")]
     calls_max: Option<u32>,
     /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
-    /// the same user or key; per_session: calls in the same MCP session [default: shared].
+    /// the same user or key; per_session: calls in the same MCP session [default: shared, but each user has a separate
+    /// session at a URL that issues session IDs].
     #[arg(long, value_name = "MODE", value_parser = sharing)]
     sharing: Option<Sharing>,
     /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
@@ -337,6 +342,7 @@ impl AddArgs {
             }),
             grpc: self.grpc.source(readers)?,
             headers: templates(self.headers),
+            pass_headers: self.pass_headers,
             command: words.next(),
             args: words.collect(),
             cwd: self.cwd,
@@ -374,8 +380,25 @@ async fn add(
     let ended = start::show_server(client, &name, "registered", detail, wait, output).await;
     let tools = server.tool_timeouts_ms.keys().cloned().collect();
     unknown_names::warn_of_tools(client, &name, tools, output).await;
+    note_sharing(client, std::slice::from_ref(&name), output).await;
     crate::access::note_closed(client, vec![name], output).await;
     ended
+}
+
+/// Says what the callers of new servers share: each note once, with its servers.
+async fn note_sharing(client: &Client, names: &[String], output: Output) {
+    // An import may have thousands of servers.
+    const SERVERS_MAX: usize = 100;
+    let mut servers_by_note: BTreeMap<String, Vec<&String>> = BTreeMap::new();
+    for name in names.iter().take(SERVERS_MAX) {
+        let detail = client.get(&["servers", name], &[]).await.unwrap_or_default();
+        if let Some(note) = detail["sharing_note"].as_str() {
+            servers_by_note.entry(note.to_owned()).or_default().push(name);
+        }
+    }
+    for (note, servers) in servers_by_note {
+        output.note(&format!("{}: {note}", crate::access::listed(&servers)));
+    }
 }
 
 fn probed_in_words(detail: &ServerDetail) -> String {

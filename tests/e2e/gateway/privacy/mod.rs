@@ -3,6 +3,7 @@
 
 mod live;
 mod routes;
+mod sharing_advice;
 
 use reqwest::Method;
 use serde_json::{Value, json};

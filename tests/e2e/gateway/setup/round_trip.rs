@@ -192,3 +192,25 @@ async fn generated_setups_survive() {
         assert_round_trip(&from, &to).await;
     }
 }
+
+#[tokio::test]
+async fn chosen_sharing_and_passed_headers_survive() {
+    let (from, to) = (Node::start().await, Node::start().await);
+    let url = from.url("/mcp/servers/troupe");
+    let add = async |name: &str, options: &[&str]| {
+        let line = ["server", "add", name, "--disabled", "--url", &url];
+        from.cli(&[&line[..], options].concat()).await
+    };
+    add("plain", &[]).await.ok();
+    add("chosen", &["--sharing", "shared", "--pass-header", "X-Tenant"])
+        .await
+        .ok();
+    let refused = add("refused", &["--pass-header", "Cookie"]).await.failed();
+    assert_has(&refused, &["never passed on"]);
+    assert_round_trip(&from, &to).await;
+    let plain = to.api.get("/api/v1/servers/plain").await.ok();
+    assert_eq!(plain["operation"]["sharing_chosen"], false);
+    let chosen = to.api.get("/api/v1/servers/chosen").await.ok();
+    assert_eq!(chosen["operation"]["sharing_chosen"], true);
+    assert_eq!(chosen["operation"]["pass_headers"], json!(["x-tenant"]));
+}

@@ -154,7 +154,7 @@ fn checked_values(
 }
 
 /// Whether a text is a token of HTTP (RFC 9110, section 5.6.2).
-fn is_header_name(name: &str) -> bool {
+pub(crate) fn is_header_name(name: &str) -> bool {
     let is_token = |byte: u8| byte.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&byte);
     !name.is_empty() && name.bytes().all(is_token)
 }

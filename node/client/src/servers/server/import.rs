@@ -19,7 +19,7 @@ use troupe_protocol::{
 };
 use url::Url;
 
-use super::{local_files, read_input, start};
+use super::{local_files, note_sharing, read_input, start};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
@@ -106,6 +106,9 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
     if !args.dry_run && args.wait_ms > 0 {
         let started = names.iter().filter(|name| !disabled.contains(name));
         start::note_not_online(client, started, Duration::from_millis(args.wait_ms), output).await;
+    }
+    if !args.dry_run {
+        note_sharing(client, &names, output).await;
     }
     crate::access::note_closed(client, names, output).await;
     Ok(if has_failed {

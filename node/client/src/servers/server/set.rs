@@ -67,6 +67,10 @@ pub struct SetArgs {
     /// Remove an HTTP header or gRPC metadata; can be repeated.
     #[arg(long = "unset-header", value_name = "NAME", conflicts_with = "command")]
     unset_headers: Vec<String>,
+    /// Name of an HTTP header of clients to pass on to the server, such as X-Tenant; can be repeated. Credentials are
+    /// never passed on. The given names replace the current ones; '' removes all.
+    #[arg(long = "pass-header", value_name = "NAME")]
+    pass_headers: Vec<String>,
     /// Environment variable for COMMAND, such as LOG_LEVEL=debug; can be repeated. Troupe stores the value encrypted.
     /// To insert a secret, write ${secret:NAME}; see `troupe secret`.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
@@ -153,6 +157,7 @@ impl SetArgs {
             }),
             openapi,
             headers: changed(self.headers, self.unset_headers),
+            pass_headers: replaced(self.pass_headers),
             args: command.is_some().then(|| words.collect()),
             command,
             cwd: self.cwd,
@@ -312,6 +317,7 @@ mod tests {
     #[test]
     fn only_what_is_given_changes() {
         assert_eq!(patch(&[]), json!({}));
+        assert_eq!(patch(&["--pass-header", ""]), json!({ "pass_headers": [] }));
         assert_eq!(
             patch(&["--on", "", "--no-stateless", "--replicas", "1"]),
             json!({ "on": "", "stateless": false, "replicas": 1 })

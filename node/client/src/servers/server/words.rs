@@ -62,6 +62,7 @@ pub fn detail_in_words(detail: ServerDetail) -> String {
         line("folder", or_dash(cwd.as_ref()));
     }
     let operation = &detail.operation;
+    line("pass headers", operation.pass_headers.join(", "));
     for (label, value) in placement::lines(operation, detail.placement.as_ref()) {
         line(label, value);
     }

@@ -1,6 +1,7 @@
 //! The status of the node.
 
 pub(crate) mod cluster;
+pub(crate) mod sharing;
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -117,6 +118,7 @@ pub fn status_within(state: &ApiState, cluster: &ClusterStatus) -> NodeStatus {
     warnings.extend(link_warnings(state, cluster).chain(warnings_of(cluster)));
     warnings.extend(of_offline_servers(&registry.offline(&health)));
     warnings.extend(held_tools_warning(&state.guards.held()));
+    warnings.extend(sharing::advice(state));
     warnings.extend(state.catalogs.warnings());
     warnings.extend(state.placement.warnings());
     warnings.extend(folder_warning(state));

@@ -127,6 +127,7 @@ fn of_cluster(state: &ApiState, mut cluster: ClusterStatus) -> Vec<Attention> {
     let warnings = status::link_warnings(state, &cluster).chain(warnings_of(&cluster));
     let warnings = warnings.chain(status::held_tools_warning(&state.guards.held()));
     warnings
+        .chain(status::sharing::advice(state))
         .chain(state.catalogs.warnings())
         .chain(state.placement.warnings())
         .chain(crate::rest::setup::folder_warning(state))

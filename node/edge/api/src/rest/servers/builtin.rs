@@ -108,6 +108,7 @@ pub async fn detail(state: &ApiState) -> Option<ServerDetail> {
         },
         restrictions: Vec::new(),
         placement: None,
+        sharing_note: None,
         official,
         versions: vec![summary.version.clone()],
         revision: 1,

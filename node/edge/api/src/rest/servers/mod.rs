@@ -41,6 +41,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use self::descriptions::{prepare, prepare_change};
 use crate::delegation;
 use crate::state::ApiState;
+use crate::status::sharing;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -313,6 +314,7 @@ pub(super) async fn detail_of(
         {
             detail.restrictions = support.restrictions(!sandbox.allow_hosts.is_empty());
         }
+        detail.sharing_note = sharing::note(state, name, &detail.operation).map(str::to_owned);
         // As in the console, nodes are shown to operators.
         if caller.principal.may(Role::Operator) {
             detail.placement = state.placement.describe(name);
