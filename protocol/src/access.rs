@@ -20,6 +20,7 @@ use crate::time::Timestamp;
 
 mod audit;
 mod changes;
+mod client_fit;
 mod rules;
 mod secret;
 mod secret_source;
@@ -30,6 +31,7 @@ pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery};
 pub use changes::{
     AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRow, AffectedCalls, NewAccessDefault,
 };
+pub use client_fit::ClientFit;
 pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
     RuleApprover, RuleCaller, RuleEffect, RuleId, ToolAnnotation, ToolAnnotations,
@@ -173,6 +175,14 @@ pub struct Principal {
     #[cfg_attr(test, ts(as = "Option<ToolsShown>", optional))]
     #[serde(default, skip_serializing_if = "ToolsShown::is_full")]
     pub tools: ToolsShown,
+    /// Settings for the MCP client of the key.
+    #[cfg_attr(test, ts(as = "Option<ClientFit>", optional))]
+    #[serde(default, skip_serializing_if = "ClientFit::is_default")]
+    pub client: ClientFit,
+    /// For a key without a user: the key whose conversations, documents and personal accounts it shares.
+    #[cfg_attr(test, ts(optional))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acts_for: Option<KeyId>,
     /// The virtual server through which the principal makes this request.
     #[cfg_attr(test, ts(skip))]
     #[serde(skip)]
@@ -185,7 +195,7 @@ pub struct Identity<'a>(pub &'a Principal);
 
 impl fmt::Display for Identity<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (&self.0.user, &self.0.key_id, &self.0.account) {
+        match (&self.0.user, self.0.owning_key(), &self.0.account) {
             (Some(user), ..) => user.write_identity(f),
             (None, Some(key_id), _) => key_id.fmt(f),
             (None, None, Some(account)) => write!(f, "account:{}", account.id),
@@ -243,6 +253,8 @@ impl Principal {
             user: None,
             linked: Vec::new(),
             tools: ToolsShown::Full,
+            client: ClientFit::default(),
+            acts_for: None,
             via: None,
         }
     }
@@ -260,6 +272,11 @@ impl Principal {
     /// The stable identity, whatever the role: the user, else the key or account, else the name.
     pub fn identity(&self) -> String {
         Identity(self).to_string()
+    }
+
+    /// The key that owns the principal's data, unless a user does.
+    pub fn owning_key(&self) -> Option<KeyId> {
+        self.acts_for.or(self.key_id)
     }
 
     /// Whether this is the identity of the principal, or of a user that was linked to it.
@@ -333,6 +350,10 @@ pub struct KeyInfo {
     /// Tools that `/mcp` lists for the clients of the key.
     #[serde(default)]
     pub tools: ToolsShown,
+    /// Settings for the MCP client of the key.
+    #[cfg_attr(test, ts(as = "Option<ClientFit>", optional))]
+    #[serde(default, skip_serializing_if = "ClientFit::is_default")]
+    pub client: ClientFit,
     /// First characters of the key, by which people recognise it: `trp_Ab3d…`.
     pub hint: String,
     /// The user that the key belongs to.
@@ -374,6 +395,15 @@ pub struct NewKey {
     #[serde(default)]
     #[cfg_attr(test, ts(as = "Option<ToolsShown>", optional))]
     pub tools: ToolsShown,
+    /// Settings for the MCP client of the key.
+    #[cfg_attr(test, ts(as = "Option<ClientFit>", optional))]
+    #[serde(default, skip_serializing_if = "ClientFit::is_default")]
+    pub client: ClientFit,
+    /// Whether a key without `user` shares the caller's conversations, documents and personal accounts. Default: not if
+    /// the caller is an administrator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub for_caller: bool,
     /// The user that the key belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
@@ -420,6 +450,8 @@ impl NewKey {
             name: name.into(),
             role,
             tools: ToolsShown::Full,
+            client: ClientFit::default(),
+            for_caller: false,
             user: None,
             scope: KeyScope::default(),
             expires_at: None,

@@ -42,6 +42,11 @@ impl CliError {
         self
     }
 
+    /// Whether the node responded with this code.
+    pub fn has_code(&self, code: Code) -> bool {
+        matches!(self, Self::Problem(problem) if problem.code == code.to_string())
+    }
+
     /// The response of the node does not have the format that this program expects.
     pub fn unknown_format(error: &serde_json::Error) -> Self {
         Self::Failed(format!(

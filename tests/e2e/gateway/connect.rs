@@ -233,3 +233,141 @@ async fn lines_that_follow_initialize_at_once_are_in_its_session() {
     let listed = client.answer_to(2).await;
     assert!(listed["result"]["tools"].is_array(), "{listed}");
 }
+
+/// A home folder with the files of clients.
+struct Home {
+    folder: tempfile::TempDir,
+    data: std::path::PathBuf,
+}
+
+impl Home {
+    fn new(node: &Node) -> Self {
+        Self {
+            folder: tempfile::tempdir().unwrap(),
+            data: node.data().to_owned(),
+        }
+    }
+
+    /// Runs `troupe client` for Cursor; returns whether it succeeded, and its notes.
+    async fn try_cursor(&self, verb: &str, flags: &[&str]) -> (bool, String) {
+        let mut command = Command::new(binary::path());
+        command.args(["client", verb, "cursor"]).args(flags);
+        command
+            .arg("--data")
+            .arg(&self.data)
+            .current_dir(self.folder.path());
+        command
+            .env("HOME", self.folder.path())
+            .env_remove("XDG_CONFIG_HOME");
+        let printed = command.output().await.unwrap();
+        (
+            printed.status.success(),
+            String::from_utf8(printed.stderr).unwrap(),
+        )
+    }
+
+    async fn cursor(&self, verb: &str, flags: &[&str]) -> String {
+        let (has_succeeded, notes) = self.try_cursor(verb, flags).await;
+        assert!(has_succeeded, "{notes}");
+        notes
+    }
+
+    fn file(&self) -> String {
+        std::fs::read_to_string(self.folder.path().join(".cursor/mcp.json")).unwrap()
+    }
+}
+
+/// The keys with the role `user`.
+async fn user_keys(node: &Node) -> Vec<Value> {
+    let listed = node.api.get("/api/v1/keys").await.ok();
+    let mut keys = listed["items"].as_array().unwrap().clone();
+    keys.retain(|key| key["role"] == "user");
+    keys
+}
+
+#[tokio::test]
+async fn a_client_has_one_key_of_its_own_until_it_is_removed() {
+    let node = Node::start().await;
+    let home = Home::new(&node);
+    home.cursor("add", &["--dry-run"]).await;
+    assert!(user_keys(&node).await.is_empty());
+
+    home.cursor("add", &["--project"]).await;
+    let file = home.file();
+    home.cursor("add", &["--project"]).await;
+    assert_eq!(home.file(), file);
+    let keys = user_keys(&node).await;
+    assert_eq!((keys.len(), &keys[0]["name"]), (1, &json!("cursor")));
+    let fit = json!({ "name_length_max": 51, "usable_tools_only": true, "dropped_arguments": [] });
+    assert_eq!(keys[0]["client"], fit);
+    let id = keys[0]["id"].as_str().unwrap();
+    assert!(file.contains(id) && !file.contains("trp_"), "{file}");
+
+    // The key shares the administrator's data.
+    let path = node.data().join(format!("client-{id}.key"));
+    let api = node.api.with_key(Some(&std::fs::read_to_string(&path).unwrap()));
+    let conversation = node.api.post("/api/v1/conversations", &json!({})).await.json();
+    let conversation = conversation["id"].as_str().unwrap();
+    api.get(&format!("/api/v1/conversations/{conversation}"))
+        .await
+        .ok();
+
+    // `troupe connect` uses this key, and not the administrator's.
+    node.cli(&["key", "revoke", "cursor"]).await.ok();
+    let mut client = Bare::start(connect(&node, &["--client-key", id]));
+    let refused = client.ask(1, "tools/list", modern(json!({}))).await;
+    assert!(refused["error"].is_object(), "{refused}");
+    home.cursor("add", &[]).await;
+    assert!(!path.exists() && !home.file().contains(id));
+
+    home.cursor("add", &["--name", "second"]).await;
+    home.cursor("remove", &[]).await;
+    let keys = user_keys(&node).await;
+    assert_eq!((keys.len(), &keys[0]["name"]), (1, &json!("cursor-2")));
+}
+
+#[tokio::test]
+async fn existing_entries_and_given_keys_get_no_new_key() {
+    let mut node = Node::start().await;
+    let home = Home::new(&node);
+    node.kill().await;
+    assert!(
+        home.cursor("add", &[])
+            .await
+            .contains("uses the administrator key")
+    );
+    node.start_again().await;
+    let file = home.file();
+    assert!(
+        home.cursor("add", &[])
+            .await
+            .contains("uses the administrator key")
+    );
+    assert_eq!(home.file(), file);
+
+    let add = [
+        "key",
+        "add",
+        "n8n",
+        "--drop-argument=toolCallId",
+        "--name-length-max=40",
+    ];
+    let key = node.cli(&add).await.ok();
+    assert!(
+        node.cli(&["key", "list"])
+            .await
+            .ok()
+            .contains("names up to 40, drops toolCallId")
+    );
+    let refused = node.cli(&["key", "add", "short", "--name-length-max=31"]).await;
+    assert!(refused.failed().contains("32 to 128"));
+    home.cursor("add", &["--key", key.trim()]).await;
+    home.cursor("add", &[]).await;
+    assert!(home.file().contains(key.trim()));
+    home.cursor("remove", &[]).await;
+
+    let other = json!({ "mcpServers": { "troupe": { "command": "other" } } });
+    std::fs::write(home.folder.path().join(".cursor/mcp.json"), other.to_string()).unwrap();
+    assert!(!home.try_cursor("add", &[]).await.0);
+    assert_eq!(user_keys(&node).await.len(), 1);
+}

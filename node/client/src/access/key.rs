@@ -8,7 +8,7 @@ use clap::Subcommand;
 use serde_json::{Value, json};
 use troupe_machine::is_container;
 use troupe_protocol::{
-    access::{KeyInfo, KeyScope, NewKey, Role, ToolsShown},
+    access::{ClientFit, KeyInfo, KeyScope, NewKey, Role, ToolsShown},
     api::{CreatedKey, LoginLink, PAGE_ITEMS_MAX, Page},
     error::Code,
     time::Timestamp,
@@ -45,6 +45,15 @@ pub enum KeyCommand {
             value_parser = tools_shown
         )]
         tools_shown: ToolsShown,
+        /// Length of the longest tool name at /mcp, from 32 to 128 characters. Longer names are shortened [default: 64].
+        #[arg(long, value_name = "N")]
+        name_length_max: Option<u32>,
+        /// List only the built-in tools that can work on the node.
+        #[arg(long)]
+        usable_tools_only: bool,
+        /// Remove this argument, which the client adds, from tool calls; can be repeated.
+        #[arg(long = "drop-argument", value_name = "NAME")]
+        dropped_arguments: Vec<String>,
         /// Owner of the key; see `troupe user list` [default: you, or no owner if you are an administrator].
         #[arg(long, value_name = "USER")]
         user: Option<String>,
@@ -124,6 +133,9 @@ pub async fn run(
             name,
             role,
             tools_shown,
+            name_length_max,
+            usable_tools_only,
+            dropped_arguments,
             user,
             servers,
             only_tools,
@@ -133,6 +145,11 @@ pub async fn run(
         } => {
             let new = NewKey {
                 tools: tools_shown,
+                client: ClientFit {
+                    name_length_max,
+                    usable_tools_only,
+                    dropped_arguments,
+                },
                 user,
                 scope: KeyScope {
                     servers,
@@ -258,7 +275,7 @@ fn list_in_words(keys: Vec<KeyInfo>) -> String {
             key.role.to_string(),
             or_dash(key.user),
             scope_in_words(&key.scope),
-            key.tools.to_string(),
+            tools_in_words(key.tools, &key.client),
             key.hint,
             ago(key.created_at),
             used,
@@ -266,6 +283,14 @@ fn list_in_words(keys: Vec<KeyInfo>) -> String {
         ]);
     }
     format!("{}{rotated}", table.or("no keys"))
+}
+
+fn tools_in_words(tools: ToolsShown, fit: &ClientFit) -> String {
+    let mut parts = vec![tools.to_string()];
+    parts.extend(fit.usable_tools_only.then(|| "usable only".to_owned()));
+    parts.extend(fit.name_length_max.map(|max| format!("names up to {max}")));
+    parts.extend(fit.dropped_arguments.iter().map(|name| format!("drops {name}")));
+    parts.join(", ")
 }
 
 fn scope_in_words(scope: &KeyScope) -> String {

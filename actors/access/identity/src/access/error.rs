@@ -107,7 +107,7 @@ pub enum AccessError {
         /// The rules and limits, in words.
         uses: Vec<String>,
     },
-    /// The definition of a rule or group is invalid.
+    /// The definition of a rule, group or key is invalid.
     #[error("{0}")]
     Rule(String),
     /// Only a key can open a session.

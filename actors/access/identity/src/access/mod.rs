@@ -193,11 +193,18 @@ impl Access {
         let token = Token::generate(TokenKind::Key)?;
         let info = self
             .change(|access, batch| {
-                let new = match by.may(Role::Admin) {
+                let mut new = match by.may(Role::Admin) {
                     true => new.clone(),
                     false => access.state.own_key(&new, &by, &access.policy.load())?,
                 };
+                if new.for_caller && new.user.is_none() {
+                    let user = by.user.and_then(|id| access.state.directory().user(id));
+                    new.user = user.map(|user| user.name.clone());
+                }
                 let mut key = access.state.new_key(&new, &by.name, &token, now())?;
+                if new.for_caller && key.user.is_none() {
+                    key.acts_for = Some(by.acts_for.unwrap_or(access.state.key_of(&by)?));
+                }
                 key.sponsor = access.state.sponsor_of(&key, &by);
                 if let Some(user) = key.user {
                     access.kept.directory.require_user(batch, user)?;

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use troupe_policy::{KeyFacts, PolicyRecords};
-use troupe_protocol::access::{KeyId, KeyInfo, KeyScope, NewKey, Principal, Role, ToolsShown, User, UserId};
+use troupe_protocol::access::{
+    ClientFit, KeyId, KeyInfo, KeyScope, NewKey, Principal, Role, ToolsShown, User, UserId,
+};
 use troupe_protocol::cluster::NodeName;
 use troupe_protocol::time::Timestamp;
 use ulid::Ulid;
@@ -39,6 +41,11 @@ pub(super) struct KeyRecord {
     pub role: Role,
     #[serde(default)]
     pub tools: ToolsShown,
+    #[serde(default, skip_serializing_if = "ClientFit::is_default")]
+    pub client: ClientFit,
+    /// For a key without an owner: the key whose data it shares.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acts_for: Option<KeyId>,
     pub hash: TokenHash,
     pub hint: String,
     pub created_at: Timestamp,
@@ -64,7 +71,11 @@ pub(super) struct KeyRecord {
 impl KeyRecord {
     /// The principal of a key without an owner.
     pub(super) fn principal(&self) -> Principal {
-        Principal::of_key(self.name.clone(), self.role, self.id).shown(self.tools)
+        Principal {
+            client: self.client.clone(),
+            acts_for: self.acts_for,
+            ..Principal::of_key(self.name.clone(), self.role, self.id).shown(self.tools)
+        }
     }
 
     pub(super) fn has_expired(&self, now: Timestamp) -> bool {
@@ -82,6 +93,7 @@ impl KeyRecord {
             name: self.name.clone(),
             role: self.role,
             tools: self.tools,
+            client: self.client.clone(),
             hint: self.hint.clone(),
             created_at: self.created_at,
             created_by: self.created_by.clone(),
@@ -283,6 +295,7 @@ impl AccessState {
         now: Timestamp,
     ) -> Result<KeyRecord, AccessError> {
         check_name(&new.name)?;
+        new.client.check().map_err(AccessError::Rule)?;
         if new.role == Role::Admin && !new.scope.is_everything() {
             return Err(AccessError::ScopedAdmin);
         }
@@ -306,6 +319,8 @@ impl AccessState {
             name: new.name.clone(),
             role: new.role,
             tools: new.tools,
+            client: new.client.clone(),
+            acts_for: None,
             hash: token.hash(),
             hint: token.hint(),
             created_at: now,

@@ -21,7 +21,7 @@ impl Owner {
     /// The owner that this principal is. All keys, accounts and sessions of a user are one owner: the account that the user
     /// is, or would be.
     pub fn of(principal: &Principal) -> Self {
-        match (&principal.user, &principal.key_id, &principal.account) {
+        match (&principal.user, principal.owning_key(), &principal.account) {
             (Some(user), ..) => Self::of_user(*user),
             (None, Some(key), _) => Self(format!("key/{key}")),
             (None, None, Some(account)) => Self(format!("account/{}", account.id)),

@@ -4,8 +4,10 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use troupe_protocol::access::KeyId;
 
 use super::{catalogue::EntryStyle, document::Document};
+use crate::mcp_clients::client_key;
 
 /// Names under which the program is installed.
 const PROGRAM_NAMES: [&str; 2] = ["troupe", "troupe-mcp"];
@@ -45,6 +47,14 @@ impl ConnectCommand {
                 let words: Vec<&String> = [program].into_iter().chain(arguments).collect();
                 json!({ "type": "local", "command": words })
             }
+        }
+    }
+
+    /// Takes the key of an existing entry with the same arguments. The key of another entry may be for another node.
+    pub fn keep_key(&mut self, entry: &Value, style: EntryStyle) {
+        let arguments: Vec<&str> = self.arguments.iter().map(String::as_str).collect();
+        if words(entry).ends_with(&arguments) {
+            self.key = entry[style.variables()][KEY_VARIABLE].as_str().map(str::to_owned);
         }
     }
 
@@ -112,6 +122,13 @@ pub fn starts_troupe(entry: &Value) -> bool {
         name.is_some_and(|name| PROGRAM_NAMES.contains(&name))
     });
     program.is_some_and(|at| words[at..].contains(&"connect"))
+}
+
+/// The key that `troupe client add` created for an entry.
+pub fn own_key(entry: &Value) -> Option<KeyId> {
+    let words = words(entry);
+    let flag = words.iter().position(|word| *word == client_key::FLAG)?;
+    words.get(flag + 1)?.parse().ok()
 }
 
 /// The program of an entry, if it is named by its path and does not exist.

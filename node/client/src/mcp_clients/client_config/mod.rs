@@ -25,7 +25,7 @@ use std::{
 use clap::{Args, Subcommand, ValueEnum};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use troupe_protocol::error::Code;
+use troupe_protocol::{access::KeyId, error::Code};
 
 use self::{
     catalogue::{Folders, McpClient, Profile},
@@ -33,6 +33,7 @@ use self::{
     entry::{Change, ConnectCommand, KEY_VARIABLE},
     installed::is_installed,
 };
+use super::client_key;
 use crate::Target;
 use crate::client::Client;
 use crate::error::CliError;
@@ -44,9 +45,9 @@ const NEW_FILE_MODE: u32 = 0o600;
 
 #[derive(Debug, Subcommand)]
 pub enum ClientCommand {
-    /// Connect a client: add Troupe to the client's configuration file.
+    /// Connect a client: add Troupe to the client's configuration file. Without --key, the client gets its own API key.
     Add(AddArgs),
-    /// Disconnect a client: remove Troupe from the client's configuration file.
+    /// Disconnect a client: remove Troupe from the client's configuration file, and revoke the client's own API key.
     Remove(RemoveArgs),
     /// List the supported clients with their configuration files, and show which are installed and connected.
     List(ListArgs),
@@ -125,9 +126,9 @@ pub async fn run(target: &Target, command: ClientCommand, output: Output) -> Res
             if args.server.is_some() || target.key.is_some() {
                 check(target, args.server.as_deref(), output).await?;
             }
-            add(target, &args, output)
+            add(target, &args, output).await
         }
-        ClientCommand::Remove(args) => remove(&args, output),
+        ClientCommand::Remove(args) => remove(target, &args, output).await,
         ClientCommand::List(args) => list(&args, output),
     }
 }
@@ -157,10 +158,10 @@ async fn check(target: &Target, server: Option<&str>, output: Output) -> Result<
     }
 }
 
-fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode, CliError> {
+async fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode, CliError> {
     let profile = args.client.profile();
     let name = entry_name(args)?;
-    let command = command::connect_command(target, args.server.as_deref())?;
+    let mut command = command::connect_command(target, args.server.as_deref())?;
     if command.key.is_some() && args.edit.project {
         return Err(CliError::Usage(format!(
             "the configuration file of a project is shared and must not contain an API key; set {KEY_VARIABLE} in the \
@@ -168,16 +169,34 @@ fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode, CliE
         )));
     }
     let mut file = ConfigFile::open(args.client, &args.edit)?;
-    let change = command
-        .write(&mut *file.document, [profile.servers, &name], profile.style)
-        .map_err(|what| file.refused(&what))?;
+    let path = [profile.servers, name.as_str()];
+    let existing = file.document.get(&path).map_err(|what| file.refused(&what))?;
+    let old_key = existing.as_ref().and_then(entry::own_key);
+    if let Some(entry) = &existing
+        && target.key.is_none()
+    {
+        command.keep_key(entry, profile.style);
+    }
+    let is_installed = is_installed(args.client, &Folders::current()?); // before the command creates a folder for the client
+    let mut own_key = None;
+    // Otherwise `troupe connect` does not read the administrator key.
+    if command.key.is_none() && (target.node.is_none() || target.data.is_some()) {
+        own_key = key_for(target, args, existing.as_ref(), output).await?;
+    }
+    if let Some(id) = own_key {
+        command
+            .arguments
+            .extend([client_key::FLAG.to_owned(), id.to_string()]);
+    }
+    let written = file.put(&command, &name);
+    let unused_key = if written.is_ok() { old_key } else { own_key };
+    if let Some(id) = unused_key.filter(|_| old_key != own_key && !args.edit.dry_run) {
+        client_key::revoke(target, id, output).await;
+    }
+    let change = written?;
     let edited = file.edited(&name, change);
     if args.edit.dry_run {
         return show_dry_run(&edited, output, preview(&command, profile, &name)?);
-    }
-    let is_installed = is_installed(args.client, &Folders::current()?); // before the command creates a folder for the client
-    if change != Change::Unchanged {
-        file.write(command.key.is_some())?;
     }
     output.show(to_json(&edited)?, |edited: Edited| {
         let state = if change == Change::Unchanged {
@@ -205,7 +224,36 @@ fn add(target: &Target, args: &AddArgs, output: Output) -> Result<ExitCode, CliE
     Ok(ExitCode::SUCCESS)
 }
 
-fn remove(args: &RemoveArgs, output: Output) -> Result<ExitCode, CliError> {
+/// The client's own key, which is created if necessary. Without one, the client uses the administrator key.
+async fn key_for(
+    target: &Target,
+    args: &AddArgs,
+    existing: Option<&Value>,
+    output: Output,
+) -> Result<Option<KeyId>, CliError> {
+    let (client, old_key) = (args.client.name(), existing.and_then(entry::own_key));
+    let reason = match old_key {
+        Some(id) if !client_key::is_lost(target, id).await => return Ok(old_key),
+        _ if existing.is_some_and(|entry| !entry::starts_troupe(entry)) => return Ok(None), // the write fails
+        None if existing.is_some() => "an existing entry gets no new key".to_owned(),
+        _ if args.edit.dry_run => {
+            output.note("note: without --dry-run, the entry also gets its own API key");
+            return Ok(None);
+        }
+        _ => match client_key::create(target, &client, &entry_name(args)?).await {
+            // The command also works without a running node, and with nodes of release 0.3.
+            Err(error) if old_key.is_none() => error.to_string(),
+            created => return created.map(Some),
+        },
+    };
+    output.note(&format!(
+        "note: the client uses the administrator key ({reason}). To give it its own key, run `troupe client remove \
+         {client}` and add it again"
+    ));
+    Ok(None)
+}
+
+async fn remove(target: &Target, args: &RemoveArgs, output: Output) -> Result<ExitCode, CliError> {
     let profile = args.client.profile();
     let mut file = ConfigFile::open(args.client, &args.edit)?;
     let path = [profile.servers, args.name.as_str()];
@@ -221,6 +269,9 @@ fn remove(args: &RemoveArgs, output: Output) -> Result<ExitCode, CliError> {
         return show_dry_run(&edited, output, format!("remove the entry {:?}", args.name));
     }
     file.write(false)?;
+    if let Some(id) = entry.as_ref().and_then(entry::own_key) {
+        client_key::revoke(target, id, output).await;
+    }
     output.show(to_json(&edited)?, |edited: Edited| {
         format!(
             "{} is disconnected: removed entry {:?} from {}\n{} to apply the change.",
@@ -330,6 +381,18 @@ impl ConfigFile {
             document,
             is_dry_run: args.dry_run,
         })
+    }
+
+    /// Adds or updates the entry, and writes the file if necessary.
+    fn put(&mut self, command: &ConnectCommand, name: &str) -> Result<Change, CliError> {
+        let profile = self.client.profile();
+        let change = command
+            .write(&mut *self.document, [profile.servers, name], profile.style)
+            .map_err(|what| self.refused(&what))?;
+        if change != Change::Unchanged && !self.is_dry_run {
+            self.write(command.key.is_some())?;
+        }
+        Ok(change)
     }
 
     fn write(&self, has_key: bool) -> Result<(), CliError> {

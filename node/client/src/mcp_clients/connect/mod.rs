@@ -21,9 +21,11 @@ use tokio::{
     sync::mpsc,
     task::{AbortHandle, JoinSet},
 };
+use troupe_protocol::access::KeyId;
 use troupe_protocol::jsonrpc::{Kind, MESSAGE_BYTES_MAX};
 
 use self::{bridge::Bridge, line::Line};
+use super::client_key;
 use crate::Target;
 use crate::error::CliError;
 
@@ -36,12 +38,19 @@ const FINISH_WITHIN: Duration = Duration::from_secs(60);
 pub struct ConnectArgs {
     /// Offer the client only the tools of this server [default: the tools of all servers, named SERVER__TOOL].
     server: Option<String>,
+    /// Use the key with this ID, which `troupe client add` has saved in the data folder.
+    #[arg(long, value_name = "ID")]
+    client_key: Option<KeyId>,
 }
 
 /// Runs until the client closes its end.
 pub async fn run(target: &Target, args: ConnectArgs) -> Result<ExitCode, CliError> {
     let (out, lines) = mpsc::channel(LINES_MAX);
-    let bridge = Arc::new(Bridge::new(target.clone(), args.server, out)?);
+    let target = match args.client_key {
+        Some(id) => client_key::with_key(target, id)?,
+        None => target.clone(),
+    };
+    let bridge = Arc::new(Bridge::new(target, args.server, out)?);
     let mut writing = JoinSet::new();
     writing.spawn(write_lines(lines));
     tokio::select! {

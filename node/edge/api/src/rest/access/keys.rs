@@ -9,6 +9,7 @@ use troupe_identity::access::AccessError;
 use troupe_protocol::{
     access::{AuditPage, AuditQuery, KeyId, KeyInfo, NewKey, Role},
     api::{CreatedKey, PAGE_ITEMS_DEFAULT, Page, PageQuery},
+    cluster::ClusterFormat,
     error::Code,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -55,6 +56,13 @@ async fn create_key(
     headers: HeaderMap,
     ApiJson(new): ApiJson<NewKey>,
 ) -> ApiResult<impl IntoResponse> {
+    // Nodes of release 0.3 would ignore these settings, and drop them when they rotate the key.
+    if (new.for_caller || !new.client.is_default()) && state.cluster.membership().format() < ClusterFormat::V4
+    {
+        let detail =
+            "some nodes run a release that cannot use `client` and `for_caller`; upgrade all nodes first";
+        return Err(ApiError::new(Code::WireVersionUnsupported, detail));
+    }
     let is_own = !caller.principal.may(Role::Admin);
     let audited = state.auditing(&caller, "key.create", &format!("{} ({})", new.name, new.role));
     let made = match is_own.then(|| check_own_key(&state, &caller, &new)) {
