@@ -176,6 +176,11 @@ pub fn python_1() -> Option<CommandLine> {
     command("pypi", "pypi-sqlite/bin/python", &[&client("python_1.py")])
 }
 
+/// A client on the Python SDK 1.x that calls tools in one session.
+pub fn python_1_calls() -> Option<CommandLine> {
+    command("pypi", "pypi-sqlite/bin/python", &[&client("python_1_calls.py")])
+}
+
 /// A client on the Python SDK 2.x, which speaks both eras.
 pub fn python_2() -> Option<CommandLine> {
     command("pypi", "pypi/bin/python", &[&client("python_2.py")])

@@ -1,10 +1,11 @@
 //! Servers behind a company's infrastructure: filters, balancers, compression, private certificates and logins.
 
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::process::Command;
 use troupe_tests::mcp::{self, Era};
 use troupe_tests::node::free_address;
-use troupe_tests::{Node, ServerProcess};
+use troupe_tests::{Node, ServerProcess, parts};
 
 const NAMED: &str = "--header=X-User=${caller:name}";
 
@@ -55,6 +56,32 @@ async fn a_server_gets_each_callers_name_and_only_the_balancers_cookie() {
         .post("/api/v1/servers/crm/tools/scarce/call", &json!({}))
         .await;
     assert_eq!(refused.headers["retry-after"], "42");
+}
+
+#[tokio::test]
+async fn the_quota_of_one_server_leaves_the_session_open() {
+    let Some(python) = parts::python_1_calls() else {
+        return;
+    };
+    let (node, (_server, url)) = (Node::start().await, start(&[]).await);
+    for name in ["crm", "other"] {
+        node.cli(&["server", "add", name, "--url", &format!("{url}/mcp"), NAMED])
+            .await
+            .ok();
+        node.wait_online(name).await;
+    }
+    let mut client = Command::new(&python[0]);
+    client.args(&python[1..]).arg(node.url("/mcp")).arg(&node.key);
+    let output = client
+        .args(["crm__scarce", "other__whoami"])
+        .output()
+        .await
+        .unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let results: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(results[0]["isError"], true, "{results}");
+    assert!(results[0].to_string().contains("retry in 42 s"), "{results}");
+    assert_eq!(results[1]["isError"], false, "{results}");
 }
 
 #[tokio::test]

@@ -169,24 +169,20 @@ impl Gateway {
         let era = request.client.era;
         let audience = Audience::of(&request.client.principal);
         let is_tool_call = request.method == method::TOOLS_CALL;
-        if is_subscriber(&request) {
-            let answered = Box::pin(self.answer_subscriber(&request)).await;
-            return answered.unwrap_or_else(|refusal| self.told_to(audience, refusal).into_answer(era));
-        }
+        let endpoint = request.endpoint.clone();
         // Boxed: each is large, and who waits for this would have to have room for all of them at once.
-        let answered = match request.endpoint.clone() {
+        let answered = match &endpoint {
+            _ if is_subscriber(&request) => Box::pin(self.answer_subscriber(&request)).await,
             Endpoint::Aggregate => Box::pin(self.answer_for_all(request)).await,
-            Endpoint::Server(server) => Box::pin(self.pass_through(&server, request)).await,
-            Endpoint::Virtual(name) => Box::pin(self.answer_for_virtual(&name, request)).await,
+            Endpoint::Server(server) => Box::pin(self.pass_through(server, request)).await,
+            Endpoint::Virtual(name) => Box::pin(self.answer_for_virtual(name, request)).await,
         };
-        answered.unwrap_or_else(|refusal| {
-            let refusal = self.told_to(audience, refusal);
-            if is_tool_call {
-                refusal.into_tool_answer(era)
-            } else {
-                refusal.into_answer(era)
-            }
-        })
+        match answered.map_err(|refusal| self.told_to(audience, refusal)) {
+            Ok(answer) if matches!(endpoint, Endpoint::Server(_)) => answer,
+            Ok(answer) => answer.without_status(),
+            Err(refusal) if is_tool_call => refusal.into_tool_answer(&endpoint, era),
+            Err(refusal) => refusal.into_answer_at(&endpoint, era),
+        }
     }
 
     /// A refusal in the words for this audience: only administrators read a server's arguments and address.

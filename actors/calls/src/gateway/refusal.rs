@@ -14,6 +14,7 @@ use troupe_registry::VirtualServerError;
 
 use super::{account_link, tasks};
 use crate::answer::{Answer, NotBegun};
+use crate::endpoint::Endpoint;
 use crate::suspended::ParkingError;
 
 /// Why a request was refused, or failed on its way.
@@ -184,9 +185,9 @@ impl Refusal {
             | Self::Upstream(
                 UpstreamError::Overloaded { .. }
                 | UpstreamError::ConnectionsFull { .. }
-                | UpstreamError::LimitReached { .. },
+                | UpstreamError::LimitReached { .. }
+                | UpstreamError::Throttled { .. },
             ) => Some(NotBegun::NoRoom { after_s }),
-            Self::Upstream(UpstreamError::Throttled { .. }) => Some(NotBegun::NoRoom { after_s }),
             Self::Upstream(UpstreamError::CircuitOpen { .. }) => Some(NotBegun::LeftAlone { after_s }),
             _ => None,
         }
@@ -194,11 +195,16 @@ impl Refusal {
 
     /// The answer to a tool call. That a limit is reached, or that an account or approval is missing, is a result: models read
     /// results, can wait, and can show a link.
-    pub(super) fn into_tool_answer(self, client: Era) -> Answer {
+    pub(super) fn into_tool_answer(self, endpoint: &Endpoint, client: Era) -> Answer {
         let text = match &self {
             Self::Upstream(
                 error @ (UpstreamError::LimitReached { .. } | UpstreamError::NeedsAccount { .. }),
             ) => {
+                format!("The tool was not called: {error}.")
+            }
+            Self::Upstream(error @ UpstreamError::Throttled { .. })
+                if !matches!(endpoint, Endpoint::Server(_)) =>
+            {
                 format!("The tool was not called: {error}.")
             }
             Self::Upstream(UpstreamError::Held { reason, .. }) => {
@@ -207,13 +213,22 @@ impl Refusal {
             Self::Upstream(UpstreamError::Withheld { reason, .. }) => {
                 format!("The tool was called, but the result is withheld: {reason}.")
             }
-            _ => return self.into_answer(client),
+            _ => return self.into_answer_at(endpoint, client),
         };
         let mut result = json!({ "content": [{ "type": "text", "text": text }], "isError": true });
         if client == Era::Modern {
             result["resultType"] = "complete".into();
         }
         Answer::Result(result.to_string().into())
+    }
+
+    /// The answer at an endpoint. Only a server's own has 429 and 503: clients end their session at such a status.
+    pub fn into_answer_at(self, endpoint: &Endpoint, client: Era) -> Answer {
+        let mut answer = self.into_answer(client);
+        if let Answer::Error { not_begun, .. } = &mut answer {
+            *not_begun = not_begun.filter(|_| matches!(endpoint, Endpoint::Server(_)));
+        }
+        answer
     }
 
     /// The answer for a client of this era; its `data` has the stable code.
@@ -297,13 +312,46 @@ mod tests {
     }
 
     #[test]
+    fn a_quota_has_a_status_only_at_the_servers_own_address() {
+        let server = ServerName::new("shop").unwrap();
+        let quota = || {
+            Refusal::Upstream(UpstreamError::Throttled {
+                server: server.clone(),
+                method: "tools/call".to_owned(),
+                reason: "HTTP 429".to_owned(),
+                retry_in_ms: 42_000,
+            })
+        };
+        let has_status = |answer: Answer| {
+            matches!(
+                answer,
+                Answer::Error {
+                    not_begun: Some(_),
+                    ..
+                }
+            )
+        };
+        assert!(has_status(
+            quota().into_tool_answer(&Endpoint::Server(server.clone()), Era::Legacy)
+        ));
+        for endpoint in [Endpoint::Aggregate, Endpoint::Virtual(server.clone())] {
+            assert!(!has_status(quota().into_answer_at(&endpoint, Era::Modern)));
+            assert!(!has_status(
+                Refusal::TooManyCalls(3).into_answer_at(&endpoint, Era::Legacy)
+            ));
+            let answer = quota().into_tool_answer(&endpoint, Era::Legacy);
+            assert!(matches!(answer, Answer::Result(result) if result.contains("retry in 42 s")));
+        }
+    }
+
+    #[test]
     fn a_model_reads_that_a_limit_is_reached() {
         let reached = Refusal::Upstream(UpstreamError::LimitReached {
             server: ServerName::new("shop").unwrap(),
             reason: "limit \"agents\" (10 calls per minute) reached".to_owned(),
             retry_in_ms: 11_200,
         });
-        let Answer::Result(result) = reached.into_tool_answer(Era::Modern) else {
+        let Answer::Result(result) = reached.into_tool_answer(&Endpoint::Aggregate, Era::Modern) else {
             panic!("an error of the protocol");
         };
         let result: serde_json::Value = serde_json::from_str(&result).unwrap();
@@ -324,7 +372,7 @@ mod tests {
         assert_eq!(too_expensive.retry_after_s(), None);
         assert!(!too_expensive.is_retryable());
         assert_eq!(Refusal::Upstream(too_expensive).not_begun(), None);
-        let other = Refusal::Cancelled.into_tool_answer(Era::Legacy);
+        let other = Refusal::Cancelled.into_tool_answer(&Endpoint::Aggregate, Era::Legacy);
         assert!(matches!(other, Answer::Error { .. }));
     }
 

@@ -184,7 +184,8 @@ async fn call(
         ..reply_to(context, message)
     };
     let Some(in_session) = session.begin_call(&reply_to.id) else {
-        return Ok(reply_to.answer(Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX).into_answer(Era::Legacy)));
+        let refusal = Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX);
+        return Ok(reply_to.answer(refusal.into_answer_at(&context.endpoint, Era::Legacy)));
     };
     let (notifications, received) = context
         .accepts

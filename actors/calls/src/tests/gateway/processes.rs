@@ -119,7 +119,7 @@ async fn task_notifications_have_exposed_ids() {
 }
 
 #[tokio::test]
-async fn a_full_connection_pool_refuses_with_a_retry_time() {
+async fn a_full_connection_pool_refuses_without_a_status() {
     let bed = Bed::with(&[]).await;
     let own = json!({ "name": "own", "command": "sh", "args": ["-c", JOBS], "sharing": "per_principal" });
     let own = serde_json::from_value(own).unwrap();
@@ -148,5 +148,5 @@ async fn a_full_connection_pool_refuses_with_a_retry_time() {
         panic!("{answer:?}");
     };
     assert!(object.contains("\"T3017\""), "{object}");
-    assert_eq!(not_begun, Some(NotBegun::NoRoom { after_s: 1 }));
+    assert_eq!(not_begun, None, "no HTTP status at /mcp");
 }
