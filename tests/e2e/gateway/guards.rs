@@ -411,6 +411,47 @@ async fn a_large_result_is_a_link_that_its_caller_reads_at_every_node() {
     }
 }
 
+/// The SDK lists an output schema for both tools, and repeats their text as structured content.
+const REPORTS: &str = r#"
+from mcp.server.fastmcp import FastMCP
+server = FastMCP("reports")
+@server.tool()
+def long() -> str: return "One line. " * 10_000
+@server.tool()
+def short() -> str: return "One line."
+server.run()
+"#;
+
+#[tokio::test]
+async fn large_structured_content_is_a_link_that_the_python_sdk_accepts() {
+    let Some(python) = parts::python_1_calls() else {
+        return;
+    };
+    let node = Node::start().await;
+    let server = [python[0].clone(), "-c".to_owned(), REPORTS.to_owned()];
+    node.add_server("reports", &server).await;
+    node.wait_tools("reports").await;
+    node.cli(&["guard", "set", "links", "--keep-results-over", "10000"])
+        .await
+        .ok();
+    for (path, tools) in [
+        ("/mcp", ["reports__long", "reports__short"]),
+        ("/mcp/servers/reports", ["long", "short"]),
+    ] {
+        let mut client = tokio::process::Command::new(&python[0]);
+        client.args(&python[1..]).arg(node.url(path)).arg(&node.key);
+        let output = client.args(tools).output().await.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let results: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(results[0]["isError"], false);
+        assert!(results[0]["structuredContent"].is_null());
+        assert!(results[0]["content"].to_string().len() < 3_000);
+        let whole: Value = serde_json::from_str(results[0]["linked"].as_str().unwrap()).unwrap();
+        assert_eq!(whole["structuredContent"]["result"], "One line. ".repeat(10_000));
+        assert_eq!(results[1]["structuredContent"]["result"], "One line.");
+    }
+}
+
 #[tokio::test]
 async fn a_change_right_after_the_guard_was_set_is_held() {
     let cluster = Cluster::start(1).await;

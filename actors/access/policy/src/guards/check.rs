@@ -5,6 +5,7 @@ use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::Role;
 use troupe_protocol::call_approval::{CallApproval, CallApprovalDecision};
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::Code;
 use troupe_protocol::guard::{Guard, GuardAction, GuardPlace, GuardWebhook};
 use troupe_protocol::jsonrpc::RawReply;
@@ -353,9 +354,15 @@ impl GuardsHandle {
         if !is_large || !kept::has_room(&self.context.trees, view.kept) {
             return None;
         }
-        // Clients check structured content by the tool's schema, so it cannot be left out.
-        let [content, structured] = edit::find(result, ["content", "structuredContent"]);
-        if content.is_none() || structured.is_some() {
+        let can_shorten = match edit::find(result, ["content", "structuredContent"]) {
+            [content, None] => content.is_some(),
+            // The assistant computes with the results of built-in tools, and nodes of 0.3 still list output schemas.
+            [_, Some(_)] => {
+                !part.request.server.is_builtin()
+                    && self.context.cluster.membership().format() >= ClusterFormat::V4
+            }
+        };
+        if !can_shorten {
             return None;
         }
         let policy = self.context.policy.load_full();

@@ -154,7 +154,7 @@ fn over(trees: &GuardTrees, now: Timestamp) -> Result<Vec<(String, KeptResult)>,
     records.take(REMOVED_AT_ONCE_MAX).collect()
 }
 
-/// The beginning of the texts in a result.
+/// The beginning of the texts in a result, or else of its structured content.
 fn beginning(result: &RawValue) -> String {
     let content = edit::member(result, "content").map_or("[]", RawValue::get);
     let items: Vec<&RawValue> = serde_json::from_str(content).unwrap_or_default();
@@ -172,7 +172,10 @@ fn beginning(result: &RawValue) -> String {
             break;
         }
     }
-    beginning
+    match edit::member(result, "structuredContent") {
+        Some(structured) if beginning.is_empty() => structured.get().chars().take(BEGINNING_CHARS).collect(),
+        _ => beginning,
+    }
 }
 
 /// The answer to `resources/read` for a kept result.
@@ -219,6 +222,15 @@ mod tests {
         assert_eq!(link["content"][1]["uri"], "troupe-result://01X");
         assert_eq!(link["isError"], true);
         assert_eq!(link["resultType"], "complete");
+    }
+
+    #[test]
+    fn a_result_without_text_begins_with_its_structured_content() {
+        let result = r#"{"content":[],"structuredContent":{"rows":[1]}}"#;
+        assert_eq!(
+            beginning(serde_json::from_str(result).unwrap()),
+            r#"{"rows":[1]}"#
+        );
     }
 
     #[tokio::test]

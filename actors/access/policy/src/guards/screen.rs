@@ -164,21 +164,37 @@ impl GuardsHandle {
         }
     }
 
-    /// The item as clients see it; `None` if it stays as it is.
+    /// The item as clients see it, with the `spared` members of a resource unmasked; `None` if it stays as it is.
+    ///
+    /// A tool whose results may become links loses its output schema: clients reject a result without the structured content of the
+    /// schema, and a shortened value that fits the schema would pass for the whole one.
     fn masked_item(
         &self,
         view: &View,
         route: Route<'_>,
         kind: ListKind,
         item: &RawValue,
+        spared: &[&str],
     ) -> Option<Box<RawValue>> {
         let name = edit::string_member(item, "name").unwrap_or_default();
         let (tool, spared): (_, &[&str]) = match kind {
             ListKind::Tools => (Tool::Named(&name), &["name"]),
             ListKind::Prompts => (Tool::None, &["name"]),
-            ListKind::Resources | ListKind::ResourceTemplates => (Tool::None, &[]),
+            ListKind::Resources | ListKind::ResourceTemplates => (Tool::None, spared),
         };
-        Screen::of(view, route, tool, self.uri_key())?.item(kind, item, spared)
+        let mut guards = view.about(GuardPlace::Results, route, tool);
+        let shortens = guards.any(|guard| guard.definition.keep_results_over_bytes.is_some());
+        let mut changed = None;
+        if shortens && kind == ListKind::Tools && !route.server.is_builtin() {
+            let edits = ObjectEdits {
+                set: Vec::new(),
+                remove: vec!["outputSchema"],
+            };
+            changed = edit::with_members(item, &edits).and_then(|tool| RawValue::from_string(tool).ok());
+        }
+        let screen = Screen::of(view, route, tool, self.uri_key());
+        let masked = screen.and_then(|screen| screen.item(kind, changed.as_deref().unwrap_or(item), spared));
+        masked.or(changed)
     }
 
     /// A server's list as clients see it.
@@ -197,15 +213,16 @@ impl GuardsHandle {
             return masked.clone().unwrap_or(given);
         }
         let mut is_changed = false;
-        let items = given
-            .iter()
-            .filter_map(|item| match self.masked_item(&view, route, kind, &item.raw) {
-                Some(masked) => {
-                    is_changed = true;
-                    Descriptor::read(kind, &masked)
-                }
-                None => Some(item.clone()),
-            });
+        let items =
+            given.iter().filter_map(
+                |item| match self.masked_item(&view, route, kind, &item.raw, &[]) {
+                    Some(masked) => {
+                        is_changed = true;
+                        Descriptor::read(kind, &masked)
+                    }
+                    None => Some(item.clone()),
+                },
+            );
         let items: Vec<Descriptor> = items.collect();
         let masked = is_changed.then(|| Arc::new(items));
         let mut lists = view.masked_lists.0.lock();
@@ -223,7 +240,7 @@ impl GuardsHandle {
             let items = edit::member(result, kind.member())?;
             let items: Vec<&RawValue> = serde_json::from_str(items.get()).ok()?;
             let masked = |item: &RawValue| {
-                self.masked_item(&view, route, kind, item)
+                self.masked_item(&view, route, kind, item, &[])
                     .unwrap_or_else(|| item.to_owned())
             };
             let items: Vec<Box<RawValue>> = items.into_iter().map(masked).collect();
@@ -271,13 +288,12 @@ impl GuardsHandle {
             server,
             via: principal.via.as_deref(),
         };
-        let (tool, spared) = match kind {
-            ListKind::Tools => (Tool::Named(&item.name), "name"),
-            ListKind::Prompts => (Tool::None, "name"),
-            ListKind::Resources => (Tool::None, "uri"),
-            ListKind::ResourceTemplates => (Tool::None, "uriTemplate"),
+        let address = if kind == ListKind::Resources {
+            "uri"
+        } else {
+            "uriTemplate"
         };
-        let screen = Screen::of(&self.context.view.load(), route, tool, self.uri_key())?;
-        Descriptor::read(kind, &screen.item(kind, &item.raw, &[spared])?)
+        let shown = self.masked_item(&self.context.view.load(), route, kind, &item.raw, &[address])?;
+        Descriptor::read(kind, &shown)
     }
 }

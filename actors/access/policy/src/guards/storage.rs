@@ -136,7 +136,7 @@ impl View {
         guards.filter(move |guard| definition::is_about(guard, place, route, tool))
     }
 
-    /// The guards that mask or refuse data.
+    /// The guards that mask, refuse or shorten data, and therefore change lists.
     pub fn hiding(&self) -> impl Iterator<Item = &GuardDefinition> {
         self.guards
             .values()
@@ -144,7 +144,7 @@ impl View {
             .filter(|guard| hides(guard))
     }
 
-    /// Whether a guard masks or refuses data in the results of any tool, prompt or resource of a server.
+    /// Whether a guard masks, refuses or shortens data in the results of any tool, prompt or resource of a server.
     pub fn hides_in_results(&self, route: Route<'_>) -> bool {
         let mut guards = self.about(GuardPlace::Results, route, Tool::Any);
         guards.any(|guard| hides(&guard.definition))
@@ -180,7 +180,8 @@ impl View {
 }
 
 fn hides(guard: &GuardDefinition) -> bool {
-    !guard.find.is_empty() && guard.action != GuardAction::Note
+    let masks_or_refuses = !guard.find.is_empty() && guard.action != GuardAction::Note;
+    masks_or_refuses || guard.keep_results_over_bytes.is_some()
 }
 
 #[cfg(test)]
