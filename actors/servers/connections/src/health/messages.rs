@@ -30,7 +30,7 @@ const LOG_TAIL_LINES_MAX: usize = 50;
 pub struct HealthSettings {
     /// The time between two probes of a server, give or take a tenth.
     pub probe_interval: Duration,
-    /// How long a probe may take, a start of the server included.
+    /// How long a probe may take. It first waits as long for a start of the server.
     pub probe_timeout: Duration,
     /// From which round-trip time on an answer is slow.
     pub slow_from: Duration,

@@ -160,8 +160,7 @@ impl Prober {
         ctx.spawn_to_self("probe", async move {
             // The semaphore is never closed; the time spent waiting for it is not the server's.
             let mut permit = ground.probes.acquire().await.ok();
-            let deadline = Deadline::within(ground.settings.probe_timeout);
-            let probing = tokio::time::timeout_at(deadline.instant(), ground.reach.probe(&name, deadline));
+            let probing = start_and_probe(&*ground.reach, &name, ground.settings.probe_timeout);
             tokio::pin!(probing);
             let outcome = loop {
                 tokio::select! {
@@ -176,10 +175,6 @@ impl Prober {
                     }
                 }
             };
-            let outcome = outcome.unwrap_or_else(|_| {
-                let is_starting = ground.reach.start_progress(&name).is_some();
-                Err(timed_out(ground.settings.probe_timeout, is_starting))
-            });
             ProberMessage::Probed {
                 outcome: Box::new(outcome),
             }
@@ -373,6 +368,15 @@ impl Prober {
     }
 }
 
+/// The start and the exchange each have this time: a slow start must not leave the ping too little.
+async fn start_and_probe(reach: &dyn Reach, name: &ServerName, within: Duration) -> Result<Answer, Failure> {
+    let too_late = |_| timed_out(within, reach.start_progress(name).is_some());
+    let started = tokio::time::timeout(within, reach.start(name, Deadline::within(within))).await;
+    started.map_err(too_late)??;
+    let probed = tokio::time::timeout(within, reach.probe(name, Deadline::within(within))).await;
+    probed.map_err(too_late)?
+}
+
 fn timed_out(within: Duration, is_starting: bool) -> Failure {
     Failure {
         reason: format!("the server did not respond within {} ms", within.as_millis()),
@@ -400,5 +404,40 @@ fn for_search(names: &[String], old: &Arc<str>) -> Arc<str> {
         Arc::clone(old)
     } else {
         text.into()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use futures::future::BoxFuture;
+
+    use super::*;
+
+    /// Needs all but 57 ms for its start. Its failure tells how much time the ping had.
+    struct SlowStart;
+
+    impl Reach for SlowStart {
+        fn start<'a>(&'a self, _: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
+            Box::pin(async {
+                tokio::time::sleep(Duration::from_millis(9_943)).await;
+                Ok(())
+            })
+        }
+
+        fn probe<'a>(
+            &'a self,
+            _: &'a ServerName,
+            deadline: Deadline,
+        ) -> BoxFuture<'a, Result<Answer, Failure>> {
+            Box::pin(async move { Err(timed_out(deadline.remaining(), false)) })
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_slow_start_leaves_the_ping_its_whole_time() {
+        let (name, within) = (ServerName::new("slow").unwrap(), Duration::from_secs(10));
+        let failure = start_and_probe(&SlowStart, &name, within).await.unwrap_err();
+        assert_eq!(failure, timed_out(within, false));
     }
 }

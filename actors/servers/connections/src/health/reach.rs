@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, TryFutureExt};
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
@@ -54,7 +54,12 @@ pub struct Failure {
 
 /// How a server is reached, and its log.
 pub trait Reach: Send + Sync + 'static {
-    /// Makes a cheap exchange with a server, which is started if need be.
+    /// Starts a server, unless it is running.
+    fn start<'a>(&'a self, _: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Makes a cheap exchange with a server.
     fn probe<'a>(
         &'a self,
         name: &'a ServerName,
@@ -71,24 +76,20 @@ pub trait Reach: Send + Sync + 'static {
 }
 
 impl Reach for UpstreamsHandle {
+    fn start<'a>(&'a self, name: &'a ServerName, deadline: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
+        Box::pin(
+            self.get(name, deadline)
+                .map_ok(drop)
+                .map_err(move |error| failure(self, name, error)),
+        )
+    }
+
     fn probe<'a>(
         &'a self,
         name: &'a ServerName,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Answer, Failure>> {
-        Box::pin(async move {
-            let exchange = exchange(self, name, deadline).await;
-            exchange.map_err(|error| Failure {
-                search_path: error.search_path().map(str::to_owned),
-                code: error.code(),
-                is_lasting: is_lasting(error.code()),
-                is_starting: matches!(
-                    self.state(name, Audience::Others),
-                    UpstreamState::Connecting { .. }
-                ),
-                reason: error.without_search_path().to_string(),
-            })
-        })
+        Box::pin(exchange(self, name, deadline).map_err(move |error| failure(self, name, error)))
     }
 
     fn start_progress(&self, name: &ServerName) -> Option<StartProgress> {
@@ -100,6 +101,17 @@ impl Reach for UpstreamsHandle {
 
     fn note(&self, name: &ServerName, text: &str) {
         self.note(name, text);
+    }
+}
+
+fn failure(upstreams: &UpstreamsHandle, name: &ServerName, error: UpstreamError) -> Failure {
+    let state = upstreams.state(name, Audience::Others);
+    Failure {
+        search_path: error.search_path().map(str::to_owned),
+        code: error.code(),
+        is_lasting: is_lasting(error.code()),
+        is_starting: matches!(state, UpstreamState::Connecting { .. }),
+        reason: error.without_search_path().to_string(),
     }
 }
 
