@@ -149,7 +149,7 @@ codes! {
         "Correct the part that the error message names. If the document names no server, set base_url (`--base-url`).";
     OpenApiUnreachable = 2016, 502, "OpenAPI document unreachable",
         "The node could not fetch the OpenAPI document from its URL.",
-        "Check the URL from the node's machine, or upload the document.";
+        "If the document requires a login, send the credential with `--header`. Otherwise check the URL from the node's machine, or upload the document.";
     GrpcInvalid = 2017, 422, "invalid gRPC descriptors",
         "Troupe cannot create tools from the descriptor set or .proto files of the gRPC service.",
         "Correct the part that the error message names. To write a complete descriptor set, run `protoc --include_imports --include_source_info --descriptor_set_out=FILE`.";

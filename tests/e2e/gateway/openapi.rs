@@ -200,6 +200,19 @@ async fn a_document_is_replicated_with_its_credentials_and_changed() {
 }
 
 #[tokio::test]
+async fn a_document_behind_a_login_asks_for_a_header() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/openapi.json", listener.local_addr().unwrap());
+    let app = Router::new().fallback(|| async { axum::http::StatusCode::UNAUTHORIZED });
+    let serving = tokio::spawn(async move { axum::serve(listener, app).await.unwrap() });
+    let node = Node::start().await;
+    let add = ["server", "add", "shop", "--openapi", &url, "--secret", "key=k"];
+    let said = node.cli(&add).await.failed();
+    serving.abort();
+    assert!(said.contains("HTTP 401") && said.contains("--header"), "{said}");
+}
+
+#[tokio::test]
 async fn a_wrong_argument_is_the_callers_mistake() {
     let (node, service) = (Node::start().await, Service::start().await);
     let parameter =
