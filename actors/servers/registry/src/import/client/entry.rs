@@ -88,7 +88,9 @@ impl ServerEntry<'_> {
             ));
         }
         let tool_rules = tool_choice::take(&mut members.0, self.tools_off, self.server);
-        let enabled = !is_disabled && tool_rules.is_none();
+        // The importing command replaces an `envFile` that it can read. The node never reads a path of an uploaded file.
+        let lacks_variables = members.0.get("envFile").is_some_and(Value::is_string);
+        let enabled = !is_disabled && tool_rules.is_none() && !lacks_variables;
         notes.extend(tool_rules.iter().map(|rules| {
             format!(
                 "the file switches tools off; to keep them off, run {rules}, then `troupe server enable {}`",

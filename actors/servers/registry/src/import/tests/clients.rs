@@ -493,3 +493,12 @@ fn servers_of_the_same_name_stay_apart() {
     assert_eq!(imports.received("x-a-2"), ["two"]);
     assert_eq!(imports.received("x-a-2-2"), ["three"]);
 }
+
+#[test]
+fn a_server_without_the_variables_of_its_env_file_is_disabled() {
+    let mut imports = Imports::default();
+    let text = r#"{"servers": {"x": {"command": "run", "envFile": ".env"}}}"#;
+    let report = imports.import(text).unwrap();
+    assert!(!imports.is_enabled("x"));
+    assert!(notes_of(&report).concat().contains("--env NAME=VALUE"));
+}
