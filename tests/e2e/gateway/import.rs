@@ -166,6 +166,36 @@ async fn a_clients_file_is_imported_and_completed_with_the_printed_commands() {
 }
 
 #[tokio::test]
+async fn only_the_command_reads_an_env_file() {
+    let Some(time) = parts::time() else { return };
+    let node = Node::start().await;
+    let project = node.scratch().join("project");
+    std::fs::create_dir_all(project.join(".vscode")).unwrap();
+    let variables = "\u{feff}# keys\r\nexport WORD = \"open sesame\" # note\r\n\r\nMODE=file\r\n";
+    std::fs::write(project.join(".env"), variables).unwrap();
+    // The server starts only with the right variables.
+    let script = "env | grep -qx 'WORD=open sesame' && env | grep -qx MODE=entry && exec \"$@\"";
+    let mut args = vec!["-c", script, "sh"];
+    args.extend(time.iter().map(String::as_str));
+    let entry =
+        |file: &str| json!({ "command": "sh", "args": args, "envFile": file, "env": { "MODE": "entry" } });
+    let servers = json!({ "clock": entry("${workspaceFolder}/.env"), "lost": entry("missing.env") });
+    let file = project.join(".vscode/mcp.json");
+    std::fs::write(&file, format!("// team\n{{ \"servers\": {servers}, }}")).unwrap();
+    let said = node.cli(&["server", "import", file.to_str().unwrap()]).await.ok();
+    assert!(said.contains("troupe server set lost --env NAME=VALUE"), "{said}");
+    assert!(
+        said.contains("disabled (troupe server enable NAME): lost"),
+        "{said}"
+    );
+    node.wait_online("clock").await;
+
+    let uploaded = json!({ "servers": { "uploaded": entry(project.join(".env").to_str().unwrap()) } });
+    let report = import(&node, "mcp_servers", &uploaded.to_string()).await;
+    assert_eq!(report["disabled_names"], json!(["uploaded"]), "{report}");
+}
+
+#[tokio::test]
 async fn an_import_without_a_result_fails() {
     let node = Node::start().await;
     for (content, expected) in [

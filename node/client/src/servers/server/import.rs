@@ -1,5 +1,6 @@
 //! `troupe server import`
 
+mod env_file;
 mod fetch;
 
 use std::{
@@ -90,7 +91,7 @@ pub async fn run(client: &Client, args: &ImportArgs, output: Output) -> Result<E
         format: args.format.map(ImportFormat::from),
         content: match url_of(&args.file) {
             Some(url) => fetch::content(url).await?,
-            None => read_input(&args.file)?,
+            None => env_file::included(read_input(&args.file)?, &args.file, output),
         },
         dry_run: args.dry_run,
         folder: folder.flatten().map(|folder| folder.display().to_string()),
