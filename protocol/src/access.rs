@@ -177,6 +177,11 @@ pub struct Principal {
     #[cfg_attr(test, ts(skip))]
     #[serde(skip)]
     pub via: Option<Arc<Via>>,
+    /// Those headers of this MCP request that the entry of any server names, by their names in lower case.
+    #[cfg_attr(test, ts(skip))]
+    #[schema(ignore)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub client_headers: BTreeMap<String, Vec<u8>>,
 }
 
 /// The [identity](Principal::identity) of a principal, to be compared without an allocation.
@@ -244,6 +249,7 @@ impl Principal {
             linked: Vec::new(),
             tools: ToolsShown::Full,
             via: None,
+            client_headers: BTreeMap::new(),
         }
     }
 

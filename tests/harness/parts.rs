@@ -181,6 +181,12 @@ pub fn python_2() -> Option<CommandLine> {
     command("pypi", "pypi/bin/python", &[&client("python_2.py")])
 }
 
+/// A server on the Python SDK 2.x and uvicorn.
+pub fn uvicorn(port: u16) -> Option<CommandLine> {
+    let script = tests_folder().join("servers/idle.py").display().to_string();
+    command("pypi", "pypi/bin/python", &[&script, &port.to_string()])
+}
+
 /// A client on the TypeScript SDK, which speaks both eras.
 pub fn typescript() -> Option<CommandLine> {
     npm_script("clients/typescript.mjs")

@@ -1,10 +1,16 @@
 //! Servers behind a company's infrastructure: filters, balancers, compression, private certificates and logins.
 
+use std::time::Duration;
+
+use futures::future::join_all;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
-use serde_json::json;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+use troupe_tests::forward::Forward;
 use troupe_tests::mcp::{self, Era};
 use troupe_tests::node::free_address;
-use troupe_tests::{Node, ServerProcess};
+use troupe_tests::wire::{self, Session};
+use troupe_tests::{Cluster, Node, ServerProcess, parts};
 
 const NAMED: &str = "--header=X-User=${caller:name}";
 
@@ -190,5 +196,124 @@ async fn a_private_document_is_fetched_and_its_service_called_with_client_creden
     ] {
         let changed = node.cli(&["server", "set", "hr", option, value]).await.ok();
         assert!(changed.contains(tools), "{option} {value}: {changed}");
+    }
+}
+
+/// A server on the TypeScript SDK, and its address.
+async fn start_node_server() -> Option<(ServerProcess, String)> {
+    let port = free_address().port().to_string();
+    let server = ServerProcess::start(&parts::script("idle")?, &[("PORT", &port)]).await;
+    Some((server, format!("127.0.0.1:{port}")))
+}
+
+/// Registers a server behind a line with a round trip of 20 ms. Each registration has connections of its own.
+async fn add_distant(node: &Node, name: &str, address: &str) -> Forward {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/mcp", listener.local_addr().unwrap());
+    let line = Forward::distant(listener, address, Duration::from_millis(20));
+    node.cli(&["server", "add", name, "--url", &url]).await.ok();
+    node.wait_online(name).await;
+    line
+}
+
+#[tokio::test]
+async fn no_call_fails_after_a_pause_around_the_servers_idle_limit() {
+    let port = free_address().port();
+    let (Some(uvicorn), Some((_node_server, of_node))) = (parts::uvicorn(port), start_node_server().await)
+    else {
+        return;
+    };
+    let (node, _uvicorn) = (Node::start().await, ServerProcess::start(&uvicorn, &[]).await);
+    let of_uvicorn = format!("127.0.0.1:{port}");
+    let mut servers = Vec::new();
+    for number in 0..50_u64 {
+        // Node announces 5 s, and closes after 6 s.
+        let (address, limit_ms) = [(&of_uvicorn, 5_000_u64), (&of_node, 6_000)][usize::from(number % 2 == 1)];
+        let name = format!("idle-{number}");
+        let line = add_distant(&node, &name, address).await;
+        servers.push((number, name, limit_ms, line));
+    }
+    // 50 servers get two calls at once, five times. The pauses are what is tested.
+    let node = &node;
+    let calling = servers.iter().map(|(number, name, limit_ms, _)| async move {
+        tokio::time::sleep(Duration::from_millis(number * 100)).await;
+        for round in 0..5 {
+            if round > 0 {
+                let pause_ms: u64 = limit_ms - 60 + (number * 7 + round * 23) % 80;
+                tokio::time::sleep(Duration::from_millis(pause_ms)).await;
+            }
+            join_all([(); 2].map(|()| node.call_tool(name, "work", json!({})))).await;
+        }
+    });
+    join_all(calling).await;
+}
+
+#[tokio::test]
+async fn a_call_reaches_a_server_that_is_busy_at_its_idle_limit() {
+    let Some((mut server, address)) = start_node_server().await else {
+        return;
+    };
+    let node = Node::start().await;
+    let _lines = (
+        add_distant(&node, "first", &address).await,
+        add_distant(&node, "second", &address).await,
+    );
+    node.call_tool("second", "work", json!({})).await;
+    tokio::time::sleep(Duration::from_millis(3_700)).await;
+    tokio::join!(node.call_tool("first", "block", json!({})), async {
+        server.tells("blocking").await;
+        node.call_tool("second", "work", json!({})).await
+    });
+}
+
+#[tokio::test]
+async fn a_server_gets_only_those_headers_of_a_client_that_its_entry_names() {
+    let Some((_server, address)) = start_node_server().await else {
+        return;
+    };
+    let (cluster, url) = (Cluster::start(2).await, format!("http://{address}/mcp"));
+    let tenant = ["--pass-header", "X-Tenant"];
+    let servers = [
+        ("open", &tenant[..], json!("north")),
+        ("closed", &[][..], Value::Null),
+    ];
+    for (name, options, expected) in servers {
+        let add = ["server", "add", name, "--url", &url];
+        cluster.nodes[0].cli(&[&add[..], options].concat()).await.ok();
+        for node in &cluster.nodes {
+            node.wait_online(name).await;
+        }
+        for (path, tool) in [
+            ("/mcp".to_owned(), format!("{name}__headers")),
+            (format!("/mcp/servers/{name}"), "headers".to_owned()),
+        ] {
+            let session = Session::open(&cluster.nodes[0].api, &path)
+                .await
+                .unwrap()
+                .json_only();
+            let call = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": tool}});
+            // One of the nodes does not have the session.
+            let mut requests: Vec<_> = cluster
+                .nodes
+                .iter()
+                .map(|node| session.post(&node.api, &call))
+                .collect();
+            requests.push(wire::modern_call(&cluster.nodes[1].api, &path, &tool, &json!({})));
+            for request in requests {
+                let sent = request
+                    .header("x-tenant", "north")
+                    .header("x-other", "1")
+                    .send()
+                    .await;
+                let body = sent.unwrap().text().await.unwrap();
+                let answer: Value = serde_json::from_str(&body[body.find('{').unwrap()..]).unwrap();
+                let seen: Value = serde_json::from_str(&wire::text(&answer["result"])).expect(&body);
+                assert_eq!(seen["x-tenant"], expected, "{path} {tool}");
+                assert!(
+                    seen["x-other"].is_null() && seen["authorization"].is_null(),
+                    "{seen}"
+                );
+            }
+        }
     }
 }

@@ -20,7 +20,7 @@ pub const AGENT: &str = concat!("troupe/", env!("CARGO_PKG_VERSION"));
 /// Timeout for connecting, including TLS.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum number of redirects within one origin: some servers redirect `/mcp` to `/mcp/`.
-const REDIRECTS_MAX: usize = 3;
+pub const REDIRECTS_MAX: usize = 3;
 /// A server with TLS rejects plain text with a TLS alert.
 pub const NOT_HTTP: &str =
     "the server did not respond with HTTP; if the server uses TLS, use https:// instead of http://";
@@ -28,8 +28,11 @@ pub const NOT_HTTP: &str =
 const DOWNLOAD_REDIRECTS_MAX: usize = 10;
 /// Maximum number of clients with certificates or an IP address of their own that are kept for further connections.
 const KEPT_CLIENTS_MAX: usize = 256;
-/// How long an idle connection is kept. Shorter than what servers commonly allow.
-pub const IDLE_TIMEOUT: Duration = Duration::from_secs(50);
+/// How long an idle connection is kept. reqwest cannot read `Keep-Alive`, so this is the 5 s that Node and Apache announce, less
+/// 2 s for a busy server.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
+/// Maximum number of headers in a response. Node keeps 2,000.
+pub const HEADERS_MAX: usize = 2_048;
 
 /// The client for a server at this address.
 ///
@@ -46,22 +49,34 @@ pub fn for_address(url: &Url) -> Result<Client, String> {
 
 /// As [`for_address`], for a server that may have trusted certificates of its own, in PEM format.
 pub fn for_server(url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
-    for_server_at(url, ca_certificate, None)
+    match ca_certificate {
+        None => for_address(url),
+        Some(_) => kept_client(url, ca_certificate, None, true),
+    }
 }
 
-/// As [`for_server`]. With `ip`, the client connects directly to this address of the URL's name; TLS still verifies the name.
-pub fn for_server_at(url: &Url, ca_certificate: Option<&str>, ip: Option<IpAddr>) -> Result<Client, String> {
-    /// The certificates, whether proxies are ignored, and the name with its address.
-    type Key = (Option<String>, bool, Option<(String, IpAddr)>);
+/// As [`for_server`], but follows no redirects: after one, the caller must know whether the server has run the call.
+///
+/// With `ip`, the client connects directly to this address of the URL's name; TLS still verifies the name.
+pub fn for_mcp_server(url: &Url, ca_certificate: Option<&str>, ip: Option<IpAddr>) -> Result<Client, String> {
+    kept_client(url, ca_certificate, ip, false)
+}
+
+fn kept_client(
+    url: &Url,
+    ca_certificate: Option<&str>,
+    ip: Option<IpAddr>,
+    follows_redirects: bool,
+) -> Result<Client, String> {
+    /// The certificates, whether proxies are ignored, whether redirects are followed, and the name with its address.
+    type Key = (Option<String>, bool, bool, Option<(String, IpAddr)>);
     static KEPT: Mutex<BTreeMap<Key, Client>> = Mutex::new(BTreeMap::new());
     let pinned = url.domain().zip(ip);
-    if ca_certificate.is_none() && pinned.is_none() {
-        return for_address(url);
-    }
     let is_direct = is_on_this_machine(url) || pinned.is_some();
     let key: Key = (
         ca_certificate.map(str::to_owned),
         is_direct,
+        follows_redirects,
         pinned.map(|(name, ip)| (name.to_owned(), ip)),
     );
     let mut kept = KEPT.lock();
@@ -72,6 +87,9 @@ pub fn for_server_at(url: &Url, ca_certificate: Option<&str>, ip: Option<IpAddr>
     let client = build(|mut builder| {
         if let Some(tls) = tls {
             builder = builder.tls_backend_preconfigured(tls);
+        }
+        if !follows_redirects {
+            builder = builder.redirect(redirect::Policy::none());
         }
         if let Some((name, ip)) = pinned {
             // Port 0 stands for the port of the URL.
@@ -113,6 +131,8 @@ fn build(adjust: impl FnOnce(reqwest::ClientBuilder) -> reqwest::ClientBuilder) 
         .connect_timeout(CONNECT_TIMEOUT)
         .pool_idle_timeout(IDLE_TIMEOUT)
         .tcp_nodelay(true)
+        .http1_allow_obsolete_multiline_headers_in_responses(true)
+        .http1_max_headers(HEADERS_MAX)
         .redirect(redirect::Policy::custom(within_origin));
     adjust(builder)
         .build()

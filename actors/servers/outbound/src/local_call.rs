@@ -8,6 +8,8 @@ use troupe_protocol::jsonrpc::Message;
 use troupe_protocol::mcp::method;
 use troupe_runtime::Deadline;
 
+use crate::caller_name::CallerHeaders;
+
 /// The calls in flight to a server, by their IDs.
 pub trait ProgressReceiver: Send + Sync {
     /// Restarts the timeout of a call.
@@ -23,8 +25,8 @@ pub struct LocalCall {
     pub deadline: Deadline,
     /// Timeout without a response or progress.
     pub idle_timeout: Option<Duration>,
-    /// The caller's name, if a header contains it.
-    pub caller: Option<String>,
+    /// What the server's headers say about the caller, if anything.
+    pub caller: Option<CallerHeaders>,
     reports_to: Option<(Arc<dyn ProgressReceiver>, u64)>,
 }
 
@@ -45,12 +47,12 @@ impl LocalCall {
         id: u64,
         deadline: Deadline,
         idle_timeout: Option<Duration>,
-        caller: Option<&str>,
+        caller: Option<&CallerHeaders>,
     ) -> Self {
         Self {
             deadline,
             idle_timeout,
-            caller: caller.map(str::to_owned),
+            caller: caller.cloned(),
             reports_to: Some((table, id)),
         }
     }

@@ -12,6 +12,8 @@ pub struct ConnectOptions {
     pub has_one_process: bool,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
+    /// The names of the client's headers that the server gets.
+    pub pass_headers: Vec<String>,
     pub sandbox: Option<Sandbox>,
     pub kept_files: KeptFiles,
     /// Time without calls after which a process stops.
@@ -35,6 +37,7 @@ impl ConnectOptions {
         Self {
             has_one_process: operation.has_one_process(),
             ca_certificate: operation.ca_certificate.clone(),
+            pass_headers: operation.pass_headers.clone(),
             sandbox: operation.sandbox.clone(),
             kept_files: KeptFiles::Nothing,
             idle_stop: operation.idle_stop_ms.map(Duration::from_millis),

@@ -3,12 +3,12 @@
 //! A view never changes: the actor publishes a new one with each change. The console's list is in [`super::list`],
 //! the official API's in [`super::official`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{
-    ServerEntry, ServerJson, ServerName, Transport, manifest::META_ADVERTISED_TOOLS,
+    ServerEntry, ServerJson, ServerName, Transport, manifest::META_ADVERTISED_TOOLS, may_pass_header,
 };
 
 use crate::draft::seal::login_secret;
@@ -47,6 +47,8 @@ pub struct RegistryView {
     pub(crate) servers: BTreeMap<ServerName, Arc<Listed>>,
     /// All versions of all servers and of what is left of removed ones, by name in the manifest and then by version.
     pub(crate) versions: Vec<PublishedVersion>,
+    /// The names of the headers of clients that any server gets. Never credentials, whatever is stored.
+    pub pass_headers: BTreeSet<String>,
 }
 
 impl RegistryView {
@@ -65,7 +67,16 @@ impl RegistryView {
         let deleted = state.deleted().values().flat_map(|deleted| &deleted.versions);
         let mut versions: Vec<PublishedVersion> = alive.chain(deleted).cloned().collect();
         versions.sort_by(|a, b| crate::record::place(a).cmp(&crate::record::place(b)));
-        Self { servers, versions }
+        let names = state
+            .servers()
+            .values()
+            .flat_map(|record| &record.operation.pass_headers);
+        let pass_headers = names.filter(|name| may_pass_header(name)).cloned().collect();
+        Self {
+            servers,
+            versions,
+            pass_headers,
+        }
     }
 
     /// How many servers are registered.

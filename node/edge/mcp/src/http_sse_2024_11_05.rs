@@ -266,6 +266,7 @@ async fn receive(
     let context = Context::new(&state, endpoint, caller, headers, accepts);
     let mut context = context.map_err(|fault| fault.of(&message))?;
     context.body = Some(body.clone());
+    context.keep_client_headers(&parts.headers);
     context.path = parts.uri.path_and_query().cloned();
     let taken = take(&context, &message, &parts.headers).await;
     taken.map_err(|fault| fault.of(&message))

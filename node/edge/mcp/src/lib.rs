@@ -48,7 +48,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use futures::future::BoxFuture;
 use http::request::Parts;
-use http::{HeaderMap, Method};
+use http::{HeaderMap, HeaderValue, Method};
 use troupe_calls::{Endpoint, Notice};
 use troupe_edge::body::{BodyLimits, WholeBody, read_body_of};
 use troupe_edge::caller::unauthenticated;
@@ -233,6 +233,17 @@ impl<'a> Context<'a> {
         })
     }
 
+    /// Lets the principal carry the headers that servers ask for. Each server gets only those that its entry names.
+    fn keep_client_headers(&mut self, headers: &HeaderMap) {
+        for name in &self.state.registry.load().pass_headers {
+            let values: Vec<&[u8]> = headers.get_all(name).iter().map(HeaderValue::as_bytes).collect();
+            if !values.is_empty() {
+                let kept = &mut Arc::make_mut(&mut self.principal).client_headers;
+                kept.insert(name.clone(), values.join(&b", "[..]));
+            }
+        }
+    }
+
     /// Whether the caller may still read the resource of a notice.
     fn may_hear(&self) -> impl Fn(&Notice) -> bool + Send + Sync + use<> {
         let gateway = &self.state.gateway;
@@ -379,6 +390,7 @@ async fn take(
     let context = Context::new(state, endpoint, caller, headers, accepts);
     let mut context = context.map_err(|fault| fault.of_body(&body))?;
     context.body = Some(body.clone());
+    context.keep_client_headers(&parts.headers);
     let message = match Message::parse(&body) {
         Ok(message) => message,
         // Boxed, because it is rare.

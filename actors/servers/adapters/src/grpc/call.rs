@@ -33,7 +33,7 @@ pub(super) async fn unary(
     message: DynamicMessage,
     call: &LocalCall,
 ) -> Result<Value, Status> {
-    let request = service.request(message, call.timeout(), call.caller.as_deref());
+    let request = service.request(message, call.timeout(), call.caller.as_ref());
     let codec = DynamicCodec(method.output.clone());
     let answer = service.unary(request, method.path.clone(), codec).await?;
     let bytes_max = service.message_bytes_max;
@@ -58,7 +58,7 @@ pub(super) async fn stream(
     message: DynamicMessage,
     call: &LocalCall,
 ) -> Result<Value, Status> {
-    let request = service.request(message, call.deadline.remaining(), call.caller.as_deref());
+    let request = service.request(message, call.deadline.remaining(), call.caller.as_ref());
     let codec = DynamicCodec(method.output.clone());
     let mut stream = service.stream(request, method.path.clone(), codec).await?;
     let (mut messages, mut bytes_left) = (Vec::new(), service.message_bytes_max);

@@ -14,7 +14,8 @@ use tonic::{Code, Request, Status, Streaming};
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::{HealthCheckRequest, HealthCheckResponse};
 use tonic_prost::ProstCodec;
-use troupe_outbound::{caller_name, http_client, trust};
+use troupe_outbound::caller_name::{self, CallerHeaders};
+use troupe_outbound::{http_client, trust};
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::error::innermost;
 use url::Url;
@@ -102,7 +103,7 @@ impl Service {
     }
 
     /// A request with the metadata of the service, and a deadline shortly after this timeout.
-    pub fn request<T>(&self, message: T, timeout: Duration, caller: Option<&str>) -> Request<T> {
+    pub fn request<T>(&self, message: T, timeout: Duration, caller: Option<&CallerHeaders>) -> Request<T> {
         let mut request = Request::new(message);
         *request.metadata_mut() =
             MetadataMap::from_headers(caller_name::filled_in(self.metadata.clone(), caller));

@@ -202,7 +202,7 @@ impl OpenApiServer {
             Err(missing) => (Vec::new(), missing),
         };
         let request = |token: Option<HeaderValue>| {
-            let mut headers = caller_name::filled_in(self.headers.clone(), call.caller.as_deref());
+            let mut headers = caller_name::filled_in(self.headers.clone(), call.caller.as_ref());
             headers.extend(token.map(|token| (AUTHORIZATION, token)));
             let making = Making {
                 client: &target.client,

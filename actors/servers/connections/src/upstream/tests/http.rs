@@ -16,6 +16,7 @@ use crate::upstream::*;
 use troupe_runtime::testkit;
 
 mod fake_server;
+mod unusual_responses;
 
 use fake_server::serve;
 use troupe_outbound::UpstreamError;

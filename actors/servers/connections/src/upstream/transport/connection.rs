@@ -8,6 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::value::RawValue;
 use tokio_util::task::AbortOnDropHandle;
+use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
@@ -45,6 +46,8 @@ pub(in crate::upstream) struct Connection {
     pub info: Arc<UpstreamInfo>,
     /// Whether a header contains the caller's name.
     pub names_caller: bool,
+    /// The names of the client's headers that the server gets.
+    pub pass_headers: Vec<String>,
     link: Link,
     dialect: Dialect,
     /// The `subscriptions/listen` request for resources at a modern server over stdio.
@@ -91,8 +94,8 @@ pub(in crate::upstream) struct Call<'a> {
     pub deadline: Deadline,
     /// The span of the request, if traces are exported.
     pub trace: Option<TraceParent>,
-    /// The caller's name, if a header contains it.
-    pub caller: Option<&'a str>,
+    /// What the server's headers say about the caller, if anything.
+    pub caller: Option<&'a CallerHeaders>,
 }
 
 impl Connection {
@@ -109,6 +112,7 @@ impl Connection {
             connection_context,
             info: Arc::new(info),
             names_caller: false,
+            pass_headers: Vec::new(),
             link,
             dialect,
             resources: Mutex::default(),

@@ -14,6 +14,7 @@ use reqwest::Method;
 use reqwest::header::HeaderMap;
 use tokio::task::JoinSet;
 use tokio_util::task::AbortOnDropHandle;
+use troupe_outbound::caller_name::CallerHeaders;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, Profile, ProtocolVersion, header, method};
 use troupe_protocol::trace::TraceParent;
@@ -34,6 +35,7 @@ mod exchange;
 mod http1_pool;
 mod listen;
 mod mirror;
+mod redirect;
 mod response;
 mod sse;
 mod step_up;
@@ -63,8 +65,8 @@ pub(in crate::upstream) struct Outgoing<'a> {
     pub mirrored: Option<&'a HeaderMap>,
     /// The span of the request, if traces are exported.
     pub trace: Option<TraceParent>,
-    /// The caller's name, if a header contains it.
-    pub caller: Option<&'a str>,
+    /// What the server's headers say about the caller, if anything.
+    pub caller: Option<&'a CallerHeaders>,
     pub line: Cow<'a, str>,
 }
 

@@ -18,6 +18,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
+use troupe_outbound::caller_name::CallerHeaders;
 use troupe_policy::{CALLS, is_server_error, is_tool_error};
 use troupe_protocol::id::ActorPath;
 use troupe_protocol::jsonrpc::{ErrorObject, RawReply};
@@ -274,10 +275,7 @@ impl PooledServer {
                 connection: Some(&connection),
                 id,
             };
-            let principal = connection.names_caller.then(|| self.calls.principal_of(id));
-            let caller = principal
-                .flatten()
-                .map(|principal| self.gate.caller_name(&principal));
+            let caller = self.caller_headers(&connection, id, method);
             let call = Call {
                 caller: caller.as_deref(),
                 id,
@@ -327,6 +325,19 @@ impl PooledServer {
                 }
             }
         }
+    }
+
+    /// What the server's headers say about the caller. Lists are shared, so they never depend on a client's headers.
+    fn caller_headers(&self, connection: &Connection, id: u64, method: &str) -> Option<Box<CallerHeaders>> {
+        let passes =
+            !connection.pass_headers.is_empty() && (CALLS.contains(&method) || method.starts_with("tasks/"));
+        if !passes && !connection.names_caller {
+            return None;
+        }
+        let principal = self.calls.principal_of(id)?;
+        let pass_headers: &[String] = if passes { &connection.pass_headers } else { &[] };
+        let name = self.gate.caller_name(&principal);
+        Some(Box::new(CallerHeaders::new(name, &principal, pass_headers)))
     }
 
     /// The arguments that are also sent as headers. They are known once the tools of a modern HTTP server have been

@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use reqwest::{Client, Method, StatusCode};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, timeout};
-use troupe_outbound::http_client::{AGENT, for_server_at};
+use troupe_outbound::http_client::{AGENT, for_mcp_server};
 use troupe_protocol::jsonrpc::RawReply;
 use url::{Position, Url};
 
@@ -78,7 +78,7 @@ impl Address {
 
     /// The general client that connects only to this address.
     pub fn client(&self, url: &Url, ca_certificate: Option<&str>) -> Result<Client, String> {
-        let create = || for_server_at(url, ca_certificate, Some(self.ip));
+        let create = || for_mcp_server(url, ca_certificate, Some(self.ip));
         self.client.get_or_init(create).clone()
     }
 

@@ -44,12 +44,16 @@ pub(super) fn body_of(response: &Response) -> Body {
     }
 }
 
-/// The target of a redirect to another origin, without its query, which may contain a secret.
-pub(super) fn redirect_of(response: &Response) -> Option<Url> {
+/// The target of a redirect that was not followed, without its query, which may contain a secret.
+pub(super) fn redirect_of(response: &Response, base: &Url) -> Option<Url> {
     if !response.status().is_redirection() {
         return None;
     }
-    let mut url: Url = str::from_utf8(response.header("location")?).ok()?.parse().ok()?;
+    let mut url = base
+        .join(str::from_utf8(response.header("location")?).ok()?)
+        .ok()?;
+    // The server's own URL may have a password.
+    url.set_password(None).and(url.set_username("")).ok()?;
     url.set_query(None);
     url.set_fragment(None);
     Some(url)

@@ -97,7 +97,7 @@ impl Parser {
             }
             if self.buffer.len() > self.line_start {
                 self.take_field();
-            } else if let Some(event) = self.take_event()? {
+            } else if let Some(event) = self.take_event() {
                 return Ok(Some(event));
             }
         }
@@ -141,17 +141,16 @@ impl Parser {
         self.buffer.truncate(self.line_start);
     }
 
-    /// The event before an empty line, if it has anything.
-    fn take_event(&mut self) -> Result<Option<Event>, Failure> {
+    /// The event before an empty line, if it has anything. Invalid UTF-8 is replaced, as the standard requires.
+    fn take_event(&mut self) -> Option<Event> {
         self.line_start = 0;
         self.buffer.pop();
         if !self.buffer.is_empty() {
             let data = String::from_utf8(std::mem::take(&mut self.buffer));
-            self.event.data = data.map_err(|error| {
-                Failure::Protocol(format!("the response is not an event stream ({error})"))
-            })?;
+            self.event.data =
+                data.unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
         }
-        Ok(Some(std::mem::take(&mut self.event)).filter(|event| *event != Event::default()))
+        Some(std::mem::take(&mut self.event)).filter(|event| *event != Event::default())
     }
 }
 

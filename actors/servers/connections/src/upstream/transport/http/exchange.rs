@@ -394,9 +394,13 @@ impl HttpLinkState {
                         None => answer_in(outgoing.id, &message),
                     },
                     Err(ParseError::Batch) => Box::pin(self.received_batch(outgoing.id, &body)).await,
-                    Err(error) => {
-                        return Err(Failure::Protocol(format!("the response is invalid ({error})")));
-                    }
+                    // Invalid UTF-8 is replaced, as in an event.
+                    Err(error) => match Message::parse_str(&String::from_utf8_lossy(&body)) {
+                        Ok(message) => answer_in(outgoing.id, &message),
+                        Err(_) => {
+                            return Err(Failure::Protocol(format!("the response is invalid ({error})")));
+                        }
+                    },
                 };
                 answer.unwrap_or_else(|| {
                     Err(Failure::Protocol(
@@ -420,7 +424,7 @@ impl HttpLinkState {
     async fn rejection(&self, response: Response) -> Result<Rejection, Failure> {
         let (status, wants_login) = (response.status(), self.target.wants_login(&response));
         let retry_after = retry_after(&response.headers(), SystemTime::now());
-        let moved_to = answer::redirect_of(&response);
+        let moved_to = answer::redirect_of(&response, &self.target.url);
         let body = if wants_login {
             Vec::new()
         } else if let Some(moved_to) = moved_to {

@@ -23,14 +23,18 @@ use tokio::runtime::Handle;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tower_service::Service;
-use troupe_outbound::http_client::{
-    CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, IDLE_TIMEOUT, connection_cause,
-};
+use troupe_outbound::http_client::{CONNECT_TIMEOUT, CONNECTING_TOOK_TOO_LONG, connection_cause};
 use troupe_protocol::error::innermost;
 
 use connection::{Connection, Readiness};
 use framing::{Head, Next};
 
+/// How long an idle connection is reused if the server announces no limit. uvicorn closes it after 5 s.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
+/// Distance from an announced limit. A busy server closes a connection whose request it has not read yet.
+const IDLE_MARGIN: Duration = Duration::from_secs(2);
+/// Balancers drop idle connections after a minute, whatever the server announces.
+const IDLE_TIMEOUT_MAX: Duration = Duration::from_secs(50);
 /// Interval at which old and closed idle connections are removed.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
 /// Maximum number of idle connections; the oldest are closed.
@@ -65,7 +69,9 @@ pub(super) struct Http1Pool {
 
 struct Idle {
     connection: Box<Connection>,
+    /// When the response arrived: the server does not know how long its caller kept it.
     since: Instant,
+    timeout: Duration,
 }
 
 /// A response. When it is dropped after its end, the connection returns to the pool.
@@ -146,10 +152,15 @@ impl Http1Pool {
         None
     }
 
-    fn keep(self: &Arc<Self>, connection: Box<Connection>) {
+    fn keep(self: &Arc<Self>, connection: Box<Connection>, since: Instant) {
+        let timeout = match connection.head.idle_limit() {
+            Some(announced) => announced.saturating_sub(IDLE_MARGIN).min(IDLE_TIMEOUT_MAX),
+            None => IDLE_TIMEOUT,
+        };
         let kept = Idle {
             connection,
-            since: Instant::now(),
+            since,
+            timeout,
         };
         let mut idle = self.idle.lock();
         if idle.len() >= IDLE_MAX {
@@ -186,7 +197,7 @@ async fn sweep(connections: Weak<Http1Pool>) {
 impl Idle {
     fn readiness(&mut self, now: Instant) -> Readiness {
         match (self.connection.settle(), now - self.since) {
-            (Readiness::Free, age) if age < IDLE_TIMEOUT => Readiness::Free,
+            (Readiness::Free, age) if age < self.timeout => Readiness::Free,
             (Readiness::Ending, age) if age < ENDED_WITHIN => Readiness::Ending,
             _ => Readiness::Unusable,
         }
@@ -222,9 +233,10 @@ impl Drop for PooledResponse {
         let Some(mut connection) = self.connection.take() else {
             return;
         };
+        let since = connection.read_at;
         match connection.settle() {
-            Readiness::Free => self.home.keep(connection),
-            Readiness::Ending if self.is_answered => self.home.keep(connection),
+            Readiness::Free => self.home.keep(connection, since),
+            Readiness::Ending if self.is_answered => self.home.keep(connection, since),
             Readiness::Ending | Readiness::Unusable => {}
         }
     }

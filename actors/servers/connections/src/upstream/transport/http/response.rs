@@ -64,10 +64,13 @@ impl Response {
 
     /// All headers, which may have to be copied.
     pub fn headers(&self) -> Cow<'_, HeaderMap> {
-        let copied = |(name, value)| {
+        let copied = |(name, value): (&[u8], &[u8])| {
+            // A folded header has line breaks, and white space after them.
+            let mut value = value.to_vec();
+            value.retain(|byte| !matches!(byte, b'\r' | b'\n'));
             HeaderName::from_bytes(name)
                 .ok()
-                .zip(HeaderValue::from_bytes(value).ok())
+                .zip(HeaderValue::from_bytes(&value).ok())
         };
         match self {
             Self::Pooled(response) => Cow::Owned(response.head().fields().filter_map(copied).collect()),
@@ -81,11 +84,6 @@ impl Response {
             Self::Pooled(response) => response.bytes_expected(),
             Self::General(response) => response.body().size_hint().exact(),
         }
-    }
-
-    /// Whether the response is a redirect.
-    pub fn is_redirect(&self) -> bool {
-        matches!(self.status().as_u16(), 301 | 302 | 303 | 307 | 308) && self.header("location").is_some()
     }
 
     /// Ends the use of a stream that has brought its answer. Many servers send its end a moment later; the connection is kept.

@@ -16,6 +16,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
+use troupe_outbound::caller_name::CallerHeaders;
 use troupe_protocol::jsonrpc::{Message, ParseError, RawReply};
 use url::Url;
 
@@ -125,7 +126,12 @@ impl SseLink {
     }
 
     /// Sends a request and waits for its response on the stream. The call must be in the table.
-    pub async fn call(&self, id: u64, caller: Option<&str>, line: String) -> Result<RawReply, Failure> {
+    pub async fn call(
+        &self,
+        id: u64,
+        caller: Option<&CallerHeaders>,
+        line: String,
+    ) -> Result<RawReply, Failure> {
         let turn = self
             .link_state
             .target
@@ -139,7 +145,12 @@ impl SseLink {
         reply
     }
 
-    async fn exchange(&self, id: u64, caller: Option<&str>, line: String) -> Result<RawReply, Failure> {
+    async fn exchange(
+        &self,
+        id: u64,
+        caller: Option<&CallerHeaders>,
+        line: String,
+    ) -> Result<RawReply, Failure> {
         let connection_context = &self.link_state.connection_context;
         let mut answer = connection_context.calls.arm(id, connection_context.connection);
         if connection_context.is_gone() {
@@ -182,7 +193,7 @@ impl SseLink {
 }
 
 impl SseLinkState {
-    async fn post(&self, caller: Option<&str>, line: String) -> Result<(), Failure> {
+    async fn post(&self, caller: Option<&CallerHeaders>, line: String) -> Result<(), Failure> {
         if line.len() > self.message_bytes_max {
             return Err(Failure::TooLarge(self.message_bytes_max));
         }

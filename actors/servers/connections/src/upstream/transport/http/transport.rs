@@ -5,18 +5,17 @@
 //! proxies, redirects and passwords in URLs need the general client.
 
 use std::borrow::Cow;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use reqwest::header::{
-    ACCEPT_ENCODING, AUTHORIZATION, CONTENT_LENGTH, COOKIE, HOST, HeaderMap, HeaderValue, SET_COOKIE,
-    TRANSFER_ENCODING, USER_AGENT,
+    ACCEPT_ENCODING, AUTHORIZATION, CONTENT_LENGTH, COOKIE, HOST, HeaderMap, HeaderValue, LOCATION,
+    SET_COOKIE, TRANSFER_ENCODING, USER_AGENT,
 };
 use reqwest::{Method, StatusCode};
 use tokio::sync::OnceCell;
 use tokio_util::task::AbortOnDropHandle;
-use troupe_outbound::caller_name;
-use troupe_outbound::http_client::{AGENT, check_decoded, for_server, in_words, with_remedy};
+use troupe_outbound::caller_name::{self, CallerHeaders};
+use troupe_outbound::http_client::{AGENT, check_decoded, for_mcp_server, in_words, with_remedy};
 use troupe_protocol::address::is_on_this_machine;
 use url::Url;
 
@@ -24,6 +23,7 @@ use super::addresses::{Address, Addresses, system_resolver};
 use super::answer;
 use super::cookies::Cookies;
 use super::http1_pool::{Http1Pool, SendError};
+use super::redirect::Hop;
 use super::response::Response;
 use crate::upstream::credentials::oauth::{Bearer, has_authorization_server};
 use crate::upstream::failure::Failure;
@@ -60,8 +60,6 @@ struct DirectRoute {
     connections: Arc<Http1Pool>,
     path: String,
     host: String,
-    /// Whether the server has redirected a request. The general client, which follows redirects, is then used.
-    is_redirected: AtomicBool,
 }
 
 impl Target {
@@ -81,7 +79,7 @@ impl Target {
         if own.is_none() {
             // Created here to detect errors early. A direct route hardly ever needs the general client, which loads
             // all certificates that the machine trusts.
-            for_server(&url, ca_certificate.as_deref()).map_err(Failure::NotSent)?;
+            for_mcp_server(&url, ca_certificate.as_deref(), None).map_err(Failure::NotSent)?;
         }
         // A compressing proxy would hold back the events of a stream.
         for (name, default) in [(ACCEPT_ENCODING, "identity"), (USER_AGENT, AGENT)] {
@@ -149,13 +147,13 @@ impl Target {
         self.addresses.as_ref()?.home()
     }
 
-    /// The headers of the entry, with the cookies and the caller's name if there are any.
-    fn common_headers(&self, url: &Url, caller: Option<&str>) -> Cow<'_, HeaderMap> {
+    /// The headers of the entry, with the cookies and those of the caller if there are any.
+    fn common_headers(&self, url: &Url, caller: Option<&CallerHeaders>) -> Cow<'_, HeaderMap> {
         let mut headers = Cow::Borrowed(&self.entry);
         if let Some(cookie) = self.cookies.header(url, self.entry.get(COOKIE)) {
             headers.to_mut().insert(COOKIE, cookie);
         }
-        match self.names_caller {
+        match self.names_caller || caller.is_some() {
             true => Cow::Owned(caller_name::filled_in(headers.into_owned(), caller)),
             false => headers,
         }
@@ -165,8 +163,14 @@ impl Target {
         self.bearer.as_ref()?.header()
     }
 
-    /// A cookie for a named caller may be that caller's login, so others must not send it.
-    fn keep_cookies(&self, headers: &HeaderMap, url: &Url, caller: Option<&str>, at: Option<&Arc<Address>>) {
+    /// A cookie for a caller's name or headers may be that caller's login, so others must not send it.
+    fn keep_cookies(
+        &self,
+        headers: &HeaderMap,
+        url: &Url,
+        caller: Option<&CallerHeaders>,
+        at: Option<&Arc<Address>>,
+    ) {
         if caller.is_none() && headers.contains_key(SET_COOKIE) {
             self.cookies.keep(url, headers);
             if let Some(addresses) = &self.addresses {
@@ -178,7 +182,7 @@ impl Target {
     /// Sends a request with these further headers, and waits for the head of its response.
     pub async fn send(
         &self,
-        caller: Option<&str>,
+        caller: Option<&CallerHeaders>,
         method: Method,
         headers: &[Header<'_>],
         body: &str,
@@ -190,44 +194,47 @@ impl Target {
     pub async fn send_to(
         &self,
         at: Option<&Arc<Address>>,
-        caller: Option<&str>,
+        caller: Option<&CallerHeaders>,
         method: Method,
         headers: &[Header<'_>],
         body: &str,
     ) -> Result<Response, SendError> {
         let address = at.cloned().or_else(|| self.home());
-        let own = self.own.as_ref();
-        if let Some(own) = own.filter(|own| !own.is_redirected.load(Ordering::Relaxed)) {
-            let write_head = |head: &mut Vec<u8>| self.write_head(head, own, caller, &method, headers);
-            let connections = address
-                .as_ref()
-                .map_or(&own.connections, |address| &address.connections);
-            let response = connections.send(write_head, body.as_bytes()).await?;
-            let response = Response::decoded(response).map_err(SendError::Broken)?;
-            if response.header("set-cookie").is_some() {
-                self.keep_cookies(&response.headers(), &self.url, caller, address.as_ref());
-            }
-            if !response.is_redirect() {
-                if self.may_want_login(response.status()) {
-                    Box::pin(async { self.look_for_login(&response.headers()).await }).await;
-                }
-                return Ok(response);
-            }
-            own.is_redirected.store(true, Ordering::Relaxed);
-        }
-        let sent = async {
-            self.send_with_client_to(address, caller, method, self.url.clone(), headers, body)
+        let Some(own) = &self.own else {
+            let hop = Hop::first(method, self.url.clone(), body);
+            return Box::pin(self.follow(address, caller, hop, headers))
                 .await
-                .map(Response::from)
+                .map(Response::from);
         };
-        Box::pin(sent).await
+        let write_head = |head: &mut Vec<u8>| self.write_head(head, own, caller, &method, headers);
+        let connections = address
+            .as_ref()
+            .map_or(&own.connections, |address| &address.connections);
+        let response = connections.send(write_head, body.as_bytes()).await?;
+        let response = Response::decoded(response).map_err(SendError::Broken)?;
+        if response.header("set-cookie").is_some() {
+            self.keep_cookies(&response.headers(), &self.url, caller, address.as_ref());
+        }
+        if response.status().is_redirection() {
+            let first = Hop::first(method, self.url.clone(), body);
+            if let Some(hop) = first.next(response.status(), response.header("location")) {
+                response.release();
+                return Box::pin(self.follow(address, caller, hop, headers))
+                    .await
+                    .map(Response::from);
+            }
+        }
+        if self.may_want_login(response.status()) {
+            Box::pin(async { self.look_for_login(&response.headers()).await }).await;
+        }
+        Ok(response)
     }
 
     fn write_head(
         &self,
         head: &mut Vec<u8>,
         own: &DirectRoute,
-        caller: Option<&str>,
+        caller: Option<&CallerHeaders>,
         method: &Method,
         headers: &[Header<'_>],
     ) {
@@ -259,37 +266,70 @@ impl Target {
     /// Sends a request with the general client, possibly to another URL than the server's.
     pub async fn send_with_client(
         &self,
-        caller: Option<&str>,
+        caller: Option<&CallerHeaders>,
         method: Method,
         url: Url,
         headers: &[Header<'_>],
         body: &str,
     ) -> Result<reqwest::Response, SendError> {
-        self.send_with_client_to(self.home(), caller, method, url, headers, body)
+        self.follow(self.home(), caller, Hop::first(method, url, body), headers)
             .await
     }
 
-    async fn send_with_client_to(
+    /// Sends a request with the general client, and follows its redirects.
+    async fn follow(
         &self,
         address: Option<Arc<Address>>,
-        caller: Option<&str>,
-        method: Method,
-        url: Url,
+        caller: Option<&CallerHeaders>,
+        mut hop: Hop<'_>,
         headers: &[Header<'_>],
-        body: &str,
     ) -> Result<reqwest::Response, SendError> {
-        let client = match &address {
+        loop {
+            // The server may have run the call, so no failure to fetch its result may look like a reason to repeat it.
+            let fetches_result = hop.fetches_result;
+            let response = match self.send_hop(address.as_ref(), caller, &hop, headers).await {
+                Err(SendError::NotConnected(words)) if fetches_result => {
+                    return Err(SendError::Broken(words));
+                }
+                sent => sent?,
+            };
+            let status = response.status();
+            match hop.next(
+                status,
+                response.headers().get(LOCATION).map(HeaderValue::as_bytes),
+            ) {
+                Some(next) => hop = next,
+                None if fetches_result && !status.is_success() => {
+                    return Err(SendError::Broken(format!(
+                        "the target of a redirect answered with HTTP {status}"
+                    )));
+                }
+                None => return Ok(response),
+            }
+        }
+    }
+
+    async fn send_hop(
+        &self,
+        address: Option<&Arc<Address>>,
+        caller: Option<&CallerHeaders>,
+        hop: &Hop<'_>,
+        headers: &[Header<'_>],
+    ) -> Result<reqwest::Response, SendError> {
+        let client = match address {
             Some(address) => address.client(&self.url, self.ca_certificate.as_deref()),
-            None => for_server(&self.url, self.ca_certificate.as_deref()),
+            None => for_mcp_server(&self.url, self.ca_certificate.as_deref(), None),
         };
         let client = client.map_err(SendError::NotConnected)?;
-        let mut common = self.common_headers(&url, caller).into_owned();
+        let mut common = self.common_headers(&hop.url, caller).into_owned();
         common.extend(self.token().map(|token| (AUTHORIZATION, token)));
-        let request = client.request(method, url).headers(common);
+        let request = client
+            .request(hop.method.clone(), hop.url.clone())
+            .headers(common);
         let request = headers
             .iter()
             .fold(request, |request, (name, value)| request.header(*name, *value));
-        let sent = request.body(body.to_owned()).send().await;
+        let sent = request.body(hop.body.to_owned()).send().await;
         let response = sent.map_err(|error| {
             let words = in_words(&error);
             if error.is_connect() {
@@ -298,7 +338,7 @@ impl Target {
                 SendError::Broken(words)
             }
         })?;
-        self.keep_cookies(response.headers(), response.url(), caller, address.as_ref());
+        self.keep_cookies(response.headers(), response.url(), caller, address);
         check_decoded(response.headers()).map_err(SendError::Broken)?;
         if self.may_want_login(response.status()) {
             Box::pin(self.look_for_login(response.headers())).await;
@@ -360,7 +400,6 @@ impl DirectRoute {
             connections: Arc::new(Http1Pool::new(origin)),
             path,
             host: authority,
-            is_redirected: AtomicBool::new(false),
         })
     }
 }

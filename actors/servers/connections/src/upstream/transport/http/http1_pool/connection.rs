@@ -8,6 +8,7 @@ use std::task::{Context, Poll, Waker, ready};
 use bytes::{Bytes, BytesMut};
 use tokio::io::AsyncWrite;
 use tokio::net::TcpStream;
+use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
 
 use super::framing::{Head, Next};
@@ -24,6 +25,8 @@ pub(super) struct Connection {
     /// Bytes of the request that the server may have received.
     pub written: usize,
     input: BytesMut,
+    /// When the last bytes were read.
+    pub read_at: Instant,
     pub head: Head,
     pub next: Next,
 }
@@ -43,6 +46,7 @@ impl Connection {
             output: Vec::new(),
             written: 0,
             input: BytesMut::new(),
+            read_at: Instant::now(),
             head: Head::EMPTY,
             next: Next::Nothing,
         }
@@ -98,7 +102,13 @@ impl Connection {
         if !self.input.try_reclaim(READ_BYTES_MAX) && self.input.len() == self.input.capacity() {
             self.input.reserve(READ_BYTES_MAX);
         }
-        poll_read_buf(Pin::new(&mut self.stream), context, &mut self.input).map_err(|error| error.to_string())
+        let read = ready!(poll_read_buf(
+            Pin::new(&mut self.stream),
+            context,
+            &mut self.input
+        ));
+        self.read_at = Instant::now();
+        Poll::Ready(read.map_err(|error| error.to_string()))
     }
 
     /// The next part of the body; `None` at its end.

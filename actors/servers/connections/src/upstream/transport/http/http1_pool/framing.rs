@@ -2,13 +2,15 @@
 
 use std::mem::MaybeUninit;
 use std::ops::Range;
+use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use http::StatusCode;
 use httparse::{ParserConfig, Status};
-use troupe_outbound::http_client::NOT_HTTP;
+use troupe_outbound::http_client::{HEADERS_MAX, NOT_HTTP};
 
-const HEADERS_MAX: usize = 100;
+/// Number of headers that are read without an allocation.
+const HEADERS_ON_STACK: usize = 100;
 /// Maximum size of a head, of the line before a chunk, and of a trailer.
 const LINES_BYTES_MAX: usize = 256 * 1024;
 const INVALID_CHUNK: &str = "the response has an invalid chunk";
@@ -68,9 +70,20 @@ impl Head {
         items.map(<[u8]>::trim_ascii)
     }
 
+    /// How long the server keeps an idle connection, if `Keep-Alive` says so.
+    pub fn idle_limit(&self) -> Option<Duration> {
+        self.items("keep-alive").find_map(|item| {
+            let (name, value) = str::from_utf8(item).ok()?.split_once('=')?;
+            let seconds = value.trim_matches([' ', '"']).parse().ok()?;
+            name.trim()
+                .eq_ignore_ascii_case("timeout")
+                .then(|| Duration::from_secs(seconds))
+        })
+    }
+
     /// Takes a head from the input, and returns what follows it: [`Next::Head`] while the final head is incomplete.
     pub fn read(&mut self, input: &mut BytesMut) -> Result<Next, String> {
-        while let Some(is_http_1_1) = self.take(input)? {
+        while let Some(is_http_1_1) = self.take(input, false)? {
             if self.status == StatusCode::SWITCHING_PROTOCOLS {
                 return Err("the server switched to another protocol".to_owned());
             }
@@ -87,16 +100,21 @@ impl Head {
     }
 
     /// Returns whether the version is 1.1, if the head is complete.
-    fn take(&mut self, input: &mut BytesMut) -> Result<Option<bool>, String> {
-        let mut fields = [const { MaybeUninit::uninit() }; HEADERS_MAX];
+    fn take(&mut self, input: &mut BytesMut, has_many: bool) -> Result<Option<bool>, String> {
+        let fields: &mut [_] = match has_many {
+            true => &mut vec![MaybeUninit::uninit(); HEADERS_MAX],
+            false => &mut [const { MaybeUninit::uninit() }; HEADERS_ON_STACK],
+        };
+        let mut parser = ParserConfig::default();
+        parser.allow_obsolete_multiline_headers_in_responses(true);
         let mut head = httparse::Response::new(&mut []);
-        let length =
-            match ParserConfig::default().parse_response_with_uninit_headers(&mut head, input, &mut fields) {
-                Ok(Status::Complete(length)) => length,
-                Ok(Status::Partial) => return incomplete(input),
-                Err(httparse::Error::Version) => return Err(NOT_HTTP.to_owned()),
-                Err(error) => return Err(format!("the response is not valid HTTP ({error})")),
-            };
+        let length = match parser.parse_response_with_uninit_headers(&mut head, input, fields) {
+            Ok(Status::Complete(length)) => length,
+            Ok(Status::Partial) => return incomplete(input),
+            Err(httparse::Error::TooManyHeaders) if !has_many => return self.take(input, true),
+            Err(httparse::Error::Version) => return Err(NOT_HTTP.to_owned()),
+            Err(error) => return Err(format!("the response is not valid HTTP ({error})")),
+        };
         let status = head.code.and_then(|code| StatusCode::from_u16(code).ok());
         self.status = status.ok_or("the response has an invalid status")?;
         let range = |part: &[u8]| {

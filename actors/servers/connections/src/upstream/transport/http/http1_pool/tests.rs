@@ -249,3 +249,26 @@ async fn idle_connections_are_closed_after_a_while() {
     assert_eq!(server.idle(), 0);
     server.closed(1).await;
 }
+
+#[tokio::test]
+async fn no_connection_is_reused_near_the_servers_idle_limit() {
+    for (header, reused_for_ms) in [
+        ("x: y", 4_000),
+        ("Keep-Alive: max=100, Timeout=5", 3_000),
+        ("keep-alive: timeout=20", 18_000),
+        ("keep-alive: timeout=9000", 50_000),
+        ("keep-alive: timeout=1", 0),
+        ("keep-alive: timeout=soon", 4_000),
+    ] {
+        let (connections, listener) = pool_with_listener().await;
+        let head = format!("HTTP/1.1 202 Accepted\r\n{header}\r\ncontent-length: 0\r\n\r\n");
+        let (response, _open) = tokio::join!(connections.send(post, b""), answer_first(&listener, &head));
+        // The server counts from its response, however long the caller keeps that.
+        let arrived = Instant::now();
+        drop(response);
+        let limit = Duration::from_millis(reused_for_ms);
+        let mut idle = connections.idle.lock().pop_back().unwrap();
+        assert_eq!(idle.timeout, limit, "{header}");
+        assert_eq!(idle.readiness(arrived + limit), Readiness::Unusable, "{header}");
+    }
+}
