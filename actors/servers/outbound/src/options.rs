@@ -14,6 +14,8 @@ pub struct ConnectOptions {
     pub declares_roots: bool,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
+    /// The names of the client's headers that the server gets.
+    pub pass_headers: Vec<String>,
     pub sandbox: Option<Sandbox>,
     pub kept_files: KeptFiles,
     /// Time without calls after which a process stops.
@@ -38,6 +40,7 @@ impl ConnectOptions {
             has_one_process: operation.has_one_process(),
             declares_roots: operation.has_one_process() && operation.sharing_chosen == Some(false),
             ca_certificate: operation.ca_certificate.clone(),
+            pass_headers: operation.pass_headers.clone(),
             sandbox: operation.sandbox.clone(),
             kept_files: KeptFiles::Nothing,
             idle_stop: operation.idle_stop_ms.map(Duration::from_millis),
