@@ -14,6 +14,7 @@ use utoipa::ToSchema;
 
 use crate::jsonrpc::edit;
 
+pub mod arguments;
 pub mod extensions;
 pub mod header;
 mod log_level;

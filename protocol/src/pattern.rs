@@ -30,7 +30,7 @@ pub fn matches_any(patterns: &[String], name: &str) -> bool {
 pub fn names_tool(pattern: &str, server: &str, tool: &str) -> bool {
     matches(pattern, tool)
         || without_server(pattern, server).is_some_and(|pattern| matches(pattern, tool))
-        || (names::may_be_short_name(pattern) && names::listed_tool_name(server, tool) == pattern)
+        || (names::may_be_short_name(pattern) && names::is_short_name_of(pattern, server, tool))
 }
 
 /// The `TOOL` of a pattern `SERVER__TOOL` that fits this server.

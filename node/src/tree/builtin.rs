@@ -12,6 +12,7 @@ use troupe_assistant::screen::GlazyrHandle;
 use troupe_calls::translation::instructions::{ServerInstructions, longer_than_share};
 use troupe_connections::health::Health;
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_models::vision::Vision;
 use troupe_policy::{Action, CallSource, PolicyHandle};
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::server::ServerName;
@@ -28,6 +29,7 @@ pub struct LookedAt<'a> {
     pub documents: &'a DocumentsHandle,
     pub conversations: &'a ConversationsHandle,
     pub screens: &'a GlazyrHandle,
+    pub vision: &'a Vision,
     pub calculator: &'a Calculator,
     pub policy: &'a PolicyHandle,
 }
@@ -70,6 +72,7 @@ pub fn register(
         documents,
         conversations,
         screens,
+        vision,
         calculator,
         policy,
     } = looked_at;
@@ -89,6 +92,7 @@ pub fn register(
         health: Arc::new(health),
         router: router.clone(),
         documents: documents.clone(),
+        vision: vision.clone(),
         upstreams: Arc::new(caller),
         conversations: Arc::new(conversations.downgrade()),
         screens: Arc::new(screens.downgrade()),

@@ -3,7 +3,8 @@
 //! - Tools and prompts are called `SERVER__NAME`. Names without a server belong to the built-in server, so `find_tools` and
 //!   `call_tool` keep their names.
 //! - Clients pass the names of tools on to language models, whose APIs accept `^[a-zA-Z0-9_-]{1,64}$`. A tool whose name does not
-//!   match is listed under a *short name*, which ends in a digest of the whole name. Both names can be called.
+//!   match is listed under a *short name*, which ends in a digest of the whole name. Both names can be called. A key can set another
+//!   length than 64.
 //! - Resources keep their address behind a prefix, `troupe://SERVER/URI`, which is a URI (or a URI template) again.
 //!   Interfaces of MCP Apps must stay below `ui://`, so `ui://ORIGINAL` becomes `ui://server/ORIGINAL`.
 //!
@@ -18,16 +19,21 @@ use sha2::{Digest, Sha256};
 /// Separates a server's name from the name of its tool or prompt.
 pub const SEPARATOR: &str = "__";
 
+/// The tool of the built-in server that calls any other tool.
+pub const CALL_TOOL: &str = "call_tool";
+
 /// The URI scheme under which the resources of all servers are exposed.
 pub const RESOURCE_SCHEME: &str = "troupe://";
 /// The URI scheme of the interfaces of MCP Apps, which clients accept under no other.
 pub const INTERFACE_SCHEME: &str = "ui://";
 
 /// Longest name of a tool that all APIs of language models accept, in characters.
-const MODEL_NAME_CHARS_MAX: usize = 64;
+pub const MODEL_NAME_CHARS_MAX: usize = 64;
+/// The lowest limit on the length of names, in characters.
+const NAME_LIMIT_CHARS_MIN: usize = 32;
 /// Characters of the digest at the end of a short name.
 const DIGEST_CHARS: usize = 10;
-/// Characters of the server's name that a short name keeps at least.
+/// Characters of the server's name that a short name of 64 characters keeps at least.
 const SERVER_CHARS_MIN: usize = 16;
 
 /// The name under which a server's tool or prompt is exposed.
@@ -38,21 +44,27 @@ pub fn exposed_name(server: &str, name: &str) -> String {
 /// The name under which a tool is listed: its exposed name if language models accept it, else its short name. Without a server
 /// the tool has a name of its own.
 pub fn listed_tool_name(server: &str, name: &str) -> String {
+    listed_tool_name_within(server, name, MODEL_NAME_CHARS_MAX)
+}
+
+/// As [`listed_tool_name`], for a client with its own limit on the length.
+pub fn listed_tool_name_within(server: &str, name: &str, chars_max: usize) -> String {
+    let chars_max = chars_max.max(NAME_LIMIT_CHARS_MIN);
     let whole = match server {
         "" => name.to_owned(),
         _ => exposed_name(server, name),
     };
-    if is_accepted_by_models(&whole) {
+    if whole.len() <= chars_max && has_accepted_characters(&whole) {
         return whole;
     }
     let digest = hex::encode(&Sha256::digest(whole.as_bytes())[..]);
-    let room = MODEL_NAME_CHARS_MAX - DIGEST_CHARS - 1;
+    let room = chars_max - DIGEST_CHARS - 1;
     let (server, name) = (accepted_characters(server), accepted_characters(name));
     let beginning = match server.as_str() {
         "" => cut(&name, room).to_owned(),
         server => {
             let room = room - SEPARATOR.len();
-            let name = cut(&name, room - server.len().min(SERVER_CHARS_MIN));
+            let name = cut(&name, room - server.len().min(server_chars_min(chars_max)));
             exposed_name(cut(server, room - name.len()), name)
         }
     };
@@ -63,18 +75,28 @@ pub fn listed_tool_name(server: &str, name: &str) -> String {
 pub fn may_be_short_name(name: &str) -> bool {
     let digest = name.rsplit_once('_').map_or("", |(_, digest)| digest);
     let is_digit = |byte: u8| byte.is_ascii_digit() || (b'a'..=b'f').contains(&byte);
-    digest.len() == DIGEST_CHARS && digest.bytes().all(is_digit) && is_accepted_by_models(name)
+    digest.len() == DIGEST_CHARS && digest.bytes().all(is_digit) && has_accepted_characters(name)
 }
 
 /// Whether a short name may belong to a tool of this server. Saves looking at the tools of all other servers.
 pub fn may_belong_to(short_name: &str, server: &str) -> bool {
     let server = accepted_characters(server);
-    short_name.starts_with(cut(&server, SERVER_CHARS_MIN))
+    short_name.starts_with(cut(&server, server_chars_min(short_name.len())))
 }
 
-fn is_accepted_by_models(name: &str) -> bool {
+/// Whether this is a short name of the tool, for whichever limit: a name that was cut is as long as its limit.
+pub fn is_short_name_of(short_name: &str, server: &str, name: &str) -> bool {
+    listed_tool_name_within(server, name, short_name.len()) == short_name
+}
+
+/// Under a low limit the server's name leaves room for the tool's.
+fn server_chars_min(chars_max: usize) -> usize {
+    SERVER_CHARS_MIN.min(chars_max / 4)
+}
+
+fn has_accepted_characters(name: &str) -> bool {
     let is_accepted = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-');
-    (1..=MODEL_NAME_CHARS_MAX).contains(&name.len()) && name.bytes().all(is_accepted)
+    !name.is_empty() && name.bytes().all(is_accepted)
 }
 
 /// The name with `_` for every character that language models do not accept.
@@ -237,9 +259,19 @@ mod tests {
         #[test]
         fn models_accept_every_listed_name(server in "([a-z0-9](_?[a-z0-9.-]){0,62})?", name in "\\PC{1,130}") {
             let listed = listed_tool_name(&server, &name);
-            prop_assert!(is_accepted_by_models(&listed), "{}", listed);
+            prop_assert!(listed.len() <= 64 && has_accepted_characters(&listed), "{}", listed);
             let is_short = listed != exposed_name(&server, &name) && listed != name;
             prop_assert!(!is_short || (may_be_short_name(&listed) && may_belong_to(&listed, &server)));
+        }
+
+        #[test]
+        fn a_name_within_a_limit_leads_back(server in "[a-z.]{1,63}", name in "[a-z.]{1,130}", chars_max in 32_usize..=128) {
+            let listed = listed_tool_name_within(&server, &name, chars_max);
+            prop_assert!(listed.len() <= chars_max, "{}", listed);
+            if listed != exposed_name(&server, &name) {
+                prop_assert!(may_be_short_name(&listed) && may_belong_to(&listed, &server), "{}", listed);
+                prop_assert!(is_short_name_of(&listed, &server, &name), "{}", listed);
+            }
         }
 
         #[test]

@@ -217,6 +217,43 @@ async fn virtual_servers_are_administered_by_administrators_and_everything_is_sa
     );
 }
 
+#[tokio::test]
+async fn call_tool_works_by_every_way_in_and_sloppy_arguments_are_read() {
+    let (node, _fixture, _) = desk().await;
+    let definition = json!({ "items": [{ "server": "troupe", "name": "call_tool", "as": "run" }] });
+    node.api.put("/api/v1/virtual/runner", &definition).await.ok();
+    let wrapped = json!({ "name": "process__greet", "arguments": r#"{"name":"you"}"# });
+    for era in Era::BOTH {
+        for (path, tool) in [
+            ("/mcp/servers/troupe", "call_tool"),
+            ("/mcp/virtual/runner", "run"),
+        ] {
+            let client = node.mcp(path, era).await;
+            let called = call(&client, tool, wrapped.clone()).await.unwrap();
+            assert_eq!(text(&called), "Hello, you!", "{path}");
+        }
+        let client = node.mcp("/mcp", era).await;
+        for (limit, is_error) in [("3", false), ("three", true)] {
+            let found = call(&client, "find_tools", json!({ "query": "greet", "limit": limit }))
+                .await
+                .unwrap();
+            assert_eq!(found.is_error == Some(true), is_error, "{found:?}");
+        }
+    }
+    let printed = node
+        .cli(&["tool", "call", "troupe", "call_tool", &wrapped.to_string()])
+        .await
+        .ok();
+    assert!(printed.contains("Hello, you!"), "{printed}");
+    let rule = json!({ "effect": "deny", "callers": ["everyone"], "servers": ["runner"], "tools": ["run"] });
+    let key = node.cli(&["key", "add", "small"]).await.ok();
+    node.api.post("/api/v1/access/rules", &rule).await.ok();
+    let client =
+        troupe_tests::mcp::connect(&node.url("/mcp/virtual/runner"), Some(key.trim()), Era::Modern).await;
+    let denied = call(&client, "run", wrapped).await.unwrap();
+    assert_eq!(denied.is_error, Some(true), "{denied:?}");
+}
+
 /// Without it a client would be given every tool of every server with each conversation.
 #[tokio::test]
 async fn a_key_may_be_listed_the_search_alone_and_still_call_everything() {

@@ -10,10 +10,12 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use troupe_calls::translation::instructions::ServerInstructions;
 use troupe_connections::upstream::UpstreamsHandle;
+use troupe_models::vision::Vision;
 use troupe_outbound::{BuiltinError, BuiltinServer};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
-use troupe_protocol::mcp::{Era, ToolDescriptor, names};
+use troupe_protocol::mcp::arguments::DROP_ADVICE;
+use troupe_protocol::mcp::{Era, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_registry::{Health, RegistryHandle};
@@ -23,7 +25,7 @@ use super::calculator::Calculator;
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
 use super::{chats, clock, documents, reading, screen};
 use crate::chat::Picture;
-use crate::conversation::{ConversationsHandle, ToolCaller};
+use crate::conversation::ConversationsHandle;
 use crate::documents::DocumentsHandle;
 use crate::router::RouterHandle;
 use crate::screen::GlazyrHandle;
@@ -56,7 +58,8 @@ pub struct BuiltinServices {
     pub router: RouterHandle,
     /// Uploaded documents.
     pub documents: DocumentsHandle,
-    /// Calls tools, and reads the results that guards keep.
+    pub vision: Vision,
+    /// Reads the results that guards keep.
     pub upstreams: WeakService<UpstreamsHandle>,
     pub conversations: WeakService<ConversationsHandle>,
     pub screens: WeakService<GlazyrHandle>,
@@ -85,14 +88,6 @@ struct FindTools {
     query: String,
     #[serde(default)]
     limit: Option<usize>,
-}
-
-#[derive(Deserialize)]
-struct CallTool {
-    server: String,
-    tool: String,
-    #[serde(default)]
-    arguments: Arguments,
 }
 
 impl Builtin {
@@ -199,76 +194,6 @@ impl Builtin {
         Ok(result)
     }
 
-    async fn call_tool(
-        &self,
-        arguments: Value,
-        principal: &Principal,
-        deadline: Deadline,
-    ) -> Result<Value, BuiltinError> {
-        let CallTool {
-            server,
-            tool,
-            arguments,
-        } = read(arguments)?;
-        if server == SERVER_NAME {
-            return Ok(failed(&format!(
-                "call_tool cannot call tools of the server {SERVER_NAME}; call these tools directly"
-            )));
-        }
-        let router = self.services.router.with_accounts_of(principal).await;
-        match router.tool(&server, &tool, principal) {
-            Some(known) => {
-                let faults = schema::faults(&known.input_schema.read(), &arguments);
-                if !faults.is_empty() {
-                    return Ok(failed(&format!(
-                        "invalid arguments for {server}/{tool} ({})",
-                        faults.join("; ")
-                    )));
-                }
-            }
-            None => {
-                if let Some(reason) = self.missing(&server, &tool, principal) {
-                    return Ok(failed(&reason));
-                }
-                // An access rule denies the tool: the refusal of the call has the note of the rule.
-            }
-        }
-        let Some(caller) = (self.services.upstreams)() else {
-            return Ok(stopping());
-        };
-        match ToolCaller::call(&caller, &server, &tool, arguments, principal, deadline).await {
-            Ok(result) => Ok(result),
-            Err(failure) => {
-                let advice = match failure.may_have_had_effects && !failure.is_retryable {
-                    true => ". Before you repeat the call, check whether it took effect",
-                    false => "",
-                };
-                Ok(failed(&format!(
-                    "{} ({}){advice}",
-                    failure.problem.detail, failure.problem.code
-                )))
-            }
-        }
-    }
-
-    /// Why there is no such tool for the caller; `None` if the caller sees the server and the tool exists.
-    fn missing(&self, server: &str, tool: &str, principal: &Principal) -> Option<String> {
-        let registry = self.services.registry.view();
-        let entry = registry.get(server);
-        let entry = entry.filter(|entry| (self.services.is_shown)(principal, &entry.name));
-        match entry {
-            Some(entry) if !entry.operation.enabled => Some(format!(
-                "server {server} is disabled; an administrator can enable it with `troupe server enable {server}`"
-            )),
-            // Only the caller's account knows its tools, and a call without an account returns the link to connect one.
-            Some(entry) if entry.operation.accounts == Accounts::Personal => None,
-            Some(_) if self.services.router.has_tool(server, tool) => None,
-            _ => Some(format!(
-                "tool {server}/{tool} does not exist; search for tools with find_tools"
-            )),
-        }
-    }
-
     async fn run(
         &self,
         tool: &str,
@@ -280,7 +205,6 @@ impl Builtin {
         match tool {
             "list_servers" => self.list_servers(arguments, principal).await,
             "find_tools" => self.find_tools(arguments, principal, deadline).await,
-            "call_tool" => self.call_tool(arguments, principal, deadline).await,
             "search_documents" => documents::search(&self.services, arguments, principal, deadline).await,
             "list_documents" => documents::list(documents, arguments, principal),
             "find_similar_pictures" => documents::similar(documents, arguments, principal, deadline).await,
@@ -299,6 +223,7 @@ impl Builtin {
             "read_result" => Ok(reading::result(&self.services, read(arguments)?, principal, deadline).await),
             "look_at_screen" => Ok(screen::look(&self.services, principal, deadline).await),
             "search_chats" => Ok(chats::search(&self.services, read(arguments)?, principal).await),
+            // Also `call_tool`: the gateway unwraps it.
             unknown => Err(BuiltinError::ToolNotFound(unknown.to_owned())),
         }
     }
@@ -313,8 +238,14 @@ impl BuiltinServer for Builtin {
         Arc::clone(&self.tools)
     }
 
-    fn calls_servers(&self, tool: &str) -> bool {
-        tool == "call_tool"
+    fn is_usable(&self, tool: &str, principal: &Principal) -> bool {
+        match tool {
+            "look_at_screen" => {
+                (self.services.screens)().is_some_and(|screens| screens.has_source(principal))
+            }
+            "find_similar_pictures" => self.services.vision.compares(),
+            _ => true,
+        }
     }
 
     fn call<'a>(
@@ -325,53 +256,10 @@ impl BuiltinServer for Builtin {
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, BuiltinError>> {
         Box::pin(async move {
-            let mut arguments = arguments;
-            if tool == "call_tool" {
-                let router = self.services.router.with_accounts_of(principal).await;
-                let registered = self.services.registry.view();
-                let by_short_name = |short_name: &str| {
-                    let tools = router.tools(principal).into_iter();
-                    let mut names = tools.map(|tool| (tool.server.to_string(), tool.name.clone()));
-                    names.find(|(server, tool)| names::listed_tool_name(server, tool) == short_name)
-                };
-                let is_server = |server: &str| registered.get(server).is_some();
-                split_combined_name(&mut arguments, is_server, by_short_name);
-            }
             check(tool, &arguments)?;
             self.run(tool, arguments, principal, deadline).await
         })
     }
-}
-
-/// Replaces a combined name in the arguments of `call_tool` (`{"name": "server__tool"}`, as `/mcp` lists tools) with `server`
-/// and `tool`. `by_short_name` finds a tool that is listed under a short name.
-fn split_combined_name(
-    arguments: &mut Value,
-    is_server: impl Fn(&str) -> bool,
-    by_short_name: impl Fn(&str) -> Option<(String, String)>,
-) {
-    let Some(members) = arguments.as_object_mut() else {
-        return;
-    };
-    if members.contains_key("server") || members.contains_key("tool") {
-        return;
-    }
-    let Some(Value::String(name)) = members.get("name") else {
-        return;
-    };
-    let listed = names::may_be_short_name(name)
-        .then(|| by_short_name(name))
-        .flatten();
-    // Without a registered server, the split serves the error message.
-    let split = || names::split_name(name, is_server).or_else(|| names::split_name(name, |_| true));
-    let (server, tool) = match &listed {
-        Some((server, tool)) => (server.as_str(), tool.as_str()),
-        None => split().unwrap_or((SERVER_NAME, name.as_str())),
-    };
-    let (server, tool) = (json!(server), json!(tool));
-    members.remove("name");
-    members.insert("server".to_owned(), server);
-    members.insert("tool".to_owned(), tool);
 }
 
 /// Validates the arguments against the published schema.
@@ -384,15 +272,21 @@ fn check(tool: &str, arguments: &Value) -> Result<(), BuiltinError> {
         return Err(BuiltinError::ToolNotFound(tool.to_owned()));
     };
     let empty = Arguments::new();
-    let faults = schema::faults(
+    let (input_schema, arguments) = (
         &description["inputSchema"],
         arguments.as_object().unwrap_or(&empty),
     );
+    let mut faults = schema::faults(input_schema, arguments);
     if faults.is_empty() {
-        Ok(())
-    } else {
-        Err(BuiltinError::InvalidArguments(faults.join("; ")))
+        return Ok(());
     }
+    if arguments
+        .keys()
+        .any(|name| input_schema["properties"].get(name).is_none())
+    {
+        faults.push(DROP_ADVICE.to_owned());
+    }
+    Err(BuiltinError::InvalidArguments(faults.join("; ")))
 }
 
 pub(super) fn read<T: for<'de> Deserialize<'de>>(arguments: Value) -> Result<T, BuiltinError> {
@@ -457,29 +351,6 @@ mod tests {
             check("nothing", &json!({})),
             Err(BuiltinError::ToolNotFound(_))
         ));
-    }
-
-    #[test]
-    fn a_combined_name_is_split_into_server_and_tool() {
-        let short_name = names::listed_tool_name("a.b", "c.d");
-        let by_short_name = |name: &str| (name == short_name).then(|| ("a.b".to_owned(), "c.d".to_owned()));
-        for (given, server, tool) in [
-            ("time__now", "time", "now"),
-            ("other__now", "other", "now"),
-            ("find_tools", SERVER_NAME, "find_tools"),
-            (short_name.as_str(), "a.b", "c.d"),
-        ] {
-            let mut arguments = json!({ "name": given, "arguments": { "a": 1 } });
-            split_combined_name(&mut arguments, |server| server == "time", by_short_name);
-            let expected = json!({ "server": server, "tool": tool, "arguments": { "a": 1 } });
-            assert_eq!(arguments, expected);
-            assert!(check("call_tool", &arguments).is_ok());
-        }
-        let mixed = json!({ "server": "time", "name": "time__now" });
-        let mut arguments = mixed.clone();
-        split_combined_name(&mut arguments, |_| true, |_| None);
-        assert_eq!(arguments, mixed);
-        assert!(check("call_tool", &arguments).is_err());
     }
 
     #[test]

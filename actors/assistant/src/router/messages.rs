@@ -241,7 +241,7 @@ impl RouterHandle {
     ) -> Vec<Ranked> {
         let query = self.query(question, deadline).await;
         let index = self.index();
-        let allowed = |tool: &ToolDocument| self.allows(principal, tool);
+        let allowed = |tool: &ToolDocument| !tool.hints.is_hidden_from_models && self.allows(principal, tool);
         self.shown_of(selection::rank(&index, &query, limit, allowed))
     }
 
@@ -311,7 +311,7 @@ impl RouterHandle {
     ) -> Vec<Ranked> {
         let query = self.query(question, deadline).await;
         let index = self.index();
-        let allowed = |tool: &ToolDocument| self.allows(principal, tool);
+        let allowed = |tool: &ToolDocument| !tool.hints.is_hidden_from_models && self.allows(principal, tool);
         let mut ranked = selection::rank(&index, &query, limit, allowed);
         selection::break_ties(&mut ranked, |tool| (self.shared.tool_prior)(tool));
         self.shown_of(ranked)

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use troupe_protocol::access::ToolAnnotations;
 use troupe_protocol::capacity::Capacity;
+use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::mcp::ToolDescriptor;
 use troupe_protocol::server::ServerName;
 
@@ -296,6 +297,7 @@ pub(super) fn document(server: &ServerName, description: &str, tools: &[ToolDesc
                     idempotent: hints.idempotent_hint == Some(true),
                     says_it_changes: hints.read_only_hint == Some(false),
                     annotations: ToolAnnotations::of_tool(&descriptor.raw),
+                    is_hidden_from_models: is_hidden_from_models(descriptor),
                 },
             })
         })
@@ -306,6 +308,15 @@ pub(super) fn document(server: &ServerName, description: &str, tools: &[ToolDesc
         prior: 0.0,
         tools,
     }
+}
+
+/// Whether the tool has a `_meta.ui.visibility` without "model".
+fn is_hidden_from_models(tool: &ToolDescriptor) -> bool {
+    let visibility = ["_meta", "ui", "visibility"]
+        .into_iter()
+        .try_fold(&*tool.raw, edit::member);
+    let visibility = visibility.and_then(|list| serde_json::from_str::<Vec<String>>(list.get()).ok());
+    visibility.is_some_and(|list| !list.iter().any(|viewer| viewer == "model"))
 }
 
 #[cfg(test)]

@@ -122,6 +122,17 @@ impl GlazyrHandle {
         move || Some(Self::new(mailbox.clone(), shared.upgrade()?))
     }
 
+    /// Whether screen reading is on, and a source can read this principal's screen.
+    pub fn has_source(&self, principal: &Principal) -> bool {
+        let look = Look {
+            principal: principal.clone(),
+            want: Want::WORDS,
+            max_age: Duration::ZERO,
+            domains: Arc::clone(&self.shared.domains),
+        };
+        self.shared.check_switch().is_ok() && self.shared.sources.iter().any(|source| source.serves(&look))
+    }
+
     /// The context of this principal's screen, at most this old.
     ///
     /// # Errors

@@ -149,8 +149,8 @@ impl Source for Servers {
         NAME
     }
 
-    fn serves(&self, _: &Look) -> bool {
-        true
+    fn serves(&self, look: &Look) -> bool {
+        !self.tools(&look.principal).is_empty()
     }
 
     fn look<'a>(&'a self, look: &'a Look) -> BoxFuture<'a, Result<Sighting, SourceError>> {

@@ -82,6 +82,9 @@ pub struct ToolHints {
     /// All annotations, for access rules.
     #[serde(default, skip_serializing_if = "ToolAnnotations::is_unknown")]
     pub annotations: ToolAnnotations,
+    /// Only the server's interface (MCP Apps) calls it, so no search offers it to a model.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_hidden_from_models: bool,
 }
 
 impl ToolHints {
@@ -98,6 +101,7 @@ impl ToolHints {
             idempotent: flag("idempotentHint") == Some(true),
             says_it_changes: flag("readOnlyHint") == Some(false),
             annotations: ToolAnnotations::of_hints(ToolAnnotations::HINTS.map(flag)),
+            is_hidden_from_models: false,
         }
     }
 }

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
-use troupe_protocol::access::ToolsShown;
+use troupe_protocol::access::{Principal, ToolsShown};
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::string_of;
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
@@ -19,7 +19,7 @@ use super::client_lists::ListClient;
 use super::exchange::NOTIFICATIONS_WAITING_MAX;
 use super::refusal::Refusal;
 use super::tasks::{self, exposed::AboutTask};
-use super::{Client, ClientRequest, Gateway, note_log_level, owned, translate};
+use super::{Client, ClientRequest, Gateway, call_tool, note_log_level, owned, translate};
 use crate::answer::Answer;
 use crate::translation::bridge;
 use crate::translation::exposed_list::ExposedList;
@@ -32,7 +32,7 @@ const LIST_TTL: Duration = Duration::from_secs(5);
 const LIST_TTL_MAX: Duration = Duration::from_secs(60);
 
 /// The tools that find and call all others.
-const SEARCH_TOOLS: [&str; 2] = ["find_tools", "call_tool"];
+const SEARCH_TOOLS: [&str; 2] = ["find_tools", names::CALL_TOOL];
 
 impl Gateway {
     pub(super) async fn answer_for_all(&self, request: ClientRequest) -> Result<Answer, Refusal> {
@@ -164,6 +164,9 @@ impl Gateway {
             params: changed.or(request.params),
             ..request
         };
+        if call_tool::is_wrapped(server, &request) {
+            return Ok(self.call_wrapped(server, request).await);
+        }
         let began = Instant::now();
         let upstream = self.connect_for(server, &request).await?;
         let (client_era, method) = (request.client.era, request.method.clone());
@@ -233,21 +236,30 @@ impl Gateway {
     ) -> Listing<ExposedList> {
         let Listing { server, items, ttl } = listing;
         let (principal, client) = (&client.principal, client.era);
+        let chars_max = principal
+            .client
+            .name_length_max
+            .map_or(names::MODEL_NAME_CHARS_MAX, |chars| chars as usize);
         let make = |items: &Arc<Vec<Descriptor>>| {
             let with_tasks = match (kind, client, ServerName::new(&server)) {
                 (ListKind::Tools, Era::Legacy, Ok(server)) => self.tools_with_tasks(&server, items),
                 _ => None,
             };
             let items = with_tasks.as_deref().unwrap_or(items);
-            ExposedList::of_server(kind, client, &server, items)
+            ExposedList::of_server(kind, client, &server, items, chars_max)
         };
         let items = items.map(|items| {
             let (exposed, named) = match server.is_empty() {
-                true => (Arc::new(ExposedList::of_builtin(&items)), BUILTIN_SERVER),
+                true => (Arc::new(self.builtin_list(principal, &items)), BUILTIN_SERVER),
                 false => {
                     let lists = &self.parts.exposed_lists;
                     let is_known = |server: &str| self.knows(server);
-                    let exposed = lists.get((&server, kind, client), &items, || make(&items), is_known);
+                    let exposed = lists.get(
+                        (&server, kind, client, chars_max),
+                        &items,
+                        || make(&items),
+                        is_known,
+                    );
                     (exposed, &*server)
                 }
             };
@@ -262,6 +274,21 @@ impl Gateway {
             }
         });
         Listing { server, items, ttl }
+    }
+
+    /// The list of the built-in server. A key can ask to be listed only the tools that can work on this node.
+    fn builtin_list(&self, principal: &Principal, items: &[Descriptor]) -> ExposedList {
+        let list = ExposedList::of_builtin(items);
+        match self.parts.upstreams.builtin_server() {
+            Some(server) if principal.client.usable_tools_only => {
+                let usable: Vec<bool> = items
+                    .iter()
+                    .map(|tool| server.is_usable(&tool.name, principal))
+                    .collect();
+                list.only(&usable)
+            }
+            _ => list,
+        }
     }
 
     async fn list_all(&self, kind: ListKind, request: &ClientRequest) -> Result<Answer, Refusal> {

@@ -89,10 +89,13 @@ impl Gateway {
         &self,
         server: &ServerName,
         mut upstream: UpstreamHandle,
-        request: ClientRequest,
+        mut request: ClientRequest,
         timeout: Option<Duration>,
         began: Instant,
     ) -> Result<RawReply, Refusal> {
+        if request.method == method::TOOLS_CALL && self.owns_schemas(server) {
+            Box::pin(self.read_texts(&upstream, &mut request.params)).await;
+        }
         let ClientRequest {
             endpoint,
             client,

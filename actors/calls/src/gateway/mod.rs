@@ -5,6 +5,7 @@
 //!
 //! # Layout
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
+//! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
 //! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
 //! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
@@ -15,6 +16,7 @@
 
 mod account_link;
 mod aggregate;
+mod call_tool;
 mod client_lists;
 mod exchange;
 mod input;
@@ -43,6 +45,7 @@ use troupe_connections::upstream::{CallOptions, CallTimeout, ParamHeaders, Upstr
 use troupe_outbound::UpstreamError;
 use troupe_policy::CallContext;
 use troupe_protocol::access::{Principal, Role};
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{ClientCapabilities, Era, LogLevel, method, names};
@@ -96,7 +99,7 @@ pub struct Client {
     pub capabilities: ClientCapabilities,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct ClientRequest {
     /// Where it came in.
     pub endpoint: Endpoint,
@@ -165,7 +168,8 @@ impl Gateway {
     }
 
     /// The answer to a request. What goes wrong on the way is an answer too.
-    pub async fn answer(&self, request: ClientRequest) -> Answer {
+    pub async fn answer(&self, mut request: ClientRequest) -> Answer {
+        call_tool::drop_arguments(&mut request);
         let era = request.client.era;
         let audience = Audience::of(&request.client.principal);
         let is_tool_call = request.method == method::TOOLS_CALL;
@@ -293,6 +297,9 @@ impl Gateway {
     }
 
     async fn pass_through(&self, server: &ServerName, request: ClientRequest) -> Result<Answer, Refusal> {
+        if call_tool::is_wrapped(server, &request) {
+            return Ok(self.call_wrapped(server, request).await);
+        }
         let began = Instant::now();
         let upstream = self.connect_for(server, &request).await?;
         let server_era = upstream.era();
@@ -457,11 +464,20 @@ pub(super) fn translate(
             let changed = owned(changed);
             Ok(Answer::Result(changed.unwrap_or_else(|| result.into())))
         }
+        RawReply::Error(error) if server.is_builtin() && has_invalid_arguments(&error) => Ok(Answer::Result(
+            call_tool::tool_error(client_era, error.get(), "").into(),
+        )),
         RawReply::Error(error) => {
             let changed = owned(bridge::error_for(client_era, server_era, method, &error));
             Ok(Answer::of_error(changed.unwrap_or_else(|| error.into())))
         }
     }
+}
+
+/// Whether a built-in tool refuses its arguments. The model can correct them, so it must see the error.
+fn has_invalid_arguments(error: &RawValue) -> bool {
+    let code = edit::member(error, "data").and_then(|data| edit::string_member(data, "code"));
+    code.is_some_and(|code| code == Code::ArgumentsInvalid.to_string())
 }
 
 /// The text if it was changed: what was not is moved instead of copied.

@@ -87,7 +87,7 @@ impl Gateway {
                 .await
             {
                 Ok(tools) => {
-                    let is_called = |name: &str| names::listed_tool_name(server.as_str(), name) == called;
+                    let is_called = |name: &str| names::is_short_name_of(called, server.as_str(), name);
                     if let Some(tool) = tools.iter().find(|tool| is_called(&tool.name)) {
                         let lists = &self.parts.exposed_lists;
                         lists.note_short_name(called, &server, &tool.name);

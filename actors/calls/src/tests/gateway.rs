@@ -19,6 +19,7 @@ use troupe_protocol::server::{ServerName, Sharing};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
 use troupe_protocol::virtual_server::VirtualDetail;
 
+mod call_tool;
 mod merged;
 mod processes;
 
@@ -138,6 +139,10 @@ struct Strict;
 impl BuiltinServer for Strict {
     fn info(&self) -> Arc<UpstreamInfo> {
         Echo(Era::Modern).info()
+    }
+
+    fn is_usable(&self, _: &str, _: &Principal) -> bool {
+        false
     }
 
     fn tools(&self) -> Arc<Vec<ToolDescriptor>> {

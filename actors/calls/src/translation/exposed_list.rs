@@ -59,15 +59,21 @@ impl ExposedList {
         }
     }
 
-    /// The list of a server for clients of this generation.
-    pub fn of_server(kind: ListKind, client: Era, server: &str, descriptors: &[Descriptor]) -> Self {
+    /// The list of a server for clients of this generation, whose names of tools have at most `chars_max` characters.
+    pub fn of_server(
+        kind: ListKind,
+        client: Era,
+        server: &str,
+        descriptors: &[Descriptor],
+        chars_max: usize,
+    ) -> Self {
         let mut list = Self::default();
         let mut names = HashSet::new();
         for (place, descriptor) in descriptors.iter().enumerate() {
             list.has_interfaces |= interface_of(&descriptor.raw).is_some();
             let exposed = match is_named(kind) && !names.insert(descriptor.name.as_str()) {
                 true => Err("is listed more than once".to_owned()),
-                false => exposed_by_server(kind, client, server, descriptor),
+                false => exposed_by_server(kind, client, server, descriptor, chars_max),
             };
             let exposed = exposed.map(|item| ExposedItem { place, ..item });
             list.push(exposed, || exposed_key(kind, server, &descriptor.name));
@@ -127,13 +133,14 @@ fn exposed_by_server(
     client: Era,
     server: &str,
     descriptor: &Descriptor,
+    chars_max: usize,
 ) -> Result<ExposedItem, String> {
     let mut edits = ObjectEdits::default();
     let whole_name = exposed_key(kind, server, &descriptor.name);
     let mut name = None;
     match kind {
         ListKind::Tools => {
-            let listed = names::listed_tool_name(server, &descriptor.name);
+            let listed = names::listed_tool_name_within(server, &descriptor.name, chars_max);
             edits.set.push(("name", json_string(&listed).into()));
             // A short name is found by its digest.
             name = (listed == whole_name).then(|| whole_name.into());
@@ -206,7 +213,7 @@ pub(crate) struct ExposedLists {
     short_names: Mutex<ToolsByShortName>,
 }
 
-type ListsByServer = HashMap<(Arc<str>, ListKind, Era), KeptList>;
+type ListsByServer = HashMap<(Arc<str>, ListKind, Era, usize), KeptList>;
 type ToolsByShortName = HashMap<Box<str>, (ServerName, Arc<str>)>;
 
 struct KeptList {
@@ -218,12 +225,12 @@ impl ExposedLists {
     /// The exposed list for this list of a server. `is_known` says which servers still exist.
     pub fn get(
         &self,
-        (server, kind, client): (&Arc<str>, ListKind, Era),
+        (server, kind, client, chars_max): (&Arc<str>, ListKind, Era, usize),
         source: &Arc<Vec<Descriptor>>,
         make: impl FnOnce() -> ExposedList,
         is_known: impl Fn(&str) -> bool,
     ) -> Arc<ExposedList> {
-        let key = (Arc::clone(server), kind, client);
+        let key = (Arc::clone(server), kind, client, chars_max);
         if let Some(kept) = self.lists.lock().get(&key)
             && Arc::ptr_eq(&kept.source, source)
         {
@@ -233,7 +240,7 @@ impl ExposedLists {
         if kind == ListKind::Tools
             && let Ok(server) = ServerName::new(server)
         {
-            self.note_short_names(&server, source);
+            self.note_short_names(&server, source, chars_max);
         }
         let kept = KeptList {
             source: Arc::clone(source),
@@ -241,14 +248,14 @@ impl ExposedLists {
         };
         let mut lists = self.lists.lock();
         if lists.insert(key, kept).is_none() {
-            lists.retain(|(server, _, _), _| is_known(server));
+            lists.retain(|(server, ..), _| is_known(server));
         }
         exposed
     }
 
-    fn note_short_names(&self, server: &ServerName, tools: &[Descriptor]) {
+    fn note_short_names(&self, server: &ServerName, tools: &[Descriptor], chars_max: usize) {
         for tool in tools {
-            let listed = names::listed_tool_name(server.as_str(), &tool.name);
+            let listed = names::listed_tool_name_within(server.as_str(), &tool.name, chars_max);
             if names::may_be_short_name(&listed) {
                 self.note_short_name(&listed, server, &tool.name);
             }
@@ -276,10 +283,10 @@ impl ExposedLists {
         };
         let with_interfaces = lists
             .iter()
-            .filter(|((_, kind, _), list)| *kind == ListKind::Tools && list.exposed.has_interfaces)
+            .filter(|((_, kind, ..), list)| *kind == ListKind::Tools && list.exposed.has_interfaces)
             .filter(|(_, list)| has_tool(list));
         let mut servers: Vec<ServerName> = with_interfaces
-            .filter_map(|((server, _, _), _)| ServerName::new(server).ok())
+            .filter_map(|((server, ..), _)| ServerName::new(server).ok())
             .collect();
         servers.sort();
         servers.dedup();
@@ -299,7 +306,7 @@ mod tests {
     }
 
     fn of_server(kind: ListKind, texts: &[&str]) -> ExposedList {
-        ExposedList::of_server(kind, Era::Legacy, "demo", &descriptors(kind, texts))
+        ExposedList::of_server(kind, Era::Legacy, "demo", &descriptors(kind, texts), 64)
     }
 
     #[test]
@@ -363,8 +370,10 @@ mod tests {
         ));
         let server: Arc<str> = "demo".into();
         let get = |source: &Arc<Vec<Descriptor>>| {
-            let make = || ExposedList::of_server(ListKind::Tools, Era::Legacy, "demo", source);
-            lists.get((&server, ListKind::Tools, Era::Legacy), source, make, |_| true)
+            let make = || ExposedList::of_server(ListKind::Tools, Era::Legacy, "demo", source, 64);
+            lists.get((&server, ListKind::Tools, Era::Legacy, 64), source, make, |_| {
+                true
+            })
         };
         let first = get(&source);
         assert!(Arc::ptr_eq(&first, &get(&source)));

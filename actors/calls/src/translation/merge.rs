@@ -288,7 +288,7 @@ mod tests {
         let tools: Vec<Descriptor> = tools.iter().map(|name| tool(name)).collect();
         let list = match server {
             "" => ExposedList::of_builtin(&tools),
-            _ => ExposedList::of_server(ListKind::Tools, Era::Legacy, server, &tools),
+            _ => ExposedList::of_server(ListKind::Tools, Era::Legacy, server, &tools, 64),
         };
         Listing::of(server, Ok(Arc::new(list)))
     }
@@ -337,7 +337,7 @@ mod tests {
 
     #[test]
     fn an_invalid_tool_is_named_and_the_others_are_there() {
-        let mut with_invalid = ExposedList::of_server(ListKind::Tools, Era::Legacy, "a", &[tool("x")]);
+        let mut with_invalid = ExposedList::of_server(ListKind::Tools, Era::Legacy, "a", &[tool("x")], 64);
         with_invalid.push(Err("is odd".to_owned()), || "a__y".to_owned());
         let listings = [Listing::of("a", Ok(Arc::new(with_invalid))), listing("b", &["z"])];
         let first = page(

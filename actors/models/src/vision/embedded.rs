@@ -39,6 +39,11 @@ impl Embedded {
         PP_OCR.status(&self.folders)
     }
 
+    /// Whether all files for guessing are there.
+    pub fn guesses(&self) -> bool {
+        VIT.find(&self.folders).is_ok()
+    }
+
     /// Whether it can read, as an error that says what is missing.
     ///
     /// # Errors

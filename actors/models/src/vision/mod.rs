@@ -149,6 +149,11 @@ impl Vision {
         }
     }
 
+    /// Whether pictures get a look, by which similar ones are found.
+    pub fn compares(&self) -> bool {
+        self.check().is_ok() && self.embedded.guesses()
+    }
+
     /// The text in this picture: a png, jpeg, webp, gif, bmp or tiff file.
     ///
     /// # Errors

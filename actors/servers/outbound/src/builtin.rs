@@ -39,9 +39,9 @@ pub trait BuiltinServer: Send + Sync + 'static {
         self.call(tool, arguments, principal, call.deadline)
     }
 
-    /// Whether this tool calls other servers, whose own timeouts then apply.
-    fn calls_servers(&self, _tool: &str) -> bool {
-        false
+    /// Whether this node has what the tool needs to work for this principal.
+    fn is_usable(&self, _tool: &str, _principal: &Principal) -> bool {
+        true
     }
 
     /// Whether the service behind the server can be reached; without such a service, always true.

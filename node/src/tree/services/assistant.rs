@@ -109,6 +109,7 @@ pub(super) fn build(
         documents: &documents,
         conversations: &conversations,
         screens: &glazyr,
+        vision: &vision,
         calculator: &calculator,
         policy: access.policy(),
     };

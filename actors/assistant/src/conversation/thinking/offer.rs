@@ -49,6 +49,7 @@ impl Toolset {
     pub fn of(tools: Vec<Arc<ToolDocument>>) -> Self {
         let tools = tools
             .into_iter()
+            .filter(|tool| !tool.hints.is_hidden_from_models)
             .filter(|tool| (&*tool.server, tool.name.as_str()) != (SERVER_NAME, FIND_TOOLS));
         Self(
             tools

@@ -201,3 +201,18 @@ fn a_server_beyond_the_limit_of_tools_is_left_out_and_reported() {
         "{reason}"
     );
 }
+
+#[test]
+fn a_tool_for_an_interface_only_is_hidden_from_models() {
+    let server = ServerName::new("monitor").unwrap();
+    for (meta, is_hidden) in [
+        (r#"{"ui":{"visibility":["app"]}}"#, true),
+        (r#"{"ui":{"visibility":["app","model"]}}"#, false),
+        (r#"{"ui":{}}"#, false),
+    ] {
+        let raw = serde_json::value::RawValue::from_string(format!(r#"{{"name":"poll","_meta":{meta}}}"#));
+        let tool = ToolDescriptor::read(troupe_protocol::mcp::ListKind::Tools, &raw.unwrap()).unwrap();
+        let indexed = super::document(&server, "", &[tool]);
+        assert_eq!(indexed.tools[0].hints.is_hidden_from_models, is_hidden, "{meta}");
+    }
+}

@@ -5,6 +5,7 @@ use reqwest::header::{ACCEPT, COOKIE, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, RequestBuilder};
 use secrecy::ExposeSecret;
 use serde_json::{Map, Value};
+use troupe_protocol::mcp::arguments::DROP_ADVICE;
 use url::Url;
 
 use super::payload::with_body;
@@ -40,7 +41,7 @@ impl Making<'_> {
         let is_known =
             |name: &str| is_parameter(name) || operation.body.as_ref().is_some_and(|body| body.takes(name));
         if let Some(unknown) = arguments.keys().find(|name| !is_known(name)) {
-            return Err(format!("the argument `{unknown}` does not exist"));
+            return Err(format!("the argument `{unknown}` does not exist; {DROP_ADVICE}"));
         }
         let body = match &operation.body {
             Some(body) => body.value(arguments, is_parameter)?.map(|value| (body, value)),

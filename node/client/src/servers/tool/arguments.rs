@@ -3,11 +3,9 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
+use troupe_protocol::mcp::arguments::collect_types;
 
 use crate::error::CliError;
-
-/// Deepest nesting of references and combinations that is followed.
-const DEPTH_MAX: usize = 8;
 
 /// Whether the arguments are one JSON object, which has its own types.
 pub fn are_json(words: &[String]) -> bool {
@@ -70,33 +68,6 @@ fn converted(text: &str, schema: &Value, root: &Value) -> Value {
         (None, _) if types.contains("array") => json!([converted(text, &schema["items"], root)]),
         // The server explains what is wrong with the value.
         (None, _) => as_text(),
-    }
-}
-
-/// Adds the names of all types that a schema allows; none if the schema does not say.
-fn collect_types(schema: &Value, root: &Value, depth: usize, types: &mut BTreeSet<String>) {
-    if depth > DEPTH_MAX {
-        return;
-    }
-    match &schema["type"] {
-        Value::String(name) => drop(types.insert(name.clone())),
-        Value::Array(names) => types.extend(names.iter().filter_map(Value::as_str).map(str::to_owned)),
-        _ => {}
-    }
-    let fixed = schema["enum"].as_array().into_iter().flatten();
-    if types.is_empty() && fixed.chain(schema.get("const")).any(Value::is_string) {
-        types.insert("string".to_owned());
-    }
-    let target = schema["$ref"]
-        .as_str()
-        .and_then(|reference| reference.strip_prefix('#'))
-        .and_then(|pointer| root.pointer(pointer));
-    let branches = ["anyOf", "oneOf", "allOf"]
-        .into_iter()
-        .filter_map(|keyword| schema[keyword].as_array())
-        .flatten();
-    for schema in branches.chain(target) {
-        collect_types(schema, root, depth + 1, types);
     }
 }
 

@@ -7,6 +7,7 @@ use http::StatusCode;
 use serde::{Deserialize, Serialize};
 use serde_json::{json, value::RawValue};
 use tokio::time::Instant;
+use troupe_calls::{Answer, Client, ClientRequest, Endpoint};
 use troupe_connections::upstream::{CallOptions, OnBehalfOf, UpstreamHandle};
 use troupe_edge::extract::OptionalJson;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
@@ -16,8 +17,8 @@ use troupe_protocol::{
     api::{CallToolRequest, CallToolResponse, GetPromptRequest, Page, ReadResourceRequest},
     error::Code,
     jsonrpc::{ErrorObject, RawReply},
-    mcp::{Descriptor, ListKind, method},
-    server::{Audience, ServerName},
+    mcp::{Descriptor, Era, ListKind, method, names},
+    server::{Audience, ServerName, name::BUILTIN_SERVER},
     time::Timestamp,
     upstream::{CallId, CallInFlight, LogLine},
 };
@@ -120,7 +121,43 @@ async fn call_tool(
     ApiJson(request): ApiJson<CallToolRequest>,
 ) -> ApiResult<Json<CallToolResponse>> {
     let params = json!({ "name": tool, "arguments": request.arguments });
+    if name == BUILTIN_SERVER && tool == names::CALL_TOOL {
+        return through_gateway(&state, &caller, &params).await;
+    }
     request_of(&state, &caller, &name, method::TOOLS_CALL, &params).await
+}
+
+/// Calls `call_tool`, which only the gateway unwraps.
+async fn through_gateway(
+    state: &ApiState,
+    caller: &Caller,
+    params: &serde_json::Value,
+) -> ApiResult<Json<CallToolResponse>> {
+    let began = Instant::now();
+    let request = ClientRequest {
+        endpoint: Endpoint::Server(reachable(state, BUILTIN_SERVER).await?),
+        client: Client {
+            era: Era::Legacy,
+            principal: caller.principal.clone(),
+            capabilities: Default::default(),
+        },
+        method: method::TOOLS_CALL.into(),
+        params: serde_json::value::to_raw_value(params).ok(),
+        notifications: None,
+        session: None,
+        param_headers: None,
+    };
+    match Box::pin(state.gateway.answer(request)).await {
+        Answer::Result(result) => Ok(Json(CallToolResponse {
+            result: RawValue::from_string(result.into()).unwrap_or_default(),
+            correlation_id: troupe_edge::problem::current_id(),
+            duration_ms: began.elapsed().as_secs_f64() * 1_000.0,
+        })),
+        Answer::Error { object, .. } => Err(ApiError::new(
+            Code::UpstreamError,
+            format!("the server returned an error: {object}"),
+        )),
+    }
 }
 
 /// Reads a resource.
