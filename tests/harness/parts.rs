@@ -293,6 +293,27 @@ pub fn conformance() -> Option<CommandLine> {
     node_script("npm/node_modules/.bin/conformance", &[])
 }
 
+/// The relay on this port that lets the suite use the fixture, registered as `server`, at `/mcp` of a node. `mode` is `names`
+/// or `call_tool`.
+pub fn conformance_relay(port: u16, node_url: &str, server: &str, mode: &str) -> Option<CommandLine> {
+    let port = port.to_string();
+    let arguments = [port.as_str(), node_url, server, mode];
+    let mut line = node_script("npm/node_modules/.bin/conformance", &arguments)?;
+    line[1] = client("relay.mjs");
+    Some(line)
+}
+
+/// A client that sends the same requests to servers directly and through a cluster.
+pub fn differential() -> Option<CommandLine> {
+    npm_script("clients/differential/main.mjs")
+}
+
+/// A server on the Python SDK 2.x whose tools ask the user and report progress.
+pub fn orders() -> Option<CommandLine> {
+    let script = tests_folder().join("servers/orders.py").display().to_string();
+    command("pypi", "pypi/bin/python", &[&script])
+}
+
 /// A folder of OpenAPI documents, by version and form: `3.0/json`, `3.1/yaml`, ….
 pub fn openapi_documents() -> Option<PathBuf> {
     fetched("npm", "npm/node_modules/@readme/oas-examples")

@@ -2,6 +2,11 @@
 //!
 //! The lists of scenarios that fail through a node show the gaps of the gateway. They may only become shorter: a
 //! scenario that fails and is not listed fails the test, and so does a listed one that passes.
+//!
+//! This file has the crossings of eras and the node as a client. [`matrix`] has every way in, and [`differential`] real servers.
+
+mod differential;
+mod matrix;
 
 use std::collections::BTreeSet;
 
@@ -100,18 +105,6 @@ async fn the_fixture_itself_passes_everything() {
     for revision in [LEGACY, MODERN] {
         let report = run(&suite, &revision, &fixture.url).await;
         assert_eq!(report.failing(), BTreeSet::new(), "{}", report.explained());
-    }
-}
-
-#[tokio::test]
-async fn a_server_of_both_eras_is_called_in_the_clients_era() {
-    for revision in [LEGACY, MODERN] {
-        let crossing = Crossing {
-            revision,
-            eras: "both",
-            failing: &[],
-        };
-        cross(crossing).await;
     }
 }
 
