@@ -174,8 +174,8 @@ impl Gateway {
         let may_tell_of_task = method.starts_with("tasks/") || may_begin();
         let info = upstream.info();
         let to_client = request.notifications.clone();
-        let reply = match to_client.filter(|_| tasks::exposed::server_has(&info)) {
-            None => self.exchange(server, upstream, request, time_max, began).await?,
+        let (server_era, reply) = match to_client.filter(|_| tasks::exposed::server_has(&info)) {
+            None => self.exchange_in_either_era(server, upstream, request, time_max, began).await?,
             Some(to_client) => {
                 let (notifications, from_server) = mpsc::channel(NOTIFICATIONS_WAITING_MAX);
                 let request = ClientRequest {
@@ -184,11 +184,11 @@ impl Gateway {
                 };
                 // Of no type of its own: types of futures in futures can be too deep for the compiler.
                 let exchange: BoxFuture<'_, _> =
-                    Box::pin(self.exchange(server, upstream, request, time_max, began));
+                    Box::pin(self.exchange_in_either_era(server, upstream, request, time_max, began));
                 tasks::exposed::telling(server, &to_client, from_server, exchange).await?
             }
         };
-        let answer = translate(server, info.era, client_era, &method, reply)?;
+        let answer = translate(server, server_era, client_era, &method, reply)?;
         let result = match answer {
             Answer::Result(result) => result,
             Answer::Error {

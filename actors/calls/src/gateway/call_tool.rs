@@ -39,6 +39,7 @@ impl Gateway {
     ) -> BoxFuture<'a, Answer> {
         Box::pin(async move {
             let (era, audience) = (request.client.era, Audience::of(&request.client.principal));
+            let endpoint = request.endpoint.clone();
             let mut advice = "";
             let answer = self
                 .unwrap_and_call(builtin, request)
@@ -47,7 +48,7 @@ impl Gateway {
                     if matches!(&refusal, Refusal::Upstream(error) if !error.is_certainly_not_executed()) {
                         advice = ". Before you repeat the call, check whether it took effect";
                     }
-                    self.told_to(audience, refusal).into_tool_answer(era)
+                    self.told_to(audience, refusal).into_tool_answer(&endpoint, era)
                 });
             match answer {
                 // The client acts on these errors itself.

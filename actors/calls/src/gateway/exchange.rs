@@ -383,7 +383,7 @@ fn with_tasks_of_tools(exchange: &Exchange<'_>, reply: RawReply) -> RawReply {
 }
 
 /// Whether a modern client may be answered with a wish for input (2026-07-28, basic/patterns/mrtr, "Supported Requests").
-fn may_want_input(method: &str) -> bool {
+pub(super) fn may_want_input(method: &str) -> bool {
     matches!(
         method,
         method::TOOLS_CALL | method::PROMPTS_GET | method::RESOURCES_READ

@@ -5,6 +5,7 @@
 //!
 //! # Layout
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
+//! - [`newer_era`]: requests that a shared process can serve only in the newer era
 //! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
 //! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
@@ -23,6 +24,7 @@ mod input;
 pub mod introduction;
 mod last_lists;
 mod listings;
+mod newer_era;
 mod permitted;
 pub mod refusal;
 mod repeat;
@@ -298,15 +300,14 @@ impl Gateway {
         }
         let began = Instant::now();
         let upstream = self.connect_for(server, &request).await?;
-        let server_era = upstream.era();
         let wanted = wanted_log_level(&request)?;
-        if let Some(answer) = answer_here(request.client.era, server_era, &request.method) {
+        if let Some(answer) = answer_here(request.client.era, upstream.era(), &request.method) {
             note_wanted(wanted);
             return answer;
         }
         let (client_era, method) = (request.client.era, request.method.clone());
         let listed = permitted::kind_of(&method).map(|kind| (kind, request.client.principal.clone()));
-        let mut reply = self.exchange(server, upstream, request, None, began).await?;
+        let (server_era, mut reply) = self.exchange_in_either_era(server, upstream, request, None, began).await?;
         if let Some((kind, principal)) = listed {
             reply = self.permitted_page(&principal, server, kind, reply);
         }

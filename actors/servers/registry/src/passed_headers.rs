@@ -22,10 +22,14 @@ pub(crate) fn check(operation: &mut Operation, format: Option<ClusterFormat>) ->
     if format < Some(ClusterFormat::V4) {
         return Err(RegistryError::EarlierRelease { field: FIELD });
     }
-    let Some(Transport::StreamableHttp { headers, .. } | Transport::Sse { headers, .. }) =
-        &operation.transport
+    let Some(
+        Transport::StreamableHttp { headers, .. }
+        | Transport::Sse { headers, .. }
+        | Transport::OpenApi { headers, .. }
+        | Transport::Grpc { headers, .. },
+    ) = &operation.transport
     else {
-        return refused("must be empty, because the server is no MCP server with a URL");
+        return refused("can be set only for a server with a URL");
     };
     if names.len() > NAMES_MAX {
         return refused(&format!("has more than {NAMES_MAX} names"));

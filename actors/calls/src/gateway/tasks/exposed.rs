@@ -63,6 +63,9 @@ pub(crate) fn about(request: &ClientRequest, is_part: impl Fn(&str) -> bool) -> 
     if request.client.era == Era::Modern && request.method == method::TASKS_RESULT {
         return Err(Refusal::MethodNotFound(request.method.to_string()));
     }
+    if request.client.era == Era::Modern && !mapping::client_knows(&request.client.capabilities) {
+        return Err(Refusal::NeedsTasks);
+    }
     let params = request.params.as_deref();
     let exposed = params
         .and_then(mapping::id_of)
@@ -271,7 +274,9 @@ mod tests {
             client: Client {
                 era,
                 principal: Principal::anonymous().into(),
-                capabilities: ClientCapabilities::default(),
+                capabilities: ClientCapabilities::new(
+                    mapping::raw(r#"{"extensions":{"io.modelcontextprotocol/tasks":{}}}"#).unwrap(),
+                ),
             },
             method: method.into(),
             params: mapping::raw(params),

@@ -29,6 +29,7 @@ use crate::upstream::sources::{SecretSource, ServerSource};
 use crate::upstream::to_client::watch::{Watch, WatchError};
 use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::endpoint::UpstreamSettings;
+use troupe_protocol::server::name::BUILTIN_SERVER;
 
 mod error_message;
 mod guarded;
@@ -445,6 +446,12 @@ impl UpstreamsHandle {
     /// Adds a line to a server's log on this node.
     pub(crate) fn note(&self, name: &ServerName, text: &str) {
         self.connection_pool.logs.of(name).note(text);
+    }
+
+    /// The server `troupe`, once it is registered.
+    pub fn builtin_server(&self) -> Option<Arc<dyn BuiltinServer>> {
+        let name = ServerName::new(BUILTIN_SERVER).ok()?;
+        Some(Arc::clone(&self.connection_pool.builtins.load().get(&name)?.server))
     }
 
     /// The server's last known information, without connecting to it.

@@ -141,6 +141,7 @@ pub(in crate::upstream) async fn connect(
         connection.names_caller = endpoint
             .secrets()
             .any(|value| caller_name::is_in(value.expose_secret().as_bytes()));
+        connection.pass_headers.clone_from(&dependencies.options.pass_headers);
         dependencies.startup.installed();
     }
     connected.map_err(|failure| match failure {

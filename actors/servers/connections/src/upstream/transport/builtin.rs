@@ -45,9 +45,7 @@ impl Builtin {
             .begin(call)
             .map_err(|failure| failure.into_error(server, method))?;
         let (server, method_name, began) = (server.clone(), method.to_owned(), open.began);
-        let tool = frame::name_of(method, params).unwrap_or_default();
-        let timeout = options.timeout.filter(|_| !self.server.calls_servers(&tool));
-        let deadline = timeout.map_or(options.deadline, |timeout| {
+        let deadline = options.timeout.map_or(options.deadline, |timeout| {
             options.deadline.earlier(Deadline::within(timeout))
         });
         let call = LocalCall::within(deadline);
