@@ -5,13 +5,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
 use crate::mcp::ListKind;
 use crate::server_name::ServerName;
 use crate::time::Timestamp;
+
+/// The name of an item that stands for everything that its server has.
+pub const WHOLE: &str = "*";
 
 /// The definition of a virtual server: the body of a `PUT` and the content of a file for `troupe virtual add`.
 /// Unknown fields are rejected.
@@ -32,20 +35,30 @@ pub struct VirtualDefinition {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub instructions: Option<String>,
     /// Items that the virtual server offers, in this order.
+    #[serde(deserialize_with = "with_kinds")]
     pub items: Vec<VirtualItem>,
+}
+
+/// Fills in the default kind, so that definitions with the same meaning are equal.
+fn with_kinds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<VirtualItem>, D::Error> {
+    let mut items = Vec::<VirtualItem>::deserialize(deserializer)?;
+    for item in items.iter_mut().filter(|item| !item.is_whole()) {
+        item.kind = Some(item.kind());
+    }
+    Ok(items)
 }
 
 /// A tool, resource or prompt that a virtual server offers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export, optional_fields))]
 pub struct VirtualItem {
-    /// Type of the item. Default: tool.
-    #[serde(default)]
-    #[cfg_attr(test, ts(as = "Option<VirtualKind>"))]
-    pub kind: VirtualKind,
+    /// Type of the item. Default: tool, or all types for the name `*`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kind: Option<VirtualKind>,
     /// Name of the registered server that has the item.
     pub server: ServerName,
     /// Name of the item at that server: the name of a tool or prompt, the URI of a resource, or a URI template.
+    /// `*` stands for everything that the server has.
     pub name: String,
     /// Name of the item for clients. Default: the same name. Templates keep their own URI.
     #[serde(rename = "as", default, skip_serializing_if = "Option::is_none")]
@@ -72,6 +85,40 @@ pub struct VirtualItem {
 }
 
 impl VirtualItem {
+    /// An item that leaves a tool, resource or prompt as it is.
+    pub fn new(server: ServerName, kind: Option<VirtualKind>, name: &str) -> Self {
+        Self {
+            kind,
+            server,
+            name: name.to_owned(),
+            exposed_as: None,
+            title: None,
+            description: None,
+            fixed: BTreeMap::new(),
+            hidden: BTreeSet::new(),
+            timeout_ms: None,
+        }
+    }
+
+    /// The type of the item. A whole server has other types too; see [`Self::is_of`].
+    pub fn kind(&self) -> VirtualKind {
+        self.kind.unwrap_or_default()
+    }
+
+    /// Whether the item is [`WHOLE`].
+    pub fn is_whole(&self) -> bool {
+        self.name == WHOLE
+    }
+
+    /// Whether the item offers something of this type. For [`WHOLE`], resources and their templates go together.
+    pub fn is_of(&self, kind: VirtualKind) -> bool {
+        if !self.is_whole() {
+            return self.kind() == kind;
+        }
+        self.kind
+            .is_none_or(|own| own.list().capability() == kind.list().capability())
+    }
+
     /// The name of the item for clients.
     pub fn exposed_name(&self) -> &str {
         self.exposed_as.as_deref().unwrap_or(&self.name)
@@ -121,6 +168,9 @@ pub enum VirtualKind {
 }
 
 impl VirtualKind {
+    /// All types.
+    pub const ALL: [Self; 4] = [Self::Tool, Self::Resource, Self::ResourceTemplate, Self::Prompt];
+
     /// The list in which servers offer items of this type.
     pub const fn list(self) -> ListKind {
         match self {
@@ -156,7 +206,7 @@ pub struct VirtualSummary {
     pub description: Option<String>,
     /// Path at which MCP clients connect.
     pub path: String,
-    /// Number of tools.
+    /// Number of tools. In all three numbers, an item `*` counts as one.
     pub tools_count: u32,
     /// Number of resources and resource templates.
     pub resources_count: u32,
@@ -208,9 +258,9 @@ mod tests {
         let text = r#"{"items":[{"server":"time","name":"now"},
             {"kind":"resource_template","server":"files","name":"file:///{path}"}]}"#;
         let definition: VirtualDefinition = serde_json::from_str(text).unwrap();
-        assert_eq!(definition.items[0].kind, VirtualKind::Tool);
+        assert_eq!(definition.items[0].kind(), VirtualKind::Tool);
         assert_eq!(definition.items[0].exposed_name(), "now");
-        assert_eq!(definition.items[1].kind.list(), ListKind::ResourceTemplates);
+        assert_eq!(definition.items[1].kind().list(), ListKind::ResourceTemplates);
         let back = serde_json::to_value(&definition).unwrap();
         assert_eq!(
             back["items"][0],

@@ -251,7 +251,7 @@ impl Gathered {
     fn is_part_of(&self, server: &ServerName, virtual_server: &ServerName) -> bool {
         let virtual_servers = self.virtual_servers.as_ref();
         let found = virtual_servers.and_then(|servers| servers.get(virtual_server.as_str()));
-        found.is_some_and(|found| found.has_part_of(server))
+        found.is_some_and(|found| found.has_part(server.as_str()))
     }
 
     fn everything_changed(&mut self) {

@@ -17,7 +17,7 @@ use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::setup::Setup;
 use troupe_protocol::virtual_server::VirtualDefinition;
-use troupe_registry::virtual_servers::VIRTUAL_SERVERS_MAX;
+use troupe_registry::virtual_servers::{VIRTUAL_SERVERS_MAX, check_format};
 use troupe_registry::{RegistryDraft, VirtualServer};
 use troupe_store::RecordBatch;
 
@@ -236,6 +236,7 @@ impl Draft {
                     .get(name)
                     .is_none_or(|known| known.definition != server.definition)
                 {
+                    check_format(&server.definition, parts.registry.cluster_format())?;
                     parts.virtual_servers.tree().put_into(batch, name, &server)?;
                     self.virtual_servers.insert(name.to_owned(), Arc::new(server));
                 }

@@ -54,8 +54,9 @@ impl<'a> Tools<'a> {
                     let tools = definition
                         .items
                         .iter()
-                        .filter(|item| item.kind == VirtualKind::Tool);
-                    Some(tools.map(|item| item.exposed_name()).collect())
+                        .filter(|item| item.kind() == VirtualKind::Tool);
+                    let is_known = !tools.clone().any(|item| item.is_whole());
+                    is_known.then(|| tools.map(|item| item.exposed_name()).collect())
                 }
                 None => self
                     .of_server
@@ -90,8 +91,15 @@ impl<'a> Tools<'a> {
         for (name, server) in
             virtual_servers.filter(|(name, server)| self.before.virtual_servers.get(*name) != Some(server))
         {
-            for item in server.items.iter().filter(|item| item.kind == VirtualKind::Tool) {
-                let tools = self.of_server.get(item.server.as_str());
+            for item in server
+                .items
+                .iter()
+                .filter(|item| item.kind() == VirtualKind::Tool)
+            {
+                let tools = self
+                    .of_server
+                    .get(item.server.as_str())
+                    .filter(|_| !item.is_whole());
                 if let Some(tools) = tools.filter(|tools| tools.iter().all(|tool| tool.name != item.name)) {
                     let text = no_tool(&item.name, tools.iter().map(|tool| tool.name.as_str()));
                     doubts.push(Fault::at(&["virtual_servers", name, "items"], text));

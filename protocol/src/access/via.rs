@@ -1,7 +1,7 @@
 //! The virtual server through which a request comes.
 
 use crate::server_name::ServerName;
-use crate::virtual_server::{VirtualItem, VirtualKind};
+use crate::virtual_server::{VirtualItem, VirtualKind, WHOLE};
 
 /// A virtual server, and those of its items that a request is about. Known only to the node that serves the request.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -31,7 +31,7 @@ impl Via {
     ) -> Self {
         let items = items.into_iter().map(|item| Item {
             server: item.server.clone(),
-            tool: (item.kind == VirtualKind::Tool)
+            tool: (item.kind() == VirtualKind::Tool)
                 .then(|| (item.name.clone(), item.exposed_name().to_owned())),
             fixed: item.fixed.keys().cloned().collect(),
         });
@@ -56,9 +56,11 @@ impl Via {
     pub fn names_of<'a>(&'a self, server: &'a str, tool: &'a str) -> impl Iterator<Item = &'a str> {
         let items = self.items.iter();
         let of_server = items.filter(move |item| item.server.as_str() == server);
-        of_server.filter_map(move |item| {
-            let (own, exposed) = item.tool.as_ref()?;
-            (own == tool).then_some(exposed.as_str())
-        })
+        let tools = of_server.filter_map(|item| item.tool.as_ref());
+        let is_named = tools.clone().any(|(own, _)| own == tool);
+        let is_of_whole = !is_named && tools.clone().any(|(own, _)| own == WHOLE);
+        let named = tools.filter(move |(own, _)| own == tool);
+        let names = named.map(|(_, exposed)| exposed.as_str());
+        names.chain(is_of_whole.then_some(tool))
     }
 }

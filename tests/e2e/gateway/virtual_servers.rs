@@ -6,7 +6,7 @@ use std::time::Duration;
 use rmcp::model::{GetPromptRequestParams, ReadResourceRequestParams};
 use serde_json::{Value, json};
 use troupe_tests::conformance::Fixture;
-use troupe_tests::mcp::{Era, call, text, tool_names, try_connect};
+use troupe_tests::mcp::{Client, Era, call, text, tool_names, try_connect};
 use troupe_tests::{Cluster, Node, eventually};
 
 const FIXTURE: &str = env!("CARGO_BIN_EXE_conformance-server");
@@ -278,4 +278,111 @@ async fn a_virtual_server_outlives_the_node_where_it_was_made() {
         let names: Vec<&str> = listed.iter().map(|tool| tool.name.as_ref()).collect();
         assert_eq!(names, ["renamed"], "{era:?}");
     }
+}
+
+/// A node with the servers `one` and `two`, which have the same tools.
+async fn players() -> Node {
+    let node = Node::start().await;
+    let script = format!("{}/servers/player.mjs", env!("CARGO_MANIFEST_DIR"));
+    for name in ["one", "two"] {
+        node.add_server(name, &["node", script.as_str(), name].map(str::to_owned))
+            .await;
+    }
+    node
+}
+
+/// Defines the virtual server `v`, and returns its warnings.
+async fn define(node: &Node, items: Value) -> String {
+    let detail = node
+        .api
+        .put("/api/v1/virtual/v", &json!({ "items": items }))
+        .await
+        .ok();
+    detail["warnings"].to_string()
+}
+
+async fn called(client: &Client, tool: &str) -> Option<String> {
+    let result = call(client, tool, json!({})).await.ok()?;
+    (result.is_error != Some(true)).then(|| text(&result))
+}
+
+async fn contents(client: &Client, uri: &str) -> Option<String> {
+    let read = client.read_resource(ReadResourceRequestParams::new(uri)).await;
+    let read = serde_json::to_value(read.ok()?).unwrap();
+    read["contents"][0]["text"].as_str().map(str::to_owned)
+}
+
+#[tokio::test]
+async fn a_whole_server_is_offered_as_it_is_unless_an_item_refines_it() {
+    let node = players().await;
+    let said = node.cli(&["virtual", "add", "v", "--server", "one"]).await.ok();
+    assert!(!said.contains("warning"), "{said}");
+    for era in Era::BOTH {
+        let client = node.mcp("/mcp/virtual/v", era).await;
+        assert_eq!(tool_names(&client).await, ["play", "poll", "erase"]);
+        assert_eq!(called(&client, "unlisted").await.unwrap(), "one unlisted -");
+        assert_eq!(contents(&client, "ui://view").await.unwrap(), "one ui://view");
+        assert_eq!(
+            contents(&client, "unlisted://1").await.unwrap(),
+            "one unlisted://1"
+        );
+    }
+
+    let erase = json!({ "server": "one", "name": "erase", "as": "tidy", "fixed": { "room": "a" } });
+    define(
+        &node,
+        json!([{ "kind": "tool", "server": "one", "name": "*" }, erase]),
+    )
+    .await;
+    let client = node.mcp("/mcp/virtual/v", Era::Modern).await;
+    assert_eq!(tool_names(&client).await, ["play", "poll", "tidy"]);
+    assert_eq!(called(&client, "erase").await.unwrap(), "one erase a");
+    assert_eq!(called(&client, "ERASE").await, None);
+    assert_eq!(contents(&client, "notes://one").await, None);
+}
+
+#[tokio::test]
+async fn a_name_of_two_whole_servers_stays_with_the_first() {
+    let node = players().await;
+    let warnings = define(
+        &node,
+        json!([{ "server": "two", "name": "*" }, { "server": "one", "name": "*" }]),
+    )
+    .await;
+    assert!(warnings.contains("leads to server two"), "{warnings}");
+    let client = node.mcp("/mcp/virtual/v", Era::Modern).await;
+    assert_eq!(tool_names(&client).await, ["play", "poll", "erase"]);
+    assert_eq!(called(&client, "erase").await.unwrap(), "two erase -");
+    assert_eq!(contents(&client, "notes://one").await.unwrap(), "one notes://one");
+
+    node.cli(&["server", "disable", "two"]).await.ok();
+    assert_eq!(called(&client, "erase").await, None);
+    assert_eq!(contents(&client, "notes://one").await.unwrap(), "one notes://one");
+}
+
+#[tokio::test]
+async fn a_tool_brings_what_its_interface_needs_and_what_it_links_to_and_nothing_else() {
+    let node = players().await;
+    let play = json!({ "server": "one", "name": "play", "as": "show", "fixed": { "room": "a" } });
+    for era in Era::BOTH {
+        let warnings = define(&node, json!([play])).await;
+        assert!(warnings.contains("videos://{id}"), "{warnings}");
+        let client = node.mcp("/mcp/virtual/v", era).await;
+        assert_eq!(tool_names(&client).await, ["show", "poll"]);
+        assert_eq!(contents(&client, "ui://one/view").await.unwrap(), "one ui://view");
+        assert_eq!(contents(&client, "logs://1").await, None, "not handed out yet");
+        assert_eq!(called(&client, "play").await.unwrap(), "one play a");
+        assert!(call(&client, "play", json!({ "room": "b" })).await.is_err());
+        assert_eq!(called(&client, "poll").await.unwrap(), "one poll -");
+        assert_eq!(contents(&client, "logs://1").await.unwrap(), "one logs://1");
+        assert_eq!(called(&client, "erase").await, None);
+        for unselected in ["logs://2", "videos://1", "notes://one"] {
+            assert_eq!(contents(&client, unselected).await, None, "{unselected}");
+        }
+    }
+
+    // Without an interface, nothing calls the app-only tool.
+    define(&node, json!([{ "server": "one", "name": "erase" }])).await;
+    let client = node.mcp("/mcp/virtual/v", Era::Modern).await;
+    assert_eq!(called(&client, "poll").await, None);
 }

@@ -5,7 +5,7 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::mcp::{Era, ListKind, extensions};
 use troupe_protocol::server::{Audience, ServerName};
 use troupe_protocol::upstream::UpstreamInfo;
-use troupe_registry::virtual_servers::view;
+use troupe_protocol::virtual_server::VirtualKind;
 use troupe_registry::{VirtualServer, VirtualServerError};
 
 use super::refusal::Refusal;
@@ -60,8 +60,8 @@ impl Gateway {
                 let server = self.parts.virtual_servers.get(name.as_str());
                 let gone = || Refusal::VirtualServer(VirtualServerError::NotFound(name.clone()));
                 let server = server.ok_or_else(gone)?;
-                let parts = server.definition.items.iter().map(|item| item.server.clone());
-                let mut introduction = self.with_tasks(of_virtual(&server), parts, client);
+                let introduction = Box::pin(self.of_virtual(&server, principal)).await;
+                let mut introduction = self.with_tasks(introduction, server.servers().into_iter(), client);
                 self.announce_skills(&mut introduction.capabilities, Some(&server), principal);
                 Ok(introduction)
             }
@@ -120,32 +120,62 @@ fn of_all() -> Introduction {
     }
 }
 
-fn of_virtual(server: &VirtualServer) -> Introduction {
-    let definition = &server.definition;
-    let kinds = view::kinds(&definition.items);
-    let mut capabilities = json!({ "logging": {} });
-    for kind in &kinds {
-        capabilities[kind.capability()] = json!({ "listChanged": true });
-    }
-    if let Some(resources) = capabilities.get_mut("resources") {
-        resources["subscribe"] = json!(true);
-    }
-    if kinds.contains(&ListKind::Prompts) || kinds.contains(&ListKind::ResourceTemplates) {
-        capabilities["completions"] = json!({});
-    }
-    // It has no version of its own; who compares versions shall see every change.
-    let mut server_info = json!({ "name": server.name, "version": server.updated_at });
-    if let Some(title) = &definition.title {
-        server_info["title"] = json!(title);
-    }
-    let instructions = definition
-        .instructions
-        .as_ref()
-        .or(definition.description.as_ref());
-    Introduction {
-        capabilities,
-        server_info,
-        instructions: instructions.cloned(),
+impl Gateway {
+    async fn of_virtual(&self, server: &VirtualServer, principal: &Principal) -> Introduction {
+        let (definition, upstreams) = (&server.definition, &self.parts.upstreams);
+        // A whole server's capabilities are known once it has started.
+        let mut unknown = Vec::new();
+        for item in definition.items.iter().filter(|item| item.is_whole()) {
+            let is_shown = self.shows(&self.through(principal, server, [item]), &item.server);
+            if is_shown && upstreams.info(&item.server).is_none() {
+                unknown.push(item.server.clone());
+            }
+        }
+        self.listings_of(ListKind::Tools, unknown, None).await;
+        let mut capabilities = json!({ "logging": {} });
+        for item in &definition.items {
+            let info = upstreams.info(&item.server);
+            let may_have = |name: &str| {
+                info.as_ref()
+                    .is_none_or(|info| info.capabilities.get(name).is_some())
+            };
+            for kind in VirtualKind::ALL.into_iter().filter(|kind| item.is_of(*kind)) {
+                if item.is_whole() && !may_have(kind.list().capability()) {
+                    continue;
+                }
+                capabilities[kind.list().capability()] = json!({ "listChanged": true });
+                if matches!(kind, VirtualKind::Prompt | VirtualKind::ResourceTemplate) {
+                    capabilities["completions"] = json!({});
+                }
+            }
+            // Interfaces and links in results are resources.
+            if item.is_of(VirtualKind::Tool) && may_have("resources") {
+                capabilities["resources"] = json!({ "listChanged": true });
+            }
+            if let Some(apps) = info
+                .as_ref()
+                .and_then(|info| info.capabilities["extensions"].get(extensions::APPS))
+            {
+                capabilities["extensions"][extensions::APPS] = apps.clone();
+            }
+        }
+        if let Some(resources) = capabilities.get_mut("resources") {
+            resources["subscribe"] = json!(true);
+        }
+        // It has no version of its own; who compares versions shall see every change.
+        let mut server_info = json!({ "name": server.name, "version": server.updated_at });
+        if let Some(title) = &definition.title {
+            server_info["title"] = json!(title);
+        }
+        let instructions = definition
+            .instructions
+            .as_ref()
+            .or(definition.description.as_ref());
+        Introduction {
+            capabilities,
+            server_info,
+            instructions: instructions.cloned(),
+        }
     }
 }
 

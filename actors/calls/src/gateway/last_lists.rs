@@ -45,6 +45,12 @@ impl LastLists {
         }
     }
 
+    /// The last list of a server, however old.
+    pub fn get(&self, server: &ServerName, kind: ListKind) -> Option<Arc<Vec<Descriptor>>> {
+        let lists = self.0.lock();
+        Some(Arc::clone(&lists.get(&(server.clone(), kind))?.items))
+    }
+
     /// The last list of a server that is unavailable, for a limited time.
     fn of_unavailable(&self, server: &ServerName, kind: ListKind) -> Option<Arc<Vec<Descriptor>>> {
         let mut lists = self.0.lock();

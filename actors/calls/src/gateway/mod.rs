@@ -5,6 +5,7 @@
 //!
 //! # Layout
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
+//! - [`offers`]: what a virtual server offers now
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
 //! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
 //! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
@@ -21,6 +22,7 @@ mod input;
 pub mod introduction;
 mod last_lists;
 mod listings;
+mod offers;
 mod permitted;
 pub mod refusal;
 mod repeat;
@@ -130,6 +132,7 @@ pub(super) struct Parts {
     pub late_lists: LateLists,
     pub last_lists: LastLists,
     pub exposed_lists: ExposedLists,
+    pub links: offers::Links,
 }
 
 impl Gateway {
@@ -160,6 +163,7 @@ impl Gateway {
                 late_lists,
                 last_lists: LastLists::default(),
                 exposed_lists: ExposedLists::default(),
+                links: offers::Links::default(),
             }),
         }
     }

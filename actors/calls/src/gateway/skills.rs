@@ -228,7 +228,7 @@ fn has_skills(info: &UpstreamInfo) -> bool {
 
 fn resources_of(at: &VirtualServer) -> impl Iterator<Item = &VirtualItem> {
     let items = at.definition.items.iter();
-    items.filter(|item| matches!(item.kind, VirtualKind::Resource | VirtualKind::ResourceTemplate))
+    items.filter(|item| item.is_of(VirtualKind::Resource) || item.is_of(VirtualKind::ResourceTemplate))
 }
 
 /// A server's skills as the endpoint lists them.

@@ -147,7 +147,13 @@ impl Gateway {
         uri: &str,
     ) -> Result<Result<Watch, Box<serde_json::value::RawValue>>, Refusal> {
         check_length(uri)?;
-        let (server, uri) = self.server_of(endpoint, uri)?;
+        let (mut server, own) = self.server_of(endpoint, uri)?;
+        if let Endpoint::Virtual(name) = endpoint
+            && let Some(at) = self.parts.virtual_servers.get(name.as_str())
+        {
+            // Among several whole servers, their lists decide.
+            server = Box::pin(self.resource_item(&at, uri, None)).await?.server;
+        }
         // Of a session from another node, only the owner is known: access is checked with each notice.
         if let Owner::Principal(principal) = on_behalf_of.owner {
             self.check_read(&self.principal_at(principal, endpoint), &server)?;
@@ -168,7 +174,7 @@ impl Gateway {
             }
         }
         let upstream = upstreams.for_clients(upstream, on_behalf_of, deadline).await?;
-        match self.parts.upstreams.watch(&upstream, &uri, deadline).await {
+        match self.parts.upstreams.watch(&upstream, &own, deadline).await {
             Ok(watch) => Ok(Ok(watch)),
             Err(WatchError::Refused(error)) => serde_json::value::RawValue::from_string(error.into_string())
                 .map(Err)

@@ -1,10 +1,9 @@
 //! A virtual server's endpoint: chosen things of several servers, as its definition shows them.
 //!
-//! Only what was chosen can be listed, called and read here; everything else is unknown. A call takes the same way as
+//! Only what it [offers](super::offers) can be listed, called and read here; everything else is unknown. A call takes the same way as
 //! on any other endpoint once its server is found, so questions, progress and cancellation pass.
 
 use std::borrow::Cow;
-use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,6 +22,7 @@ use troupe_registry::{VirtualServer, VirtualServerError};
 
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
 use super::client_lists::ListClient;
+use super::offers::{Offer, offers, with_interface};
 use super::refusal::Refusal;
 use super::tasks::{self, exposed::AboutTask};
 use super::{ClientRequest, Gateway, note_log_level};
@@ -31,8 +31,8 @@ use crate::translation::exposed_list::{ExposedItem, ExposedList};
 use crate::translation::merge::{self, Listing, Missing};
 use crate::translation::readdress::interface_of;
 
-/// What the servers behind a virtual one have of a kind.
-type Lists = HashMap<ServerName, Result<HashMap<String, Descriptor>, Missing>>;
+/// How many unselected resources of a server, and how many templates, get a warning.
+const WARNED_RESOURCES_MAX: usize = 10;
 
 impl Gateway {
     /// Whether there is a virtual server of this name.
@@ -51,12 +51,14 @@ impl Gateway {
         definition: VirtualDefinition,
         by: &Principal,
     ) -> Result<VirtualDetail, VirtualServerError> {
-        virtual_servers::check(&name, &definition)?;
-        for (index, (item, found)) in self.look_up(&definition).await.into_iter().enumerate() {
+        virtual_servers::check_format(&definition, self.parts.registry.cluster_format())?;
+        let server = VirtualServer::checked(name.clone(), definition.clone(), &by.name)?;
+        for (item, found) in self.look_up(&server).await {
             if let Ok(thing) = found
-                && let Err(view::HiddenRequired { argument }) = view::shape(&thing, item)
+                && let Err(view::HiddenRequired { argument }) = view::shape(&thing, &item)
+                && let Some(index) = definition.items.iter().position(|chosen| *chosen == item)
             {
-                return Err(VirtualServerError::hidden_required(index, item, argument));
+                return Err(VirtualServerError::hidden_required(index, &item, argument));
             }
         }
         let kept = self.parts.virtual_servers.put(name, definition, by).await?;
@@ -70,14 +72,54 @@ impl Gateway {
     }
 
     async fn detail_of(&self, server: &VirtualServer) -> VirtualDetail {
-        let found = self.look_up(&server.definition).await.into_iter();
-        let warnings = found.flat_map(|(item, found)| warnings_of(item, found));
+        let offered = self.look_up(server).await;
+        let mut warnings = Vec::new();
+        for (item, found) in &offered {
+            let mut reasons = reasons_of(item, found);
+            reasons.extend(taken_own_name(&offered, item));
+            warnings.extend(reasons.into_iter().map(|reason| warning(item, reason)));
+        }
+        // An unavailable whole server is found once for each kind.
+        warnings.dedup();
+        for behind in server.servers() {
+            if let Some(tool) = with_interface(&offered, &behind) {
+                warnings.extend(self.unselected_resources(server, tool).await);
+            }
+        }
         VirtualDetail {
             summary: server.summary(),
             definition: server.definition.clone(),
             updated_by: server.updated_by.clone(),
-            warnings: warnings.collect(),
+            warnings,
         }
+    }
+
+    /// What an interface reads is not declared anywhere, so only an administrator can select it.
+    async fn unselected_resources(&self, server: &VirtualServer, tool: &VirtualItem) -> Vec<VirtualWarning> {
+        let mut warnings = Vec::new();
+        for kind in [VirtualKind::ResourceTemplate, VirtualKind::Resource] {
+            let mut listings = self
+                .listings_of(kind.list(), vec![tool.server.clone()], None)
+                .await;
+            let things = listings
+                .pop()
+                .and_then(|listing| listing.items.ok())
+                .unwrap_or_default();
+            let unselected = things.iter().map(|thing| &thing.name).filter(|uri| {
+                !uri.starts_with(names::INTERFACE_SCHEME)
+                    && !server.names(&tool.server, kind, uri)
+                    && server.exposed_uri(&tool.server, uri).is_none()
+            });
+            for uri in unselected.take(WARNED_RESOURCES_MAX) {
+                let reason = format!(
+                    "the interface cannot read {uri}; if it needs to, add the item {{ kind = \"{kind}\", \
+                     server = \"{}\", name = {uri:?} }}",
+                    tool.server
+                );
+                warnings.push(warning(tool, reason));
+            }
+        }
+        warnings
     }
 
     pub(super) async fn answer_for_virtual(
@@ -96,13 +138,13 @@ impl Gateway {
         }
         let is_legacy = request.client.era == Era::Legacy;
         match request.method.as_str() {
-            method::TOOLS_LIST => self.list_chosen(&server, ListKind::Tools, &request).await,
-            method::RESOURCES_LIST => self.list_chosen(&server, ListKind::Resources, &request).await,
+            method::TOOLS_LIST => self.list_chosen(&server, VirtualKind::Tool, &request).await,
+            method::RESOURCES_LIST => self.list_chosen(&server, VirtualKind::Resource, &request).await,
             method::RESOURCES_TEMPLATES_LIST => {
-                self.list_chosen(&server, ListKind::ResourceTemplates, &request)
+                self.list_chosen(&server, VirtualKind::ResourceTemplate, &request)
                     .await
             }
-            method::PROMPTS_LIST => self.list_chosen(&server, ListKind::Prompts, &request).await,
+            method::PROMPTS_LIST => self.list_chosen(&server, VirtualKind::Prompt, &request).await,
             method::TOOLS_CALL => self.call_chosen(&server, VirtualKind::Tool, request).await,
             method::PROMPTS_GET => self.call_chosen(&server, VirtualKind::Prompt, request).await,
             method::RESOURCES_READ => self.read_chosen(&server, request).await,
@@ -131,23 +173,17 @@ impl Gateway {
     async fn list_chosen(
         &self,
         server: &VirtualServer,
-        kind: ListKind,
+        kind: VirtualKind,
         request: &ClientRequest,
     ) -> Result<Answer, Refusal> {
         let start = start_of(request)?;
-        let items = server
-            .definition
-            .items
-            .iter()
-            .filter(|item| item.kind.list() == kind);
-        let (lists, ttl) = self
-            .lists_of(kind, items.clone(), Some(&ListClient::of(request)))
-            .await;
+        let (lists, ttl) = self.lists_of(server, kind, Some(&ListClient::of(request))).await;
+        let (offered, kind) = (offers(server, kind, &lists), kind.list());
         let client = request.client.era;
         let (mut shown, mut missing) = (ExposedList::default(), Vec::new());
-        for item in items {
+        for (item, found) in &offered {
             let principal = &self.through(&request.client.principal, server, [item]);
-            let found = find_in(&lists, item);
+            let found = found.as_ref().map_err(Missing::clone);
             let is_shown = match &found {
                 Ok(thing) => self.shows_thing(principal, &item.server, kind, thing),
                 Err(_) => self.shows(principal, &item.server),
@@ -203,10 +239,7 @@ impl Gateway {
         let name = name.ok_or_else(|| {
             Refusal::InvalidParams("params.name is required and must be a string".to_owned())
         })?;
-        let item = server
-            .find(kind, &name)
-            .or_else(|| by_short_name(server, kind, &name))
-            .ok_or_else(|| not_chosen(server, kind, &name))?;
+        let item = &self.called_item(server, kind, &name, &request).await?;
         let changed = match params {
             Some(params) => view::arguments(params, item),
             None => Ok(None),
@@ -222,14 +255,16 @@ impl Gateway {
         let params = request.params.as_deref();
         unambiguous(params, &["uri"])?;
         let uri = required_uri(params)?;
-        let Some(item) = server.find_resource(&uri) else {
-            if let Some((behind, own)) = kept_result(server, &uri) {
-                let changed = with_member(params, "uri", json_string(&own));
-                return self.forward_behind(server, &behind, request, changed, None).await;
-            }
-            let uri = uri.into_owned();
-            return Box::pin(self.read_interface(server, &uri, request)).await;
-        };
+        if server.find_resource(&uri).is_none_or(VirtualItem::is_whole)
+            && let Some(behind) = Box::pin(self.handed_out_by(server, &uri, &request)).await
+        {
+            let own = names::split_uri(&uri).filter(|(name, _)| *name == behind.as_str());
+            let changed = own.and_then(|(_, own)| with_member(params, "uri", json_string(&own)));
+            return self.forward_behind(server, &behind, request, changed, None).await;
+        }
+        let item = &self
+            .resource_item(server, &uri, Some(&ListClient::of(&request)))
+            .await?;
         let changed = item
             .exposed_as
             .as_ref()
@@ -237,33 +272,30 @@ impl Gateway {
         self.forward_chosen(server, item, request, changed).await
     }
 
-    /// Reads the interface of a chosen tool (MCP Apps), which needs no item of its own in the definition.
-    async fn read_interface(
+    /// The server of a resource that needs no item: a link in a result, a result that a guard has kept, or a tool's interface.
+    async fn handed_out_by(
         &self,
         server: &VirtualServer,
         uri: &str,
-        request: ClientRequest,
-    ) -> Result<Answer, Refusal> {
-        let unknown = || not_chosen(server, VirtualKind::Resource, uri);
-        let (behind, own) = names::split_uri(uri)
-            .filter(|(_, own)| own.starts_with(names::INTERFACE_SCHEME))
-            .ok_or_else(unknown)?;
-        let is_tool_of =
-            |item: &&VirtualItem| item.kind == VirtualKind::Tool && item.server.as_str() == behind;
-        let tools: Vec<&VirtualItem> = server.definition.items.iter().filter(is_tool_of).collect();
-        let behind = tools.first().ok_or_else(unknown)?.server.clone();
-        let client = ListClient::of(&request);
-        let lists = self.lists_of(ListKind::Tools, tools.iter().copied(), Some(&client));
-        let (lists, _) = lists.await;
-        let has_interface = |item: &&VirtualItem| {
-            let tool = find_in(&lists, item);
-            tool.is_ok_and(|tool| interface_of(&tool.raw).is_some_and(|interface| interface == own))
-        };
-        if !tools.iter().any(has_interface) {
-            return Err(unknown());
+        request: &ClientRequest,
+    ) -> Option<ServerName> {
+        if let Some(behind) = self.parts.links.server_of(server, &request.client.principal, uri) {
+            return Some(behind);
         }
-        let changed = with_member(request.params.as_deref(), "uri", json_string(&own));
-        self.forward_behind(server, &behind, request, changed, None).await
+        let (behind, own) = names::split_uri(uri).filter(|(behind, _)| server.has_part(behind))?;
+        let behind = ServerName::new(behind).ok()?;
+        if guards::is_kept(&own) {
+            return Some(behind);
+        }
+        let (lists, _) = self
+            .lists_of(server, VirtualKind::Tool, Some(&ListClient::of(request)))
+            .await;
+        let has_it = |tool: &Descriptor| interface_of(&tool.raw).is_some_and(|interface| interface == own);
+        let tools = offers(server, VirtualKind::Tool, &lists);
+        let is_interface = tools
+            .iter()
+            .any(|(item, tool)| item.server == behind && tool.as_ref().is_ok_and(has_it));
+        is_interface.then_some(behind)
     }
 
     /// A completion: of an argument that clients may give to a prompt, or of a part of a template.
@@ -281,16 +313,21 @@ impl Gateway {
         // A new object: other members of the client could mean something else to the server.
         let (item, changed) = if kind == "ref/prompt" {
             let name = edit::string_member(reference, "name").ok_or_else(no_reference)?;
-            let item = server.find(VirtualKind::Prompt, &name);
-            let item = item.ok_or_else(|| not_chosen(server, VirtualKind::Prompt, &name))?;
+            let item = self
+                .called_item(server, VirtualKind::Prompt, &name, &request)
+                .await?;
             let own = json_string(&item.name);
             (item, format!(r#"{{"type":"ref/prompt","name":{own}}}"#))
         } else if kind == "ref/resource" {
             let uri = edit::string_member(reference, "uri").ok_or_else(no_reference)?;
             let template = server.find(VirtualKind::ResourceTemplate, &uri);
-            let item = template
-                .or_else(|| server.find_resource(&uri))
-                .ok_or_else(|| not_chosen(server, VirtualKind::Resource, &uri))?;
+            let item = match template.filter(|item| !item.is_whole()) {
+                Some(item) => item.clone(),
+                None => {
+                    self.resource_item(server, &uri, Some(&ListClient::of(&request)))
+                        .await?
+                }
+            };
             let own = if item.exposed_as.is_some() {
                 item.name.as_str()
             } else {
@@ -312,11 +349,11 @@ impl Gateway {
             .map_or(Ok(Vec::new()), members::members_of)
             .map_err(not_offered)?;
         let mut spoken_of = given.into_iter().chain(argument.map(Cow::into_owned));
-        if let Some(concealed) = spoken_of.find(|argument| view::conceals(item, argument)) {
+        if let Some(concealed) = spoken_of.find(|argument| view::conceals(&item, argument)) {
             return Err(not_offered(view::NotOffered::Argument(concealed)));
         }
         let changed = with_member(params, "ref", changed);
-        self.forward_chosen(server, item, request, changed).await
+        self.forward_chosen(server, &item, request, changed).await
     }
 
     /// Asks the server behind a thing.
@@ -351,51 +388,25 @@ impl Gateway {
         changed: Option<Box<RawValue>>,
         time_max: Option<Duration>,
     ) -> Result<Answer, Refusal> {
-        self.forward(behind, request, changed, time_max, |uri| {
-            address_at(server, behind, uri)
-        })
-        .await
+        let principal = Arc::clone(&request.client.principal);
+        let address = |uri: &str| address_at(server, behind, uri);
+        let answer = self.forward(behind, request, changed, time_max, address).await?;
+        if let Answer::Result(result) = &answer {
+            self.parts.links.note(server, &principal, behind, result);
+        }
+        Ok(answer)
     }
 
-    /// Each thing of a definition as its server describes it now, or why it cannot be seen.
-    async fn look_up<'a>(
-        &self,
-        definition: &'a VirtualDefinition,
-    ) -> Vec<(&'a VirtualItem, Result<Descriptor, Missing>)> {
-        let mut of_kinds = HashMap::new();
-        for kind in view::kinds(&definition.items) {
-            let items = definition.items.iter().filter(|item| item.kind.list() == kind);
-            of_kinds.insert(kind, self.lists_of(kind, items, None).await.0);
+    /// Each thing of a definition as its server describes it now, or why it cannot be seen; items in their order.
+    async fn look_up(&self, server: &VirtualServer) -> Vec<Offer> {
+        let mut offered = Vec::new();
+        for kind in VirtualKind::ALL {
+            let (lists, _) = self.lists_of(server, kind, None).await;
+            offered.extend(offers(server, kind, &lists));
         }
-        let found = |item: &VirtualItem| find_in(&of_kinds[&item.kind.list()], item).cloned();
-        definition.items.iter().map(|item| (item, found(item))).collect()
-    }
-
-    /// What the servers behind these things have of this kind, and how long the shortest-lived of it counts.
-    async fn lists_of<'a>(
-        &self,
-        kind: ListKind,
-        items: impl Iterator<Item = &'a VirtualItem>,
-        whose: Option<&ListClient>,
-    ) -> (Lists, Option<Duration>) {
-        let servers: BTreeSet<ServerName> = items.map(|item| item.server.clone()).collect();
-        let listings = self
-            .listings_of(kind, servers.iter().cloned().collect(), whose)
-            .await;
-        let ttl = merge::ttl(&listings);
-        let mut lists = Lists::new();
-        for listing in listings {
-            // The built-in server's things have bare names, and so its listing.
-            let server = servers.iter().find(|server| {
-                *listing.server == *server.as_str() || (listing.server.is_empty() && server.is_builtin())
-            });
-            let things = listing.items.map(|things| {
-                let things = things.iter().cloned();
-                things.map(|thing| (thing.name.clone(), thing)).collect()
-            });
-            lists.extend(server.map(|server| (server.clone(), things)));
-        }
-        (lists, ttl)
+        let items = &server.definition.items;
+        offered.sort_by_key(|(item, _)| items.iter().position(|chosen| chosen == item));
+        offered
     }
 }
 
@@ -403,36 +414,20 @@ impl Gateway {
 fn address_at(server: &VirtualServer, behind: &ServerName, uri: &str) -> Option<String> {
     let mut items = server.definition.items.iter();
     let chosen =
-        items.find(|item| item.kind == VirtualKind::Resource && item.server == *behind && item.name == uri);
+        items.find(|item| item.kind() == VirtualKind::Resource && item.server == *behind && item.name == uri);
     match chosen {
         Some(item) => item.exposed_as.clone(),
         None if guards::is_kept(uri) => Some(names::exposed_uri(behind.as_str(), uri)),
         None if !uri.starts_with(names::INTERFACE_SCHEME) => None,
-        None => match server.exposed_uri(behind, uri) {
-            Some(_same) => None,
-            // Two servers may have interfaces at the same address.
-            None => Some(names::exposed_uri(behind.as_str(), uri)),
-        },
+        None if server
+            .find_resource(uri)
+            .is_some_and(|item| item.server == *behind) =>
+        {
+            None
+        }
+        // Two servers may have interfaces at the same address.
+        None => Some(names::exposed_uri(behind.as_str(), uri)),
     }
-}
-
-/// The server and its own address for a result that a guard has kept.
-fn kept_result(server: &VirtualServer, uri: &str) -> Option<(ServerName, String)> {
-    let (behind, own) = names::split_uri(uri)?;
-    let is_kept = guards::is_kept(&own) && server.has_part(behind);
-    Some((
-        ServerName::new(behind).ok().filter(|_| is_kept)?,
-        own.into_owned(),
-    ))
-}
-
-/// The tool that is listed under this short name, because language models refuse its own.
-fn by_short_name<'a>(server: &'a VirtualServer, kind: VirtualKind, name: &str) -> Option<&'a VirtualItem> {
-    if kind != VirtualKind::Tool || !names::may_be_short_name(name) {
-        return None;
-    }
-    let mut items = server.definition.items.iter();
-    items.find(|item| item.kind == kind && names::listed_tool_name("", item.exposed_name()) == name)
 }
 
 fn not_offered(refused: view::NotOffered) -> Refusal {
@@ -448,50 +443,53 @@ pub(super) fn unambiguous(object: Option<&RawValue>, looked_at: &[&str]) -> Resu
     })
 }
 
-fn find_in<'a>(lists: &'a Lists, item: &VirtualItem) -> Result<&'a Descriptor, Missing> {
-    let nothing = || Missing {
-        code: if item.kind == VirtualKind::Tool {
-            Code::ToolNotFound
-        } else {
-            Code::NotFound
-        },
-        reason: format!(
-            "the server does not list the {} {:?}",
-            item.kind.words(),
-            item.name
-        ),
-    };
-    match lists.get(&item.server) {
-        Some(Ok(things)) => things.get(&item.name).ok_or_else(nothing),
-        Some(Err(missing)) => Err(missing.clone()),
-        None => Err(nothing()),
-    }
-}
-
 fn shaped(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, Missing> {
     view::shape(thing, item).map_err(|refused| Missing {
         code: Code::HiddenArgumentRequired,
-        reason: format!("{} {:?}: {refused}", item.kind.words(), item.exposed_name()),
+        reason: format!("{} {:?}: {refused}", item.kind().words(), item.exposed_name()),
     })
 }
 
-fn warnings_of(item: &VirtualItem, found: Result<Descriptor, Missing>) -> Vec<VirtualWarning> {
-    let reasons = match found {
-        Err(missing) => vec![missing.reason],
+fn reasons_of(item: &VirtualItem, found: &Result<Descriptor, Missing>) -> Vec<String> {
+    match found {
+        Err(missing) => vec![missing.reason.clone()],
         Ok(thing) => {
-            let unknown = view::unknown_arguments(&thing, item).into_iter();
-            let refused = view::shape(&thing, item).err().map(|refused| refused.to_string());
+            let unknown = view::unknown_arguments(thing, item).into_iter();
+            let refused = view::shape(thing, item).err().map(|refused| refused.to_string());
             let unknown = unknown.map(|argument| format!("the argument {argument:?} does not exist"));
             unknown.chain(refused).collect()
         }
-    };
-    let warning = |reason| VirtualWarning {
-        kind: item.kind,
+    }
+}
+
+/// Why an interface cannot call a renamed tool by its own name.
+fn taken_own_name(offered: &[Offer], item: &VirtualItem) -> Option<String> {
+    if item.kind() != VirtualKind::Tool || item.exposed_name() == item.name {
+        return None;
+    }
+    with_interface(offered, &item.server)?;
+    let mut others = offered
+        .iter()
+        .map(|(other, _)| other)
+        .filter(|other| *other != item);
+    let other = others.find(|other| {
+        other.kind() == VirtualKind::Tool && (other.name == item.name || other.exposed_name() == item.name)
+    })?;
+    Some(format!(
+        "an interface calls this tool {:?}, which is also the name of the tool {} of server {}; offer only one of them",
+        item.name,
+        other.exposed_name(),
+        other.server
+    ))
+}
+
+fn warning(item: &VirtualItem, reason: String) -> VirtualWarning {
+    VirtualWarning {
+        kind: item.kind(),
         name: item.exposed_name().to_owned(),
         server: item.server.clone(),
         reason,
-    };
-    reasons.into_iter().map(warning).collect()
+    }
 }
 
 pub(super) fn not_chosen(server: &VirtualServer, kind: VirtualKind, name: &str) -> Refusal {

@@ -6,8 +6,9 @@ use clap::Subcommand;
 use serde_json::Value;
 use troupe_protocol::{
     api::Page,
+    server::ServerName,
     text::escaped,
-    virtual_server::{VirtualDetail, VirtualItem, VirtualSummary},
+    virtual_server::{VirtualDefinition, VirtualDetail, VirtualItem, VirtualSummary, WHOLE},
 };
 
 use crate::client::Client;
@@ -39,14 +40,17 @@ Clients connect to /mcp/virtual/NAME."#;
 
 #[derive(Debug, Subcommand)]
 pub enum VirtualCommand {
-    /// Create or replace a virtual server from a file.
+    /// Create or replace a virtual server from a file, or from whole servers.
     #[command(after_help = EXAMPLE)]
     Add {
         /// Name of the virtual server [default: the name in the file].
         name: Option<String>,
         /// Definition file in TOML or JSON; `-` reads standard input.
-        #[arg(long, short)]
-        file: PathBuf,
+        #[arg(long, short, required_unless_present = "server")]
+        file: Option<PathBuf>,
+        /// Server to include with all its tools, resources and prompts; can be repeated.
+        #[arg(long, value_name = "NAME")]
+        server: Vec<ServerName>,
     },
     /// List the virtual servers.
     List,
@@ -64,8 +68,15 @@ pub enum VirtualCommand {
 
 pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
-        VirtualCommand::Add { name, file } => {
-            let definition = definition::read(&file, &super::server::read_input(&file)?)?;
+        VirtualCommand::Add { name, file, server } => {
+            let mut definition = match file {
+                Some(file) => definition::read(&file, &super::server::read_input(&file)?)?,
+                None => VirtualDefinition::default(),
+            };
+            let wholes = server
+                .into_iter()
+                .map(|server| VirtualItem::new(server, None, WHOLE));
+            definition.items.extend(wholes);
             let name = name.or_else(|| definition.name.as_ref().map(ToString::to_string));
             let name = name.ok_or_else(|| {
                 CliError::Usage(
@@ -77,16 +88,17 @@ pub async fn run(client: &Client, command: VirtualCommand, output: Output) -> Re
             let before: Option<VirtualDetail> = before.and_then(|before| serde_json::from_value(before).ok());
             let kept = client.put(&["virtual", &name], &definition).await?;
             let is_kept = |old: &VirtualItem| {
-                definition
-                    .items
-                    .iter()
-                    .any(|item| item.exposed_name() == old.exposed_name())
+                definition.items.iter().any(|item| {
+                    item.exposed_name() == old.exposed_name()
+                        && (!old.is_whole() || item.server == old.server)
+                })
             };
             let before = before.iter().flat_map(|before| &before.definition.items);
-            let gone: Vec<&str> = before
-                .filter(|item| !is_kept(item))
-                .map(VirtualItem::exposed_name)
-                .collect();
+            let in_words = |item: &VirtualItem| match item.is_whole() {
+                true => format!("all of {}", item.server),
+                false => item.exposed_name().to_owned(),
+            };
+            let gone: Vec<String> = before.filter(|item| !is_kept(item)).map(in_words).collect();
             if !gone.is_empty() {
                 output.note(&format!(
                     "the file replaces the definition of {name}, which no longer offers: {}",
@@ -158,7 +170,7 @@ fn detail_in_words(detail: VirtualDetail) -> String {
     let mut table = Table::new(&["kind", "name", "server", "name at server", "arguments", "timeout"]);
     for item in &detail.definition.items {
         table.row([
-            item.kind.words().to_owned(),
+            item.kind.map_or("all", |kind| kind.words()).to_owned(),
             item.exposed_name().to_owned(),
             item.server.to_string(),
             item.name.clone(),

@@ -176,7 +176,7 @@ impl<'a> Comparison<'a> {
             let examples = items.iter().zip(&ways).map(|(item, via)| Example {
                 via: Some(Arc::clone(via)),
                 server: item.server.as_str(),
-                tool: (item.kind == VirtualKind::Tool).then(|| (item.name.as_str(), item.exposed_name())),
+                tool: (item.kind() == VirtualKind::Tool).then(|| (item.name.as_str(), item.exposed_name())),
             });
             examples.collect()
         });

@@ -301,12 +301,18 @@ fn ways_of<'a>(expectation: &'a Expectation, known: &'a Known) -> Vec<Way<'a>> {
                 false if item.server.as_str() == name => item.name.as_str(),
                 false => continue,
             };
-            let is_tool = item.kind == VirtualKind::Tool;
-            if tool.is_none_or(|tool| is_tool && tool == own_name) {
+            let is_tool = item.kind() == VirtualKind::Tool;
+            let offers = |tool: &str| match item.is_whole() {
+                true => !found.0.names(&item.server, VirtualKind::Tool, tool),
+                false => tool == own_name,
+            };
+            if tool.is_none_or(|tool| is_tool && offers(tool)) {
                 ways.push(Way {
                     via: Some(Via::new(&found.0.name, found.1, [item]).into()),
                     server: item.server.as_str(),
-                    target: if is_tool {
+                    target: if is_tool && item.is_whole() {
+                        tool.ok_or(Action::Anything)
+                    } else if is_tool {
                         Ok(item.name.as_str())
                     } else {
                         Err(Action::Read)

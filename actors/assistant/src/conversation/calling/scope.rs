@@ -15,7 +15,7 @@ use troupe_protocol::conversation::Scope;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::{Descriptor, ListKind};
 use troupe_protocol::server::ServerName;
-use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
+use troupe_protocol::virtual_server::{VirtualItem, VirtualKind, WHOLE};
 use troupe_registry::virtual_servers::view;
 use troupe_registry::{VirtualServer, VirtualServersHandle};
 use troupe_runtime::Deadline;
@@ -49,8 +49,8 @@ pub(in crate::conversation) fn within(
 
 /// The tools of a virtual server.
 struct Part {
-    /// By server, then by tool.
-    items: HashMap<String, HashMap<String, VirtualItem>>,
+    /// By server, then by tool. `None` for a tool with items that differ: the index has it once, so it is unknown which is meant.
+    items: HashMap<String, HashMap<String, Option<VirtualItem>>>,
     /// The name of the virtual server, unless it is gone.
     name: Option<ServerName>,
     /// See [`Via::shares_name`].
@@ -59,27 +59,16 @@ struct Part {
 
 impl Part {
     fn of(server: Option<&VirtualServer>) -> Self {
-        let mut items: HashMap<String, HashMap<String, VirtualItem>> = HashMap::new();
-        let mut ambiguous = Vec::new();
-        let chosen = server.map(|server| server.definition.items.as_slice());
-        for item in chosen.unwrap_or_default() {
-            if item.kind != VirtualKind::Tool {
-                continue;
-            }
+        let mut items: HashMap<String, HashMap<String, Option<VirtualItem>>> = HashMap::new();
+        for item in server
+            .into_iter()
+            .flat_map(|server| server.items_of(VirtualKind::Tool))
+        {
             let of_server = items.entry(item.server.to_string()).or_default();
-            match of_server.get(&item.name) {
-                Some(known) if !are_called_alike(known, item) => {
-                    ambiguous.push((item.server.to_string(), item.name.clone()));
-                }
-                Some(_) => {}
-                None => drop(of_server.insert(item.name.clone(), item.clone())),
-            }
-        }
-        // The index has the tool once, so it is unknown which of the two items is meant.
-        for (server, tool) in ambiguous {
-            if let Some(of_server) = items.get_mut(&server) {
-                of_server.remove(&tool);
-            }
+            let known = of_server
+                .entry(item.name.clone())
+                .or_insert_with(|| Some(item.clone()));
+            known.take_if(|known| !are_called_alike(known, item));
         }
         let name = server.map(|server| server.name.clone());
         Self {
@@ -90,7 +79,8 @@ impl Part {
     }
 
     fn item(&self, server: &str, tool: &str) -> Option<&VirtualItem> {
-        self.items.get(server)?.get(tool)
+        let of_server = self.items.get(server)?;
+        of_server.get(tool).or_else(|| of_server.get(WHOLE))?.as_ref()
     }
 
     /// The principal in a call of this tool.
@@ -279,6 +269,17 @@ mod tests {
                 .into(),
             hints: Default::default(),
         })
+    }
+
+    #[test]
+    fn a_whole_server_does_not_replace_the_items_that_refine_it() {
+        let part = part(json!([
+            {"server": "mail", "name": "*"},
+            {"server": "mail", "name": "send", "as": "a", "fixed": {"to": "a"}},
+            {"server": "mail", "name": "send", "as": "b", "fixed": {"to": "b"}},
+        ]));
+        assert!(part.includes(&tool("mail", "read")));
+        assert!(!part.includes(&tool("mail", "send")) && !part.includes(&tool("other", "read")));
     }
 
     #[tokio::test]

@@ -5,6 +5,7 @@
 
 use std::collections::HashSet;
 
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::{VirtualDefinition, VirtualItem, VirtualKind};
 use url::Url;
@@ -60,12 +61,13 @@ pub fn check(name: &ServerName, definition: &VirtualDefinition) -> Checked {
     for (index, item) in definition.items.iter().enumerate() {
         let place = place(index, item);
         checked_item(&place, item)?;
-        if !names.insert((item.kind, item.exposed_name())) {
+        // What a `*` overlaps with is known only from the lists of the servers.
+        if !item.is_whole() && !names.insert((item.kind(), item.exposed_name())) {
             return Err(VirtualServerError::invalid(
                 place,
                 format!(
                     "is the second {} with the name {:?}; set another name in `as`",
-                    item.kind.words(),
+                    item.kind().words(),
                     item.exposed_name()
                 ),
             ));
@@ -77,6 +79,18 @@ pub fn check(name: &ServerName, definition: &VirtualDefinition) -> Checked {
             "the definition",
             format!("has {bytes} bytes; the limit is {DEFINITION_BYTES_MAX}"),
         ));
+    }
+    Ok(())
+}
+
+/// Checks that all nodes can offer a definition.
+///
+/// # Errors
+/// If it has a `*`, for which nodes of release 0.3 would list nothing.
+pub fn check_format(definition: &VirtualDefinition, format: ClusterFormat) -> Checked {
+    if format < ClusterFormat::V4 && definition.items.iter().any(VirtualItem::is_whole) {
+        let reason = "has the name `*`, which some nodes cannot use; upgrade all nodes first";
+        return Err(VirtualServerError::invalid("`items`", reason));
     }
     Ok(())
 }
@@ -93,11 +107,19 @@ fn checked_item(place: &str, item: &VirtualItem) -> Checked {
             "needs the name that the server lists in `name` (1 to {OWN_NAME_BYTES_MAX} bytes)"
         ));
     }
+    let is_described = item.exposed_as.is_some() || item.title.is_some() || item.description.is_some();
+    if item.is_whole() && (is_described || item.conceals_any()) {
+        return wrong(
+            "takes a whole server, so it cannot have `as`, `title`, `description`, `fixed` or `hidden`; set \
+             them in a further item that names one tool, resource or prompt"
+                .to_owned(),
+        );
+    }
     checked_chars(&format!("{place}.title"), item.title.as_deref(), TITLE_CHARS_MAX)?;
     let description = item.description.as_deref();
     checked_chars(&format!("{place}.description"), description, TEXT_CHARS_MAX)?;
     if let Some(exposed_as) = &item.exposed_as {
-        checked_new_name(place, item.kind, exposed_as)?;
+        checked_new_name(place, item.kind(), exposed_as)?;
     }
     if item.timeout_ms.is_some_and(|ms| ms == 0 || ms > TIMEOUT_MS_MAX) {
         return wrong(format!(
@@ -132,11 +154,11 @@ fn checked_new_name(place: &str, kind: VirtualKind, name: &str) -> Checked {
 
 fn checked_arguments(place: &str, item: &VirtualItem) -> Checked {
     let wrong = |reason: String| Err(VirtualServerError::invalid(place, reason));
-    let has_arguments = matches!(item.kind, VirtualKind::Tool | VirtualKind::Prompt);
+    let has_arguments = matches!(item.kind(), VirtualKind::Tool | VirtualKind::Prompt);
     if item.conceals_any() && !has_arguments {
         return wrong(format!(
             "fixes or hides arguments, but a {} has no arguments",
-            item.kind.words()
+            item.kind().words()
         ));
     }
     if item.fixed.len() > ARGUMENTS_MAX || item.hidden.len() > ARGUMENTS_MAX {
@@ -155,7 +177,7 @@ fn checked_arguments(place: &str, item: &VirtualItem) -> Checked {
         ));
     }
     let no_text = item.fixed.iter().find(|(_, value)| !value.is_string());
-    if let (VirtualKind::Prompt, Some((argument, _))) = (item.kind, no_text) {
+    if let (VirtualKind::Prompt, Some((argument, _))) = (item.kind(), no_text) {
         return wrong(format!(
             "fixes the argument {argument:?} to a value that is not a string; prompt arguments are strings"
         ));
@@ -206,6 +228,11 @@ mod tests {
                 "items[1] (b/y) is the second tool with the name \"x\"",
             ),
             (json!([{ "server": "a", "name": "" }]), "`name`"),
+            (json!([{ "server": "a", "name": "*", "as": "b" }]), "whole server"),
+            (
+                json!([{ "server": "a", "name": "*", "hidden": ["b"] }]),
+                "whole server",
+            ),
             (json!([{ "server": "a", "name": "x", "as": "a b" }]), "A-Z"),
             (
                 json!([{ "server": "a", "name": "x", "timeout_ms": 0 }]),

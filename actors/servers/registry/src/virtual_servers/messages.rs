@@ -60,33 +60,50 @@ impl VirtualServer {
             .any(|item| item.server.as_str() == server)
     }
 
-    /// What it offers of a kind under this name.
-    pub fn find(&self, kind: VirtualKind, name: &str) -> Option<&VirtualItem> {
-        let mut items = self.definition.items.iter();
-        items.find(|item| item.kind == kind && item.exposed_name() == name)
+    /// The items that offer something of this kind.
+    pub fn items_of(&self, kind: VirtualKind) -> impl Iterator<Item = &VirtualItem> {
+        self.definition.items.iter().filter(move |item| item.is_of(kind))
     }
 
-    /// What it offers at this address: a resource that was chosen, or one of a template that was.
-    pub fn find_resource(&self, uri: &str) -> Option<&VirtualItem> {
-        self.find(VirtualKind::Resource, uri).or_else(|| {
-            let mut items = self.definition.items.iter();
-            items.find(|item| {
-                item.kind == VirtualKind::ResourceTemplate && view::is_made_from(&item.name, uri)
-            })
+    /// The `*` items of this kind.
+    pub fn wholes(&self, kind: VirtualKind) -> impl Iterator<Item = &VirtualItem> {
+        self.items_of(kind).filter(|item| item.is_whole())
+    }
+
+    /// Whether an item names this thing of a server. The thing is then offered only as that item says, not by a `*`.
+    pub fn names(&self, server: &ServerName, kind: VirtualKind, own: &str) -> bool {
+        let mut items = self.items_of(kind);
+        items.any(|item| item.server == *server && item.name == own)
+    }
+
+    /// The item that offers something under this name, or else the first `*` that may.
+    pub fn find(&self, kind: VirtualKind, name: &str) -> Option<&VirtualItem> {
+        let named = self.items_of(kind).find(|item| item.exposed_name() == name);
+        named.or_else(|| {
+            self.wholes(kind)
+                .find(|item| !self.names(&item.server, kind, name))
         })
+    }
+
+    /// What it offers at this address: a resource that was chosen, one of a template that was, or else as [`Self::find`].
+    pub fn find_resource(&self, uri: &str) -> Option<&VirtualItem> {
+        let found = self.find(VirtualKind::Resource, uri);
+        let mut templates = self.items_of(VirtualKind::ResourceTemplate);
+        let named = found.filter(|item| !item.is_whole());
+        let named = named.or_else(|| templates.find(|item| view::is_made_from(&item.name, uri)));
+        named.or(found)
     }
 
     /// What this server's resource is called here; nothing if it was not chosen.
     pub fn exposed_uri(&self, server: &ServerName, uri: &str) -> Option<String> {
-        let mut items = self.definition.items.iter().filter(|item| item.server == *server);
-        let chosen = |item: &&VirtualItem| item.kind == VirtualKind::Resource && item.name == uri;
-        if let Some(item) = items.clone().find(chosen) {
+        let mut resources = self.items_of(VirtualKind::Resource);
+        if let Some(item) = resources.find(|item| item.server == *server && item.name == uri) {
             return Some(item.exposed_name().to_owned());
         }
-        let makes_it = |item: &VirtualItem| {
-            item.kind == VirtualKind::ResourceTemplate && view::is_made_from(&item.name, uri)
-        };
-        items.any(makes_it).then(|| uri.to_owned())
+        let mut templates = self.items_of(VirtualKind::ResourceTemplate);
+        let makes_it = |item: &VirtualItem| item.is_whole() || view::is_made_from(&item.name, uri);
+        let is_offered = templates.any(|item| item.server == *server && makes_it(item));
+        is_offered.then(|| uri.to_owned())
     }
 
     /// The servers behind it, each once, by name.
@@ -98,27 +115,21 @@ impl VirtualServer {
         servers
     }
 
-    /// Whether anything of it is this server's.
-    pub fn has_part_of(&self, server: &ServerName) -> bool {
-        self.definition.items.iter().any(|item| item.server == *server)
-    }
-
     /// It as lists show it.
     pub fn summary(&self) -> VirtualSummary {
-        let count = |is_counted: fn(VirtualKind) -> bool| {
+        let count = |kinds: &[VirtualKind]| {
             let items = self.definition.items.iter();
-            u32::try_from(items.filter(|item| is_counted(item.kind)).count()).unwrap_or(u32::MAX)
+            let items = items.filter(|item| kinds.iter().any(|kind| item.is_of(*kind)));
+            u32::try_from(items.count()).unwrap_or(u32::MAX)
         };
         VirtualSummary {
             name: self.name.clone(),
             title: self.definition.title.clone(),
             description: self.definition.description.clone(),
             path: format!("/mcp/virtual/{}", self.name),
-            tools_count: count(|kind| kind == VirtualKind::Tool),
-            resources_count: count(|kind| {
-                matches!(kind, VirtualKind::Resource | VirtualKind::ResourceTemplate)
-            }),
-            prompts_count: count(|kind| kind == VirtualKind::Prompt),
+            tools_count: count(&[VirtualKind::Tool]),
+            resources_count: count(&[VirtualKind::Resource, VirtualKind::ResourceTemplate]),
+            prompts_count: count(&[VirtualKind::Prompt]),
             servers: self.servers(),
             updated_at: self.updated_at,
         }

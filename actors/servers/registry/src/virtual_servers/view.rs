@@ -2,8 +2,8 @@
 //!
 //! Unchanged parts keep their bytes.
 //!
-//! A virtual server selects, it does not mirror: anything outside its definition is unreachable through it, also by
-//! way of an argument. A definition whose servers change offers less than before and says so, but never more.
+//! What an item conceals is unreachable, also by way of an argument. A named item whose server changes offers less than
+//! before and says so, but never more.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use regex::Regex;
 use serde_json::value::RawValue;
 use troupe_protocol::jsonrpc::edit::{self, ObjectEdits, json_string};
 use troupe_protocol::jsonrpc::string_of;
-use troupe_protocol::mcp::{Descriptor, ListKind};
+use troupe_protocol::mcp::Descriptor;
 use troupe_protocol::virtual_server::{VirtualItem, VirtualKind};
 
 use super::members::{folded, keys_of};
@@ -48,11 +48,9 @@ pub enum NotOffered {
 pub fn shape(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, HiddenRequired> {
     let raw: &RawValue = &thing.raw;
     let mut edits = ObjectEdits::default();
-    // Tasks are asked about by their ids, and only the server itself knows whose they are.
-    edits.remove.push("execution");
     let name = item.exposed_name();
     if item.exposed_as.is_some() {
-        let member = if item.kind == VirtualKind::Resource {
+        let member = if item.kind() == VirtualKind::Resource {
             "uri"
         } else {
             "name"
@@ -66,7 +64,7 @@ pub fn shape(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, Hidde
             .extend(text.as_ref().map(|text| (member, Cow::Owned(json_string(text)))));
     }
     if item.conceals_any() {
-        match item.kind {
+        match item.kind() {
             VirtualKind::Tool => {
                 if let Some(schema) = edit::member(raw, "inputSchema") {
                     let shown = schema_without(schema, item)?;
@@ -95,7 +93,7 @@ pub fn shape(thing: &Descriptor, item: &VirtualItem) -> Result<Descriptor, Hidde
 
 /// The arguments in a definition that the server's tool or prompt does not have.
 pub fn unknown_arguments(thing: &Descriptor, item: &VirtualItem) -> Vec<String> {
-    let known = match item.kind {
+    let known = match item.kind() {
         VirtualKind::Tool => {
             let schema = edit::member(&thing.raw, "inputSchema");
             let is_open = schema
@@ -206,18 +204,6 @@ pub fn is_made_from(template: &str, uri: &str) -> bool {
     Regex::new(&pattern).is_ok_and(|pattern| pattern.is_match(uri))
 }
 
-/// The kinds of items in a definition.
-pub fn kinds(items: &[VirtualItem]) -> Vec<ListKind> {
-    let all = [
-        ListKind::Tools,
-        ListKind::Resources,
-        ListKind::ResourceTemplates,
-        ListKind::Prompts,
-    ];
-    let has = |kind: &ListKind| items.iter().any(|item| item.kind.list() == *kind);
-    all.into_iter().filter(has).collect()
-}
-
 /// A tool's input schema without hidden arguments; `None` if the schema is not an object.
 fn schema_without(schema: &RawValue, item: &VirtualItem) -> Result<Option<String>, HiddenRequired> {
     let mut edits = ObjectEdits::default();
@@ -286,6 +272,7 @@ mod tests {
     use super::super::members::check_members;
     use super::*;
     use serde_json::{Value, json};
+    use troupe_protocol::mcp::ListKind;
 
     fn item(value: Value) -> VirtualItem {
         serde_json::from_value(value).unwrap()
@@ -311,7 +298,7 @@ mod tests {
         assert_eq!(shaped.name, "find");
         assert_eq!(
             shaped.raw.get(),
-            r#"{"name":"find","description":"new","inputSchema":{"type":"object","x":1e400,"properties":{"query":{"type":"string"}},"required":["query"]},"icons":[1],"title":"Find"}"#
+            r#"{"name":"find","description":"new","inputSchema":{"type":"object","x":1e400,"properties":{"query":{"type":"string"}},"required":["query"]},"execution":{"taskSupport":"optional"},"icons":[1],"title":"Find"}"#
         );
     }
 

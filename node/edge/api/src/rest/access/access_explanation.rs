@@ -78,7 +78,9 @@ async fn through_virtual(
         let detail = format!("virtual server {name} has no tool {tool:?}; see `troupe virtual show {name}`");
         return Err(ApiError::new(Code::ToolNotFound, detail));
     };
-    question.tool = question.tool.map(|_| item.name.clone());
+    if !item.is_whole() {
+        question.tool = question.tool.map(|_| item.name.clone());
+    }
     if let Some(Value::Object(arguments)) = &mut question.arguments {
         arguments.extend(item.fixed.clone());
     }

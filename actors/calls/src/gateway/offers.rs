@@ -1,0 +1,326 @@
+//! What a virtual server offers now: its named items, what the servers of its `*` items list, and what its tools need or hand out.
+//!
+//! A name belongs to the item that names it, then to the first `*` whose server lists it, then to an app-only tool (MCP Apps).
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use serde::Deserialize;
+use troupe_protocol::access::Principal;
+use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::edit;
+use troupe_protocol::mcp::{Descriptor, names};
+use troupe_protocol::server::ServerName;
+use troupe_protocol::virtual_server::{VirtualItem, VirtualKind, WHOLE};
+use troupe_registry::VirtualServer;
+use troupe_registry::virtual_servers::view;
+
+use super::client_lists::ListClient;
+use super::refusal::Refusal;
+use super::virtual_server::not_chosen;
+use super::{ClientRequest, Gateway};
+use crate::sessions::session::SUBSCRIPTION_URI_BYTES_MAX;
+use crate::translation::merge::{self, Missing};
+use crate::translation::readdress::interface_of;
+
+/// How many links a node remembers; the oldest are forgotten.
+const LINKS_MAX: usize = 4_096;
+
+/// What the servers behind a virtual one have of a kind.
+pub(super) type Lists = BTreeMap<ServerName, Result<Arc<Vec<Descriptor>>, Missing>>;
+
+/// An item with its server's description, or with why it is not offered. It is a `*` only if its server's list is missing.
+pub(super) type Offer = (VirtualItem, Result<Descriptor, Missing>);
+
+impl Gateway {
+    /// The item for a tool or prompt that a client asks for by this name.
+    pub(super) async fn called_item(
+        &self,
+        server: &VirtualServer,
+        kind: VirtualKind,
+        name: &str,
+        request: &ClientRequest,
+    ) -> Result<VirtualItem, Refusal> {
+        let found = server.find(kind, name);
+        if let Some(item) = found.filter(|item| !item.is_whole()) {
+            return Ok(item.clone());
+        }
+        // A server may take a name that it does not list for that of a tool with concealed arguments.
+        let unlisted = found.filter(|whole| {
+            let mut items = server.items_of(kind);
+            server.wholes(kind).count() == 1
+                && !items.any(|item| item.server == whole.server && item.conceals_any())
+        });
+        let unlisted = unlisted.map(|whole| brought_by(whole, kind, name));
+        let needs_lists = server.servers().len() > 1 || names::may_be_short_name(name);
+        if let Some(item) = unlisted.clone().filter(|_| !needs_lists) {
+            return Ok(item);
+        }
+        let whose = ListClient {
+            principal: Arc::new(self.through(&request.client.principal, server, &server.definition.items)),
+            ..ListClient::of(request)
+        };
+        let (listed, offered) = Box::pin(self.listed_item(server, kind, name, Some(&whose))).await?;
+        let item = listed.or_else(|| by_own_name(&offered, name)).or(unlisted);
+        item.ok_or_else(|| not_chosen(server, kind, name))
+    }
+
+    /// The item for a resource, or for a template.
+    pub(super) async fn resource_item(
+        &self,
+        server: &VirtualServer,
+        uri: &str,
+        whose: Option<&ListClient>,
+    ) -> Result<VirtualItem, Refusal> {
+        let found = server.find_resource(uri);
+        let found = found.ok_or_else(|| not_chosen(server, VirtualKind::Resource, uri))?;
+        let is_open = found.is_whole() && server.wholes(VirtualKind::Resource).count() > 1;
+        if is_open {
+            for kind in [VirtualKind::Resource, VirtualKind::ResourceTemplate] {
+                if let (Some(item), _) = Box::pin(self.listed_item(server, kind, uri, whose)).await? {
+                    return Ok(item);
+                }
+            }
+        }
+        Ok(found.clone())
+    }
+
+    /// The item that is listed under a name, and all offers. An unavailable whole server keeps its names, so that its calls
+    /// never go to another server.
+    async fn listed_item(
+        &self,
+        server: &VirtualServer,
+        kind: VirtualKind,
+        name: &str,
+        whose: Option<&ListClient>,
+    ) -> Result<(Option<VirtualItem>, Vec<Offer>), Refusal> {
+        let (mut lists, _) = self.lists_of(server, kind, whose).await;
+        loop {
+            let offered = offers(server, kind, &lists);
+            let first = offered
+                .iter()
+                .find(|offer| offer.0.is_whole() || is_meant(offer, name));
+            let behind = match first.map(|(item, _)| item.clone()) {
+                Some(item) if item.is_whole() => item.server,
+                item => return Ok((item, offered)),
+            };
+            let things = match self.parts.last_lists.get(&behind, kind.list()) {
+                Some(things) => things,
+                None => {
+                    let upstream = self.connect(&behind).await?;
+                    upstream.list(kind.list(), self.deadline(&behind)).await?
+                }
+            };
+            lists.insert(behind, Ok(things));
+        }
+    }
+
+    /// What the servers behind the items of this kind have, and how long the shortest-lived of it counts.
+    pub(super) async fn lists_of(
+        &self,
+        server: &VirtualServer,
+        kind: VirtualKind,
+        whose: Option<&ListClient>,
+    ) -> (Lists, Option<Duration>) {
+        let servers: BTreeSet<ServerName> = server.items_of(kind).map(|item| item.server.clone()).collect();
+        let asked: Vec<ServerName> = servers.iter().cloned().collect();
+        let listings = self.listings_of(kind.list(), asked, whose).await;
+        let ttl = merge::ttl(&listings);
+        let mut lists = Lists::new();
+        for listing in listings {
+            // The built-in server's things have bare names, and so its listing.
+            let server = servers.iter().find(|server| {
+                *listing.server == *server.as_str() || (listing.server.is_empty() && server.is_builtin())
+            });
+            lists.extend(server.map(|server| (server.clone(), listing.items)));
+        }
+        (lists, ttl)
+    }
+}
+
+/// What a virtual server offers of a kind, given the lists of its servers.
+pub(super) fn offers(server: &VirtualServer, kind: VirtualKind, lists: &Lists) -> Vec<Offer> {
+    let mut owners: HashMap<String, ServerName> = HashMap::new();
+    for item in server.items_of(kind) {
+        owners.insert(item.exposed_name().to_owned(), item.server.clone());
+    }
+    let mut bring = |item: VirtualItem, thing: &Descriptor| -> Option<Offer> {
+        if thing.name == WHOLE || server.names(&item.server, kind, &thing.name) {
+            return None;
+        }
+        if let Some(owner) = owners.get(&thing.name) {
+            let reason = format!(
+                "the name {:?} leads to server {owner}; to offer both, add an item with another name in `as`",
+                thing.name
+            );
+            let code = Code::InvalidVirtualServer;
+            return Some((item, Err(Missing { code, reason })));
+        }
+        owners.insert(thing.name.clone(), item.server.clone());
+        Some((item, Ok(thing.clone())))
+    };
+    let mut offered = Vec::new();
+    for item in server.items_of(kind) {
+        match lists.get(&item.server) {
+            Some(Ok(things)) if item.is_whole() => {
+                for thing in things.iter() {
+                    offered.extend(bring(brought_by(item, kind, &thing.name), thing));
+                }
+            }
+            None if item.is_whole() => {}
+            _ => offered.push((item.clone(), find_in(lists, item).cloned())),
+        }
+    }
+    for (behind, tools) in lists {
+        let is_whole = server.wholes(kind).any(|item| item.server == *behind);
+        if let Ok(tools) = tools
+            && !is_whole
+            && with_interface(&offered, behind).is_some()
+        {
+            for tool in tools.iter().filter(|tool| is_app_only(tool)) {
+                offered.extend(bring(
+                    VirtualItem::new(behind.clone(), Some(kind), &tool.name),
+                    tool,
+                ));
+            }
+        }
+    }
+    offered
+}
+
+/// The item for one thing of a whole server.
+fn brought_by(whole: &VirtualItem, kind: VirtualKind, name: &str) -> VirtualItem {
+    VirtualItem {
+        kind: Some(kind),
+        name: name.to_owned(),
+        ..whole.clone()
+    }
+}
+
+fn is_meant((item, found): &Offer, asked: &str) -> bool {
+    let name = item.exposed_name();
+    match item.kind() {
+        _ if found.is_err() => false,
+        _ if name == asked => true,
+        // Language models refuse some names, which are listed in a short form.
+        VirtualKind::Tool => names::listed_tool_name("", name) == asked,
+        VirtualKind::ResourceTemplate => view::is_made_from(name, asked),
+        VirtualKind::Resource | VirtualKind::Prompt => false,
+    }
+}
+
+/// The first offered tool of this server that has an interface.
+pub(super) fn with_interface<'a>(offered: &'a [Offer], behind: &ServerName) -> Option<&'a VirtualItem> {
+    let has_one = |tool: &Descriptor| interface_of(&tool.raw).is_some();
+    let (item, _) = offered.iter().find(|(item, found)| {
+        item.server == *behind && item.kind() == VirtualKind::Tool && found.as_ref().is_ok_and(has_one)
+    })?;
+    Some(item)
+}
+
+/// The one renamed tool that an interface means: interfaces know only their server's own names.
+fn by_own_name(offered: &[Offer], own: &str) -> Option<VirtualItem> {
+    let items = offered.iter().map(|(item, _)| item);
+    let mut meant = items.filter(|item| {
+        item.exposed_as.is_some() && item.name == own && with_interface(offered, &item.server).is_some()
+    });
+    let item = meant.next()?;
+    meant.next().is_none().then(|| item.clone())
+}
+
+fn is_app_only(tool: &Descriptor) -> bool {
+    let ui = edit::member(&tool.raw, "_meta").and_then(|meta| edit::member(meta, "ui"));
+    let visibility = ui.and_then(|ui| edit::member(ui, "visibility"));
+    let visibility = visibility.and_then(|list| serde_json::from_str::<Vec<String>>(list.get()).ok());
+    visibility.is_some_and(|list| list == ["app"])
+}
+
+fn find_in<'a>(lists: &'a Lists, item: &VirtualItem) -> Result<&'a Descriptor, Missing> {
+    let nothing = || Missing {
+        code: if item.kind() == VirtualKind::Tool {
+            Code::ToolNotFound
+        } else {
+            Code::NotFound
+        },
+        reason: format!(
+            "the server does not list the {} {:?}",
+            item.kind().words(),
+            item.name
+        ),
+    };
+    match lists.get(&item.server) {
+        Some(Ok(things)) => things
+            .iter()
+            .find(|thing| thing.name == item.name)
+            .ok_or_else(nothing),
+        Some(Err(missing)) => Err(missing.clone()),
+        None => Err(nothing()),
+    }
+}
+
+/// The resource links that tools have handed out, each with its server. Cached: known only to the node that served the call.
+#[derive(Default)]
+pub(crate) struct Links(Mutex<VecDeque<(String, ServerName)>>);
+
+#[derive(Default, Deserialize)]
+struct ToolResult {
+    content: Vec<Block>,
+}
+
+#[derive(Deserialize)]
+struct Block {
+    r#type: String,
+    uri: Option<String>,
+}
+
+impl Links {
+    /// Lets the principal read the links in a result. Other addresses in it do not count: they may repeat an argument.
+    pub(super) fn note(
+        &self,
+        server: &VirtualServer,
+        principal: &Principal,
+        behind: &ServerName,
+        result: &str,
+    ) {
+        if !result.contains("\"resource_link\"") {
+            return;
+        }
+        let result: ToolResult = serde_json::from_str(result).unwrap_or_default();
+        let links = result
+            .content
+            .into_iter()
+            .filter(|block| block.r#type == "resource_link");
+        for uri in links.filter_map(|block| block.uri) {
+            let is_offered = server
+                .find_resource(&uri)
+                .is_some_and(|item| item.server == *behind);
+            if !is_offered && uri.len() <= SUBSCRIPTION_URI_BYTES_MAX {
+                let mut known = self.0.lock();
+                known.truncate(LINKS_MAX - 1);
+                known.push_front((link_key(server, principal, &uri), behind.clone()));
+            }
+        }
+    }
+
+    /// The server that last gave the principal this link.
+    pub(super) fn server_of(
+        &self,
+        server: &VirtualServer,
+        principal: &Principal,
+        uri: &str,
+    ) -> Option<ServerName> {
+        let (key, known) = (link_key(server, principal, uri), self.0.lock());
+        let (_, behind) = known.iter().find(|(other, _)| *other == key)?;
+        Some(behind.clone())
+    }
+}
+
+/// A new definition ends the links of the former one.
+fn link_key(server: &VirtualServer, principal: &Principal, uri: &str) -> String {
+    format!(
+        "{:?}",
+        (&server.name, server.updated_at, principal.identity(), uri)
+    )
+}
