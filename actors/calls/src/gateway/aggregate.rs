@@ -175,7 +175,10 @@ impl Gateway {
         let info = upstream.info();
         let to_client = request.notifications.clone();
         let (server_era, reply) = match to_client.filter(|_| tasks::exposed::server_has(&info)) {
-            None => self.exchange_in_either_era(server, upstream, request, time_max, began).await?,
+            None => {
+                self.exchange_in_either_era(server, upstream, request, time_max, began)
+                    .await?
+            }
             Some(to_client) => {
                 let (notifications, from_server) = mpsc::channel(NOTIFICATIONS_WAITING_MAX);
                 let request = ClientRequest {

@@ -64,7 +64,10 @@ impl Gateway {
         // The process that answers the calls of these clients may have added tools since its start.
         let has_dedicated = self.parts.upstreams.has_dedicated(upstream, &on_behalf_of);
         let is_shared = operation.sharing.is_shared() && operation.accounts.are_shared();
-        if is_process && !has_dedicated && !(operation.process_per_capabilities && operation.sharing.is_shared()) {
+        if is_process
+            && !has_dedicated
+            && !(operation.process_per_capabilities && operation.sharing.is_shared())
+        {
             return None;
         }
         if is_shared && !has_dedicated {

@@ -7,6 +7,7 @@
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
 //! - [`newer_era`]: requests that a shared process can serve only in the newer era
 //! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong
+//! - [`offers`]: what a virtual server offers now
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
 //! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
 //! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
@@ -25,6 +26,7 @@ pub mod introduction;
 mod last_lists;
 mod listings;
 mod newer_era;
+mod offers;
 mod permitted;
 pub mod refusal;
 mod repeat;
@@ -135,6 +137,7 @@ pub(super) struct Parts {
     pub late_lists: LateLists,
     pub last_lists: LastLists,
     pub exposed_lists: ExposedLists,
+    pub links: offers::Links,
 }
 
 impl Gateway {
@@ -165,6 +168,7 @@ impl Gateway {
                 late_lists,
                 last_lists: LastLists::default(),
                 exposed_lists: ExposedLists::default(),
+                links: offers::Links::default(),
             }),
         }
     }
@@ -307,7 +311,9 @@ impl Gateway {
         }
         let (client_era, method) = (request.client.era, request.method.clone());
         let listed = permitted::kind_of(&method).map(|kind| (kind, request.client.principal.clone()));
-        let (server_era, mut reply) = self.exchange_in_either_era(server, upstream, request, None, began).await?;
+        let (server_era, mut reply) = self
+            .exchange_in_either_era(server, upstream, request, None, began)
+            .await?;
         if let Some((kind, principal)) = listed {
             reply = self.permitted_page(&principal, server, kind, reply);
         }

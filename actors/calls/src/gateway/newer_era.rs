@@ -39,11 +39,15 @@ impl Gateway {
         let (era, upstreams) = (upstream.era(), &self.parts.upstreams);
         let has_second = may_want_input(&request.method) && upstreams.may_have_newer_era(&upstream);
         if !has_second {
-            return Ok((era, self.exchange(server, upstream, request, timeout, began).await?));
+            return Ok((
+                era,
+                self.exchange(server, upstream, request, timeout, began).await?,
+            ));
         }
         let mut refused = None;
         if !continues_at_second_process(&request) {
-            let reply = Box::pin(self.exchange(server, upstream.clone(), request.clone(), timeout, began)).await?;
+            let reply =
+                Box::pin(self.exchange(server, upstream.clone(), request.clone(), timeout, began)).await?;
             if !needs_newer_era(&reply) {
                 return Ok((era, reply));
             }
@@ -61,7 +65,9 @@ impl Gateway {
         let reply = Box::pin(self.exchange(server, newer, request, timeout, began)).await?;
         Ok(match refused {
             // The tool needs the older era after all, and the first error says what helps.
-            Some(refused) if error_of(&reply).is_some_and(|error| error.code == INVALID_REQUEST) => (era, refused),
+            Some(refused) if error_of(&reply).is_some_and(|error| error.code == INVALID_REQUEST) => {
+                (era, refused)
+            }
             _ => (Era::Modern, with_state(reply)),
         })
     }
@@ -70,7 +76,8 @@ impl Gateway {
 /// Whether a modern client is back with the answers to questions that the server returned as a result.
 fn continues_at_second_process(request: &ClientRequest) -> bool {
     let params = request.params.as_deref();
-    let params = params.filter(|params| request.client.era == Era::Modern && params.get().contains(REQUEST_STATE));
+    let params =
+        params.filter(|params| request.client.era == Era::Modern && params.get().contains(REQUEST_STATE));
     let state = params.and_then(|params| edit::string_member(params, REQUEST_STATE));
     state.is_some_and(|state| !state.starts_with(OWN_STATES))
 }
@@ -94,7 +101,8 @@ fn error_of(reply: &RawReply) -> Option<ErrorObject> {
 fn with_state(reply: RawReply) -> RawReply {
     match &reply {
         RawReply::Result(result) if wants_input(result) && edit::member(result, REQUEST_STATE).is_none() => {
-            with_member(Some(result), REQUEST_STATE, json_string(WITHOUT_STATE)).map_or(reply, RawReply::Result)
+            with_member(Some(result), REQUEST_STATE, json_string(WITHOUT_STATE))
+                .map_or(reply, RawReply::Result)
         }
         _ => reply,
     }

@@ -451,7 +451,9 @@ impl UpstreamsHandle {
     /// The server `troupe`, once it is registered.
     pub fn builtin_server(&self) -> Option<Arc<dyn BuiltinServer>> {
         let name = ServerName::new(BUILTIN_SERVER).ok()?;
-        Some(Arc::clone(&self.connection_pool.builtins.load().get(&name)?.server))
+        Some(Arc::clone(
+            &self.connection_pool.builtins.load().get(&name)?.server,
+        ))
     }
 
     /// The server's last known information, without connecting to it.

@@ -13,9 +13,9 @@ use troupe_protocol::mcp::{Era, Profile};
 
 use super::connection_key::OnBehalfOf;
 use super::handle::{Target, UpstreamHandle, UpstreamsHandle};
-use troupe_runtime::Deadline;
 use troupe_protocol::access::Principal;
 use troupe_protocol::server::ServerName;
+use troupe_runtime::Deadline;
 
 impl UpstreamsHandle {
     /// The server over a connection of the older era, if the server supports that era and this client accepts
@@ -99,6 +99,7 @@ impl UpstreamsHandle {
         let Target::Placed(placed) = &upstream.target else {
             return false;
         };
-        !placed.connection_key().profile.is_none() && self.connection_pool.servers.has_one_process(placed.name())
+        !placed.connection_key().profile.is_none()
+            && self.connection_pool.servers.has_one_process(placed.name())
     }
 }
