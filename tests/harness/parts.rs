@@ -325,6 +325,14 @@ pub fn orders() -> Option<CommandLine> {
     command("pypi", "pypi/bin/python", &[&script])
 }
 
+/// A server on the Python SDK 2.x that asks in the ways of both eras; over HTTP if it has a port.
+pub fn desk(port: Option<u16>) -> Option<CommandLine> {
+    let script = tests_folder().join("servers/desk.py").display().to_string();
+    let mut line = command("pypi", "pypi/bin/python", &[&script])?;
+    line.extend(port.map(|port| port.to_string()));
+    Some(line)
+}
+
 /// A folder of OpenAPI documents, by version and form: `3.0/json`, `3.1/yaml`, ….
 pub fn openapi_documents() -> Option<PathBuf> {
     fetched("npm", "npm/node_modules/@readme/oas-examples")

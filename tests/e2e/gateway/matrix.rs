@@ -174,12 +174,10 @@ impl Server {
         }
     }
 
-    /// The era in which the server handles a client of this era, if it supports both: that of the client, unless one process
-    /// serves all clients.
+    /// The era in which the server handles a client of this era, if it supports both: that of the client. The fixture has
+    /// tasks, so its shared process is modern, and legacy clients that answer questions get a second one.
     fn era_for(&self, client: Era) -> Option<Era> {
-        let is_one_process = self.transport == Transport::Stdio && !self.process_per_capabilities;
-        let era = if is_one_process { Era::Modern } else { client };
-        (self.eras == "both" && self.transport != Transport::Sse).then_some(era)
+        (self.eras == "both" && self.transport != Transport::Sse).then_some(client)
     }
 }
 

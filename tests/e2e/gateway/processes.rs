@@ -42,7 +42,7 @@ async fn clients_with_different_capabilities_use_one_process() {
     let of_person = async || mcp::text(&mcp::call(&person, "one__work", json!({})).await.unwrap());
     let process = work(&node, "one", 0).await;
     assert!(
-        process.ends_with("['elicitation', 'extensions', 'sampling']"),
+        process.ends_with("['elicitation', 'extensions', 'roots', 'sampling']"),
         "{process}"
     );
     assert_eq!(of_person().await, process);

@@ -39,6 +39,11 @@ export const SHARING: Record<Sharing, string> = {
   per_session: "One per session",
 };
 
+/** The sharing that someone has chosen for a server; empty for the default. */
+export function sharingOf({ operation }: ServerDetail): Sharing | "" {
+  return operation.sharing ?? (operation.sharing_chosen ? "shared" : "");
+}
+
 const START_STEPS: Record<StartStep, string> = {
   waiting_to_install: "Waiting for other installations",
   installing_packages: "Installing packages",

@@ -32,7 +32,7 @@ pub enum GlazyrMessage {
     /// A principal requests a context of its own screen.
     ContextRequested {
         /// Who, and what is wanted.
-        look: Look,
+        look: Box<Look>,
         /// Until when.
         deadline: Deadline,
         reply: Looked,
@@ -151,7 +151,7 @@ impl GlazyrHandle {
             domains: Arc::clone(&self.shared.domains),
         };
         let ask = |reply| GlazyrMessage::ContextRequested {
-            look,
+            look: Box::new(look),
             deadline,
             reply,
         };

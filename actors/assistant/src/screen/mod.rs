@@ -196,7 +196,7 @@ impl Actor for Connector {
                 look,
                 deadline,
                 reply,
-            } => self.look(look, deadline, reply, ctx),
+            } => self.look(*look, deadline, reply, ctx),
             GlazyrMessage::ContextReady {
                 identity,
                 context,

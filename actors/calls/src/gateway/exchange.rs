@@ -123,17 +123,13 @@ impl Gateway {
             }
             _ => (client, params),
         };
-        let (server_era, mut profile) = (info.era, Profile::NONE);
-        if server_era == Era::Legacy {
-            let of_task = self.profile_of_task(server, &client, &method, params.as_deref());
-            profile = match (of_task, &session) {
-                (Some(profile), _) => profile,
-                // Without a stream it can be asked nothing: it is as if it could answer nothing.
-                (None, Some(session)) if notifications.is_none() => session.profile.without_abilities(),
-                (None, Some(session)) => session.profile,
-                (None, None) => Profile::of(&client.capabilities),
-            };
-        }
+        let server_era = info.era;
+        let profile = match server_era {
+            Era::Legacy => self
+                .profile_of_task(server, &client, &method, params.as_deref())
+                .unwrap_or_else(|| profile_of(&client, session.as_deref(), notifications.is_some())),
+            Era::Modern => Profile::NONE,
+        };
         let on_behalf_of = OnBehalfOf {
             profile,
             owner: Owner::Principal(&client.principal),
@@ -366,6 +362,16 @@ impl Gateway {
         let (upstream, method): (_, Arc<str>) = (exchange.upstream.clone(), exchange.method.into());
         let call = async move { upstream.request(&method, params, options).await };
         ParkedCall::new(Box::pin(call), questions, notifications)
+    }
+}
+
+/// What a client can do for a legacy server during one request.
+fn profile_of(client: &Client, session: Option<&Session>, has_stream: bool) -> Profile {
+    match session {
+        Some(session) if has_stream => session.profile,
+        // Without a stream, the client cannot be asked.
+        Some(session) => session.profile.without_abilities(),
+        None => Profile::of(&client.capabilities),
     }
 }
 

@@ -3,10 +3,12 @@
 //! The lists of scenarios that fail through a node show the gaps of the gateway. They may only become shorter: a
 //! scenario that fails and is not listed fails the test, and so does a listed one that passes.
 //!
-//! This file has the crossings of eras and the node as a client. [`matrix`] has every way in, and [`differential`] real servers.
+//! This file has the crossings of eras and the node as a client. [`matrix`] has every way in, [`differential`] real servers,
+//! and [`sharing`] what differs because callers share a server.
 
 mod differential;
 mod matrix;
+mod sharing;
 
 use std::collections::BTreeSet;
 

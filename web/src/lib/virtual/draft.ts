@@ -10,6 +10,8 @@ export type ArgumentSetting = { use: ArgumentUse; value: unknown };
 export type DraftItem = {
   id: number;
   kind: VirtualKind;
+  /** A whole server with all its kinds; `kind` then means nothing. */
+  isEverything: boolean;
   server: string;
   name: string;
   as: string;
@@ -27,6 +29,8 @@ export type Argument = { name: string; required: boolean; field: Field; known: b
 /** What is wrong: with one item (`item`), or with all of it; `at` is the field that shows it. */
 export type DraftIssue = { item: number | null; at: string; text: string };
 
+/** The name of an item that stands for a whole server. */
+const WHOLE = "*";
 export const ITEMS_MAX = 500;
 const TIMEOUT_MS_MAX = 3_600_000;
 const NEW_NAME = /^[A-Za-z0-9_.-]{1,128}$/;
@@ -56,6 +60,7 @@ function itemOf(item: VirtualItem): DraftItem {
   return {
     id: ++lastId,
     kind: item.kind ?? "tool",
+    isEverything: isEverything(item),
     server: item.server,
     name: item.name,
     as: item.as ?? "",
@@ -76,6 +81,10 @@ export function chosen(draft: Draft, kind: VirtualKind, server: string, name: st
   let as = base;
   for (let number = 2; taken.has(as); number++) as = `${base}_${number}`;
   return { ...item, as };
+}
+
+export function isEverything(item: VirtualItem): boolean {
+  return item.name === WHOLE && item.kind === undefined;
 }
 
 export function exposedName(item: { name: string; as?: string }): string {
@@ -110,7 +119,7 @@ function definedItem(item: DraftItem): VirtualItem {
   const hidden = settings.filter(([, { use }]) => use === "hidden").map(([name]) => name);
   const as = exposedName(item) === item.name ? "" : item.as;
   return {
-    ...(item.kind !== "tool" && { kind: item.kind }),
+    ...((item.name === WHOLE ? !item.isEverything : item.kind !== "tool") && { kind: item.kind }),
     server: item.server,
     name: item.name,
     ...filled({ as, title: item.title, description: item.description }),
@@ -137,6 +146,7 @@ export function issuesOfDraft(draft: Draft, takenNames: ReadonlySet<string>): Dr
   const names = new Set<string>();
   for (const item of draft.items) {
     for (const { at, text } of issuesOfItem(item)) wrong(at, text, item.id);
+    if (item.name === WHOLE) continue;
     const name = `${item.kind} ${exposedName(item)}`;
     if (names.has(name)) wrong("as", `another ${KINDS[item.kind].one} is also named ${exposedName(item)}: rename one of the two`, item.id);
     names.add(name);

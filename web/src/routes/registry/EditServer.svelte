@@ -5,7 +5,7 @@
   import { isComplete, newGrpcForm, sourceOf } from "$lib/import/grpc";
   import { changeOf, type Pair, pairsOf } from "$lib/import/pairs";
   import { placementChange, placementFormOf } from "$lib/placement/form";
-  import { registry, SHARING } from "$lib/registry";
+  import { registry, SHARING, sharingOf } from "$lib/registry";
   import { processChange, processFormOf } from "$lib/sandbox";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -40,7 +40,7 @@
   let timeout = $state<number | null>(null);
   let startTimeout = $state<number | null>(null);
   let callsMax = $state<number | null>(null);
-  let sharing = $state<Sharing>("shared");
+  let sharing = $state<Sharing | "">("");
   let accounts = $state<Accounts>("shared");
   let pairs = $state<Pair[]>([]);
   let credentials = $state<Pair[]>([]);
@@ -69,7 +69,7 @@
       labels = detail.labels.join(", ");
       owner = detail.owner;
       callsMax = detail.operation.calls_max ?? null;
-      sharing = detail.operation.sharing ?? "shared";
+      sharing = sharingOf(detail);
       accounts = detail.operation.accounts ?? "shared";
       timeout = detail.operation.call_timeout_ms ?? null;
       startTimeout = detail.operation.start_timeout_ms ?? null;
@@ -114,7 +114,7 @@
       labels: labels.split(",").map((label) => label.trim()).filter(Boolean),
       ...(owner.trim() !== "" && { owner: owner.trim() }),
       calls_max: callsMax ?? 0,
-      ...(sharing !== (server.operation.sharing ?? "shared") && { sharing }),
+      ...(sharing !== "" && sharing !== sharingOf(server) && { sharing }),
       ...(isAdmin && { accounts: isPersonal ? "personal" : accounts, ...connectionChange(server) }),
       call_timeout_ms: timeout ?? 0,
       start_timeout_ms: startTimeout ?? 0,
@@ -195,7 +195,7 @@
         {#if isAdmin && transport?.type !== "openapi" && transport?.type !== "grpc" && !isPersonal && accounts === "shared"}
           <div>
             <label class="label" for="{id}-sharing">{transport?.type === "stdio" ? "Process sharing" : "Connection sharing"}</label>
-            <select id="{id}-sharing" class="field" bind:value={sharing}>{#each Object.entries(SHARING) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
+            <select id="{id}-sharing" class="field" bind:value={sharing}>{#if server && sharingOf(server) === ""}<option value="">Default</option>{/if}{#each Object.entries(SHARING) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
           </div>
         {/if}
       </div>

@@ -41,7 +41,7 @@
       ["Owner", server.owner],
       ["Call timeout", server.operation.call_timeout_ms === undefined ? "default" : duration(server.operation.call_timeout_ms)],
       ["Start timeout", server.operation.start_timeout_ms === undefined ? null : duration(server.operation.start_timeout_ms)],
-      [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing && SHARING[server.operation.sharing]],
+      [transport?.type === "stdio" ? "Process sharing" : "Connection sharing", server.operation.sharing ? SHARING[server.operation.sharing] : server.sharing_note],
       ["Stops when idle for", server.operation.idle_stop_ms && duration(server.operation.idle_stop_ms)],
       ["Runs only on", server.operation.on],
       ["Stateless", server.operation.stateless && "yes"],

@@ -71,7 +71,7 @@
       <ChevronRight class={["text-muted size-4 shrink-0 transition-transform", open && "rotate-90"]} aria-hidden="true" />
       <span class="min-w-0 flex-1">
         <span class="block truncate text-sm font-medium">{shown}</span>
-        <span class="text-muted block truncate text-xs">{KINDS[item.kind].one} of {item.server}{shown === item.name ? "" : `, originally ${item.name}`}</span>
+        <span class="text-muted block truncate text-xs">{item.isEverything ? "everything" : KINDS[item.kind].one} of {item.server}{shown === item.name ? "" : `, originally ${item.name}`}</span>
       </span>
       {#if issues.length > 0}<span class="text-bad text-xs whitespace-nowrap">has errors</span>
       {:else if changed > 0}<span class="chip hidden sm:inline-flex">{changed} of {rows.length} arguments fixed or hidden</span>{/if}

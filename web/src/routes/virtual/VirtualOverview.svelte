@@ -5,7 +5,7 @@
   import { scrollable } from "$lib/scrollable";
   import type { VirtualDetail, VirtualItem, VirtualSummary } from "$lib/types";
   import { endpointOf } from "$lib/virtual/api";
-  import { exposedName, KINDS } from "$lib/virtual/draft";
+  import { exposedName, isEverything, KINDS } from "$lib/virtual/draft";
   import Copy from "../../components/Copy.svelte";
 
   let { server }: { server: VirtualSummary | VirtualDetail } = $props();
@@ -61,7 +61,7 @@
                 {@const kind = item.kind ?? "tool"}
                 <tr>
                   <td class="min-w-40"><code class="font-mono text-xs break-all">{exposedName(item)}</code>{#if item.title}<span class="text-muted block text-xs">{item.title}</span>{/if}</td>
-                  <td class="text-muted text-xs whitespace-nowrap">{KINDS[kind].one}</td>
+                  <td class="text-muted text-xs whitespace-nowrap">{isEverything(item) ? "everything" : KINDS[kind].one}</td>
                   <td class="text-xs"><a class="link" href="/registry/servers/{encodeURIComponent(item.server)}" use:link>{item.server}</a>{#if item.as}<code class="text-muted block font-mono break-all">{item.name}</code>{/if}</td>
                   <td class="text-xs">{#each settingsOf(item) as setting (setting)}<code class="text-muted block max-w-64 truncate font-mono" title={setting}>{setting}</code>{:else}<span class="text-faint">unchanged</span>{/each}</td>
                   <td class="num text-muted whitespace-nowrap">{item.timeout_ms === undefined ? "–" : duration(item.timeout_ms)}</td>

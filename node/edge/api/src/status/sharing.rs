@@ -4,12 +4,16 @@ use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::server::{Operation, ServerName};
 
 use crate::state::ApiState;
+use troupe_protocol::mcp::Era;
 
 /// Maximum number of servers with advice in one status. The next ones follow when these are settled.
 const ADVISED_MAX: usize = 20;
 
 const ONE_PROCESS: &str = "all clients and users share the process, and what it keeps open. It gets no client's roots, and runs \
                            in a folder of the node. For a process per client, set --sharing per_session";
+const TWO_PROCESSES: &str = "all users share the process, and what it keeps open. It has tasks of MCP 2026-07-28, so older clients \
+                             that answer questions share a second process. For one process, set --sharing shared; for a \
+                             process per client, --sharing per_session";
 const NO_ROOTS: &str = "the process asks for the client's roots, but gets none: all clients and users share it, in a folder \
                         of the node. To pass the roots, set --sharing per_session; to keep one process, --sharing shared";
 const ONE_SESSION: &str = "all users share one session, and what the server keeps in it. For a session per user, set \
@@ -23,13 +27,16 @@ pub(crate) fn note(state: &ApiState, name: &ServerName, operation: &Operation) -
     {
         return None;
     }
-    let process = state.upstreams.info(name).map(|info| info.process);
-    match (operation.is_process(), operation.sharing_chosen) {
-        (true, _) if process.unwrap_or_default().asks_for_roots => Some(NO_ROOTS),
-        (true, _) => Some(ONE_PROCESS),
-        (false, None) => process?.has_session_id.then_some(ONE_SESSION),
-        (false, Some(_)) => process?.has_session_id.then_some(OWN_SESSIONS),
+    let is_new = operation.sharing_chosen.is_some();
+    if !operation.is_process() {
+        let note = if is_new { OWN_SESSIONS } else { ONE_SESSION };
+        return state.upstreams.issues_session_ids(name).then_some(note);
     }
+    Some(match state.upstreams.info(name) {
+        Some(info) if info.process.asks_for_roots => NO_ROOTS,
+        Some(info) if is_new && info.era == Era::Modern && info.has_task_extension() => TWO_PROCESSES,
+        _ => ONE_PROCESS,
+    })
 }
 
 /// The notes that call for a choice.

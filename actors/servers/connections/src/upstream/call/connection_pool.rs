@@ -309,4 +309,11 @@ impl UpstreamConnectionPool {
             .and_then(|pooled_server| pooled_server.info.load_full());
         own.or_else(|| self.remote_statuses.info(name))
     }
+
+    /// This node's connections to a server.
+    pub fn connections_to(&self, name: &ServerName) -> Vec<Arc<PooledServer>> {
+        let dedicated = self.dedicated.load();
+        let dedicated = dedicated.values().filter(|connection| connection.name == *name);
+        dedicated.cloned().chain(self.pooled_server(name)).collect()
+    }
 }

@@ -347,6 +347,15 @@ impl UpstreamsHandle {
             && self.connection_pool.servers.has_default_sharing(name)
     }
 
+    /// Whether the server has issued a session ID on one of this node's connections.
+    pub fn issues_session_ids(&self, name: &ServerName) -> bool {
+        let connections = self.connection_pool.connections_to(name);
+        let mut infos = connections
+            .iter()
+            .filter_map(|connection| connection.info.load_full());
+        infos.any(|info| info.process.has_session_id)
+    }
+
     /// Subscribes to a resource until the watch is dropped. Changes arrive as [`UpstreamEvent::ResourceUpdated`].
     ///
     /// # Errors

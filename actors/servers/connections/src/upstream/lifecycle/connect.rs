@@ -159,6 +159,11 @@ async fn connect_in_either_era(
     refusal: &PendingRefusal,
 ) -> Result<Connection, ConnectFailure> {
     let connect_in = |era| try_connect(endpoint, dependencies, era, refusal);
+    if dependencies.options.has_one_process && !dependencies.profile.is_none() {
+        dependencies.log.note(
+            "starting a second process, for calls that need the other generation of MCP. It shares no memory with the first",
+        );
+    }
     if dependencies.profile == Profile::MODERN_ERA {
         let connection = connect_in(None).await.map_err(|attempt| attempt.failure)?;
         if connection.info.era == Era::Modern {

@@ -48,7 +48,7 @@ impl UpstreamsHandle {
             pool.logins
                 .log_in_at(&token_url, name, &base_url, request)
                 .await?;
-            reconnect(self.connections_to(name)).await;
+            reconnect(self.connection_pool.connections_to(name)).await;
             return Ok(ServerLoginStarted { url: None });
         }
         let url = self.url_of(name).await?;
@@ -58,7 +58,7 @@ impl UpstreamsHandle {
             .start(LoginOwner::Everyone, name, &url, request, redirect_uri)
             .await?;
         if started.url.is_none() {
-            reconnect(self.connections_to(name)).await;
+            reconnect(self.connection_pool.connections_to(name)).await;
         }
         Ok(started)
     }
@@ -111,7 +111,7 @@ impl UpstreamsHandle {
         let completed = logins.complete(browser, state, code, issuer).await?;
         // Connections with personal accounts reconnect when their secrets change, on every node.
         if completed.owner.is_none() {
-            reconnect(self.connections_to(&completed.server)).await;
+            reconnect(self.connection_pool.connections_to(&completed.server)).await;
         }
         Ok(completed)
     }
@@ -129,6 +129,7 @@ impl UpstreamsHandle {
     pub async fn restart(&self, name: &ServerName, requested_at: Option<Timestamp>) {
         let is_due = |pooled_server: &Arc<PooledServer>| pooled_server.is_restart_due(requested_at);
         let (due, followed) = self
+            .connection_pool
             .connections_to(name)
             .into_iter()
             .partition::<Vec<_>, _>(is_due);
@@ -137,13 +138,6 @@ impl UpstreamsHandle {
         for pooled_server in followed {
             settled(&pooled_server).await;
         }
-    }
-
-    /// This node's connections to a server.
-    fn connections_to(&self, name: &ServerName) -> Vec<Arc<PooledServer>> {
-        let mut connections = self.connection_pool.all();
-        connections.retain(|pooled_server| pooled_server.name == *name);
-        connections
     }
 }
 

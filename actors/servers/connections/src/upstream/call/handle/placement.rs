@@ -69,7 +69,7 @@ impl UpstreamsHandle {
 
     /// Whether a server's processes on this node have no calls, and no open MCP session has used them.
     pub fn is_idle_here(&self, name: &ServerName) -> bool {
-        let connections = self.connections_here(name);
+        let connections = self.connection_pool.connections_to(name);
         if connections.is_empty() {
             return true;
         }
@@ -81,7 +81,7 @@ impl UpstreamsHandle {
 
     /// Suspends a server's processes, so that they change no file.
     pub fn freeze(&self, name: &ServerName) -> Frozen {
-        let connections = self.connections_here(name);
+        let connections = self.connection_pool.connections_to(name);
         for connection in &connections {
             connection.freeze(true);
         }
@@ -90,17 +90,8 @@ impl UpstreamsHandle {
 
     /// Reports writes to disks during the calls that were not checked before their answer.
     pub async fn check_writes(&self, name: &ServerName) {
-        for connection in self.connections_here(name) {
+        for connection in self.connection_pool.connections_to(name) {
             connection.check_writes().await;
         }
-    }
-
-    fn connections_here(&self, name: &ServerName) -> Vec<Arc<PooledServer>> {
-        let dedicated = self.connection_pool.dedicated.load();
-        let dedicated = dedicated.values().filter(|connection| connection.name == *name);
-        dedicated
-            .cloned()
-            .chain(self.connection_pool.pooled_server(name))
-            .collect()
     }
 }
