@@ -54,6 +54,7 @@ fn with_kinds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<VirtualI
 pub struct VirtualItem {
     /// Type of the item. Default: tool, or all types for the name `*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
     pub kind: Option<VirtualKind>,
     /// Name of the registered server that has the item.
     pub server: ServerName,

@@ -23,8 +23,9 @@ const tool = show(await client.listTools()).tools.find(({ name }) => name.endsWi
 show(await client.callTool({ name: tool.name, arguments: {} }, undefined, { onprogress: show }));
 const prompt = show(await client.listPrompts()).prompts.find(({ name }) => name.endsWith('greet'));
 show(await client.complete({ ref: { type: 'ref/prompt', name: prompt.name }, argument: { name: 'to', value: 'a' } }));
-if (client.getServerCapabilities().resources) {
-  const { uri } = show(await client.listResources()).resources.find(({ name }) => name.includes('resource '));
+const resources = client.getServerCapabilities().resources ? show(await client.listResources()).resources : [];
+if (resources.length > 0) {
+  const { uri } = resources.find(({ name }) => name.includes('resource '));
   show(atob(show(await client.readResource({ uri })).contents[0].blob));
 }
 await client.close();

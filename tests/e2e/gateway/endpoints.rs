@@ -379,7 +379,9 @@ async fn progress_is_streamed_before_the_answer_in_both_eras() {
         return;
     };
     let node = Node::start().await;
-    node.add_server("everything", &everything).await;
+    // By default the server is told of roots, asks for them, and logs the answer to whoever calls at that moment.
+    node.add_server_with("everything", &["--sharing", "shared"], &everything)
+        .await;
     for (path, tool) in [
         ("/mcp", "everything__trigger-long-running-operation"),
         ("/mcp/servers/everything", "trigger-long-running-operation"),

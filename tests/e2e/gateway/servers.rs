@@ -30,12 +30,12 @@ async fn tool_names(node: &Node, server: &str) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn the_time_server_uses_the_modern_era() {
+async fn a_process_of_both_eras_uses_the_one_in_which_it_can_ask() {
     let Some(time) = parts::time() else { return };
     let node = Node::start().await;
     node.add_server("time", &time).await;
     let detail = node.api.get("/api/v1/servers/time").await.ok();
-    assert_eq!(detail["era"], "modern", "{detail:#}");
+    assert_eq!(detail["era"], "legacy", "{detail:#}");
     assert_eq!(detail["tools_count"], 2, "{detail:#}");
     assert_eq!(
         tool_names(&node, "time").await,

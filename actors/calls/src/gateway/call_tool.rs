@@ -15,9 +15,10 @@ use troupe_protocol::server::{Audience, ServerName};
 
 use super::aggregate::with_member;
 use super::refusal::Refusal;
-use super::{ClientRequest, Gateway, tasks, translate};
+use super::{ClientRequest, Gateway, REQUEST_STATE, tasks, translate};
 use crate::answer::Answer;
 use crate::endpoint::Endpoint;
+use troupe_protocol::jsonrpc::code::INVALID_PARAMS;
 
 /// The arguments of `call_tool`.
 #[derive(Deserialize)]
@@ -40,6 +41,8 @@ impl Gateway {
         Box::pin(async move {
             let (era, audience) = (request.client.era, Audience::of(&request.client.principal));
             let endpoint = request.endpoint.clone();
+            let params = request.params.as_deref();
+            let is_later_round = params.is_some_and(|params| edit::member(params, REQUEST_STATE).is_some());
             let mut advice = "";
             let answer = self
                 .unwrap_and_call(builtin, request)
@@ -51,6 +54,10 @@ impl Gateway {
                     self.told_to(audience, refusal).into_tool_answer(&endpoint, era)
                 });
             match answer {
+                // The client, not the model, has written the request state.
+                Answer::Error {
+                    code: INVALID_PARAMS, ..
+                } if is_later_round => answer,
                 // The client acts on these errors itself.
                 Answer::Error {
                     code: code::URL_ELICITATION_REQUIRED | code::MISSING_CLIENT_CAPABILITY,

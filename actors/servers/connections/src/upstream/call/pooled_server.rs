@@ -45,6 +45,7 @@ use troupe_policy::CallGate;
 
 mod files;
 mod idle_stop;
+mod info;
 mod log_level;
 mod requests;
 mod users;
@@ -130,6 +131,8 @@ pub(in crate::upstream) struct PooledServer {
     /// Whether the server has moved, and only running calls finish over this connection.
     is_finishing: AtomicBool,
     was_further_replica: AtomicBool,
+    /// Whether the server, with its current settings, has asked for roots and got none.
+    asks_for_roots: AtomicBool,
     leaving: Arc<Leaving>,
     /// Whether the process is suspended because this node holds no lease.
     is_suspended: AtomicBool,
@@ -202,6 +205,7 @@ impl PooledServer {
             is_moving: AtomicBool::new(false),
             is_finishing: AtomicBool::new(false),
             was_further_replica: AtomicBool::new(false),
+            asks_for_roots: AtomicBool::new(false),
             leaving: Arc::clone(&connection_pool.leaving),
             is_suspended: AtomicBool::new(false),
             circuit: Circuit::default(),
@@ -261,8 +265,7 @@ impl PooledServer {
         }
     }
 
-    /// Tells the other nodes the state and the information of the server.
-    pub fn share_state(&self) {
+    fn share_state(&self) {
         self.was_further_replica
             .fetch_or(self.is_further_replica(), Ordering::AcqRel);
         // Other nodes hide arguments and addresses from people who are not administrators.

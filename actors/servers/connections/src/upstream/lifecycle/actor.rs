@@ -29,7 +29,6 @@ use crate::upstream::sources::{self, SecretFailure, SecretSource};
 use crate::upstream::transport::connection::Connection;
 use crate::upstream::transport::connection_context::{Notice, OnNotice};
 use crate::upstream::transport::dormant::Recording;
-use troupe_protocol::upstream::UpstreamInfo;
 
 /// Time to wait for the shared connection to announce a changed list.
 const OTHERS_TELL_WITHIN: Duration = Duration::from_millis(100);
@@ -46,8 +45,6 @@ pub(in crate::upstream) struct UpstreamActor {
     attempt: Option<AbortHandle>,
     hang_watch: Option<AbortHandle>,
     last_error: Option<UpstreamError>,
-    /// Whether the server, with its current settings, has asked for roots and got none.
-    asks_for_roots: bool,
 }
 
 impl UpstreamActor {
@@ -70,7 +67,6 @@ impl UpstreamActor {
             attempt: None,
             hang_watch: None,
             last_error: None,
-            asks_for_roots: false,
         }
     }
 
@@ -192,7 +188,7 @@ impl UpstreamActor {
             outdated.abort();
         }
         self.pooled_server.circuit.reset();
-        self.asks_for_roots = false;
+        self.pooled_server.forget_roots_request();
         *self.pooled_server.era.lock() = None;
         self.pooled_server.set_rejects_clients(false);
         let old = self.pooled_server.state();
@@ -241,7 +237,7 @@ impl UpstreamActor {
         });
         tracing::info!(server = %self.pooled_server.name, era = %info.era, "connected");
         self.pooled_server.lists.forget_all();
-        self.store_info(&info);
+        self.pooled_server.store_info(&info);
         self.pooled_server
             .calls
             .set_has_tasks(!info.capabilities["tasks"].is_null());
@@ -270,27 +266,6 @@ impl UpstreamActor {
         }
     }
 
-    /// Stores the server's information with what the actor has learnt since the handshake.
-    fn store_info(&self, info: &UpstreamInfo) {
-        let mut info = info.clone();
-        info.process.asks_for_roots = self.asks_for_roots;
-        self.pooled_server.info.store(Some(Arc::new(info)));
-    }
-
-    fn roots_refused(&mut self) {
-        if std::mem::replace(&mut self.asks_for_roots, true) {
-            return;
-        }
-        self.pooled_server.log.note(
-            "the server asks for roots, and gets none: it would use one client's roots for all. To give each client \
-             its own process or connection, use --sharing per_session",
-        );
-        if let Some(info) = self.pooled_server.info.load_full() {
-            self.store_info(&info);
-            self.pooled_server.share_state();
-        }
-    }
-
     /// The current connection, if it has this ID.
     fn current(&self, id: u64) -> Option<Arc<Connection>> {
         match self.pooled_server.state() {
@@ -315,7 +290,7 @@ impl UpstreamActor {
             pooled_server
                 .log
                 .note("idle: the process stops until the next call");
-            self.store_info(&dormant.info);
+            pooled_server.store_info(&dormant.info);
             self.watch_process(&dormant, ctx);
             pooled_server.publish(ConnectionState::Ready(dormant));
             ctx.spawn("stop the idle process", async move {
@@ -398,7 +373,7 @@ impl UpstreamActor {
                 });
             }
             Notice::SessionRenewed => self.pooled_server.session_begun(),
-            Notice::RootsRefused => self.roots_refused(),
+            Notice::RootsRefused => self.pooled_server.roots_refused(),
             Notice::QuestionHeld => {
                 ctx.send_after(HELD_FOR, UpstreamMessage::HeldQuestionsDue);
             }
