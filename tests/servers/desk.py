@@ -3,11 +3,10 @@
 import os
 import socket
 import sys
-from typing import Annotated
 
 import uvicorn
-from mcp.server.mcpserver import Context, ListRoots, MCPServer, Resolve
-from mcp.types import ElicitRequest, ElicitRequestFormParams, InputRequiredResult, ListRootsResult
+from mcp.server.mcpserver import Context, MCPServer
+from mcp.types import ElicitRequest, ElicitRequestFormParams, InputRequiredResult
 from pydantic import BaseModel
 
 server = MCPServer("desk", log_level="ERROR")
@@ -33,16 +32,6 @@ async def confirm(ctx: Context) -> str | InputRequiredResult:
         return ctx.input_responses["sure"].action
     form = ElicitRequestFormParams(message="Sure?", requested_schema=Signature.model_json_schema())
     return InputRequiredResult(input_requests={"sure": ElicitRequest(params=form)})
-
-
-def ask_for_roots() -> ListRoots:
-    return ListRoots()
-
-
-@server.tool()
-async def project(roots: Annotated[ListRootsResult, Resolve(ask_for_roots)]) -> str:
-    """Has the SDK ask for roots, in either era."""
-    return str(roots.roots[0].uri)
 
 
 @server.tool()

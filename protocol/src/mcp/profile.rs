@@ -45,7 +45,7 @@ impl Profile {
     /// The profile of a client without capabilities.
     pub const NONE: Self = Self(0, ExtensionSet::NONE);
 
-    /// The key of a second process that must use the modern era. No client has this profile, because context requires
+    /// Asks for the shared process in the modern era. No client has this profile, because context requires
     /// sampling.
     pub const MODERN_ERA: Self = Self(Self::SAMPLING_CONTEXT, ExtensionSet::NONE);
 
@@ -252,9 +252,6 @@ impl Profile {
 
 impl fmt::Display for Profile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if *self == Self::MODERN_ERA {
-            return f.write_str("modern");
-        }
         let names = Self::NAMES.iter().enumerate();
         let able: Vec<&str> = names
             .filter(|(bit, _)| self.has(1 << bit))

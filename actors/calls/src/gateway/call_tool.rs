@@ -115,8 +115,11 @@ impl Gateway {
     ) -> Result<(ServerName, Option<Box<RawValue>>), Refusal> {
         let invalid = |reason: &str| Refusal::InvalidParams(reason.to_owned());
         let given = params.and_then(|params| edit::member(params, "arguments"));
-        let wrapped: Wrapped = serde_json::from_str(given.map_or("{}", RawValue::get))
-            .map_err(|error| invalid(&format!("{error}; {}", arguments::DROP_ADVICE)))?;
+        let wrapped: Wrapped = serde_json::from_str(given.map_or("{}", RawValue::get)).map_err(|error| {
+            invalid(&format!(
+                "{error}; the arguments of the tool belong in `arguments`"
+            ))
+        })?;
         let (server, tool) = match (wrapped.server, wrapped.tool, wrapped.name) {
             (Some(server), Some(tool), None) => {
                 let name = names::exposed_name(&server, &tool);
@@ -133,6 +136,11 @@ impl Gateway {
                 ));
             }
         };
+        if server.is_builtin() && !self.has_builtin_tool(&tool).await {
+            return Err(invalid(&format!(
+                "tool {tool} does not exist; search for tools with find_tools"
+            )));
+        }
         if server.is_builtin() {
             return Err(invalid(
                 "call_tool cannot call tools of the server troupe; call these tools directly",

@@ -106,7 +106,7 @@ impl Gateway {
         }
     }
 
-    async fn has_builtin_tool(&self, name: &str) -> bool {
+    pub(super) async fn has_builtin_tool(&self, name: &str) -> bool {
         let Ok(builtin) = ServerName::new(BUILTIN_SERVER) else {
             return false;
         };

@@ -1,5 +1,6 @@
 //! Servers that are added without options: what their callers share, and what they are told about it.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -59,14 +60,17 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
         for era in Era::BOTH {
             let person = connect(Person::default(), node, key, era).await;
             assert_eq!(said(&person, "sign").await, "ada", "{era:?}");
-            assert_eq!(said(&person, "confirm").await, "accept", "{era:?}");
-            assert_eq!(*person.service().asked.lock().unwrap(), ["Who signs?", "Sure?"]);
+            assert_eq!(*person.service().asked.lock().unwrap(), ["Who signs?"]);
             assert_eq!(said(&person, "state").await, state().await, "{era:?}");
         }
     }
     assert_eq!(state().await, at_start.replace("signed 0", "signed 6"));
-    let log = first.cli(&["server", "log", "desk"]).await.ok();
-    assert!(log.contains("starting a second process"), "{log}");
+    let person = connect(Person::default(), first, key, Era::Modern).await;
+    let refusal = said(&person, "confirm").await;
+    assert!(
+        refusal.contains("server set desk --process-per-capabilities"),
+        "{refusal}"
+    );
 
     let refusal = said(&first.mcp("/mcp", Era::Legacy).await, "sign").await;
     assert!(
@@ -77,7 +81,6 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
 
     let folder = Arc::new(Mutex::new(PathBuf::from("/srv/shop")));
     let worker = connect(Worker { folder }, first, key, Era::Legacy).await;
-    assert_eq!(said(&worker, "project").await, "file:///srv/shop");
     let refusal = said(&worker, "folder").await;
     assert!(
         refusal.contains("server set desk --sharing per_session"),
@@ -98,6 +101,27 @@ async fn a_shared_process_asks_its_callers_at_every_node_or_names_the_option() {
         .await
         .ok();
     assert_eq!(said(&worker, "folder").await, "file:///srv/shop");
+}
+
+#[tokio::test]
+async fn a_process_whose_first_call_needs_the_newer_era_restarts_in_it() {
+    let Some(desk) = parts::desk(None) else { return };
+    let cluster = Cluster::start(3).await;
+    let (first, key) = (&cluster.nodes[0], &cluster.nodes[0].key);
+    first.add_server("desk", &desk).await;
+    let mut processes = BTreeSet::new();
+    let owner = cluster.owner("desk.py").await;
+    // The first call enters at a node that does not run the process.
+    for node in cluster.nodes.iter().cycle().skip(owner + 1).take(3) {
+        node.wait_online("desk").await;
+        for era in Era::BOTH {
+            let person = connect(Person::default(), node, key, era).await;
+            assert_eq!(said(&person, "confirm").await, "accept", "{era:?}");
+            assert_eq!(*person.service().asked.lock().unwrap(), ["Sure?"]);
+            processes.insert(said(&person, "state").await);
+        }
+    }
+    assert_eq!(processes.len(), 1, "{processes:?}");
 }
 
 #[tokio::test]
@@ -125,6 +149,13 @@ async fn two_users_share_no_session_at_a_new_server_unless_an_administrator_choo
     assert_eq!(of_ada.len(), 32, "{of_ada}");
     assert_eq!(session(&ada).await, of_ada);
     assert_ne!(session(&bob).await, of_ada);
+    let folder = Arc::new(Mutex::new(PathBuf::from("/srv/shop")));
+    let refusal = said(
+        &connect(Worker { folder }, &node, &ada, Era::Legacy).await,
+        "folder",
+    )
+    .await;
+    assert!(refusal.contains("--sharing per_session"), "{refusal}");
 
     node.cli(&["server", "set", "desk", "--sharing", "shared"])
         .await

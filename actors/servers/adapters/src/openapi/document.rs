@@ -44,7 +44,7 @@ pub enum DocumentError {
     Scheme { name: String, known: String },
     #[error(
         "cannot fetch the OpenAPI document from {url}: {reason}. If the document requires a login, add \
-         --header NAME=VALUE (--secret applies only to calls). Otherwise check the URL, or upload the document"
+         --header NAME=VALUE. Otherwise check the URL, or upload the document"
     )]
     Unreachable { url: String, reason: String },
     /// Its registration is not complete at this node.

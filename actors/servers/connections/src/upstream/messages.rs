@@ -152,6 +152,8 @@ pub(super) enum UpstreamMessage {
     RetryDue(u64),
     /// Reconnect, because the registered transport has changed or a restart was requested.
     Reconfigured(Transport),
+    /// Restart the process in the newer era. Replies when the old connection is no longer used.
+    NewerEraNeeded(Reply<()>),
     /// Secrets that the transport refers to have changed.
     SecretsChanged,
     /// Fingerprint of the current secrets; `None` if one is missing.

@@ -201,13 +201,13 @@ impl Plan<'_> {
         if let Some(on) = self.needs.on.as_ref().filter(|_| !self.is_allowed(node)) {
             return Some(format!("{name} does not match --on {on}"));
         }
-        // A process that runs is left alone, even if its program has been deleted.
+        // A running process stays, even if its program has been deleted.
         let report = self.reports.get(&node).filter(|report| !report.is_started)?;
         Some(format!("{name} cannot run it ({})", report.cannot_run.as_ref()?))
     }
 
     /// Why no node takes the server; `None` while one that has not answered may.
-    fn why_nobody_takes_it(&self, placement: &Placement) -> Option<String> {
+    fn why_no_node_fits(&self, placement: &Placement) -> Option<String> {
         if !self.have_all_answered() {
             return None;
         }

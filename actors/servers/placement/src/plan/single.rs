@@ -52,7 +52,7 @@ impl Plan<'_> {
         // A node at which a move has failed is better than none.
         match self.successor(placement).or_else(|| self.best(&[from], |_| true)) {
             Some(to) => placement.relocate(vec![to], self.why_gone(from), self.now),
-            None => placement.stays = self.why_nobody_takes_it(placement),
+            None => placement.stays = self.why_no_node_fits(placement),
         }
     }
 
@@ -60,7 +60,7 @@ impl Plan<'_> {
         match self.successor(placement) {
             Some(to) => self.begin_move(placement, from, to, reason),
             None if self.is_up(from) => {}
-            None => placement.stays = self.why_nobody_takes_it(placement),
+            None => placement.stays = self.why_no_node_fits(placement),
         }
     }
 

@@ -55,7 +55,7 @@ impl Plan<'_> {
                 nodes[replica] = to;
                 placement.relocate(nodes, self.why_gone(from), self.now);
             }
-            None => placement.stays = self.why_nobody_takes_it(placement),
+            None => placement.stays = self.why_no_node_fits(placement),
         }
     }
 
@@ -78,7 +78,7 @@ impl Plan<'_> {
                 nodes[replica] = fellow;
                 placement.relocate(nodes, reason, self.now);
             } else if !self.is_up(from) {
-                placement.stays = self.why_nobody_takes_it(placement);
+                placement.stays = self.why_no_node_fits(placement);
             }
             return;
         }

@@ -9,13 +9,13 @@ use troupe_protocol::mcp::Era;
 /// Maximum number of servers with advice in one status. The next ones follow when these are settled.
 const ADVISED_MAX: usize = 20;
 
-const ONE_PROCESS: &str = "all clients and users share the process, and what it keeps open. It gets no client's roots, and runs \
-                           in a folder of the node. For a process per client, set --sharing per_session";
+const ONE_PROCESS: &str = "all clients and users share the process, and what it keeps open. It gets neither a client's roots \
+                           nor its working folder. For a process per client, set --sharing per_session";
 const TWO_PROCESSES: &str = "all users share the process, and what it keeps open. It has tasks of MCP 2026-07-28, so older clients \
                              that answer questions share a second process. For one process, set --sharing shared; for a \
                              process per client, --sharing per_session";
-const NO_ROOTS: &str = "the process asks for the client's roots, but gets none: all clients and users share it, in a folder \
-                        of the node. To pass the roots, set --sharing per_session; to keep one process, --sharing shared";
+const NO_ROOTS: &str = "the process asks for the client's roots, but gets none: all clients and users share it. To pass the \
+                        roots of clients with sessions, set --sharing per_session; to keep one process, --sharing shared";
 const ONE_SESSION: &str = "all users share one session, and what the server keeps in it. For a session per user, set \
                            --sharing per_principal; to keep one session, --sharing shared";
 const OWN_SESSIONS: &str = "each user gets a separate session. To share one session, set --sharing shared";

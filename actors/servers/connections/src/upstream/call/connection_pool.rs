@@ -31,6 +31,7 @@ use crate::upstream::to_client::of_session::OpenSessions;
 use crate::upstream::to_client::watch::Watches;
 use crate::upstream::transport::builtin::Builtin;
 use crate::upstream::transport::endpoint::UpstreamSettings;
+use troupe_protocol::mcp::Profile;
 
 /// Dedicated connections by server and key.
 pub(in crate::upstream) type ConnectionsByKey = HashMap<(ServerName, ConnectionKey), Arc<PooledServer>>;
@@ -176,6 +177,13 @@ impl UpstreamConnectionPool {
         connection_key: &ConnectionKey,
         deadline: Deadline,
     ) -> Result<Arc<PooledServer>, UpstreamError> {
+        if connection_key.profile == Profile::MODERN_ERA {
+            let shared = self
+                .own_server_for(name, &ConnectionKey::SHARED, deadline)
+                .await?;
+            Box::pin(shared.use_newer_era(deadline)).await?;
+            return Ok(shared);
+        }
         let own = self.own_server_for(name, connection_key, deadline).await?;
         if connection_key.profile.is_none() || own.connection().is_some() {
             return Ok(own);

@@ -267,7 +267,7 @@ impl UpstreamsHandle {
         deadline: Deadline,
     ) -> Result<UpstreamHandle, UpstreamError> {
         let mut connection_key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
-        if connection_key.is_shared() || self.is_second_process(&upstream) {
+        if connection_key.is_shared() || self.is_for_one_era(&upstream) {
             return Ok(upstream);
         }
         if upstream.is_shared() && self.connection_pool.is_personal(upstream.name()) {

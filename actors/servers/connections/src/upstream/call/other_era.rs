@@ -5,7 +5,7 @@
 //! own era. All other clients share one connection, because the era makes no difference for them.
 //!
 //! A process keeps the era of its first request. One process for all clients uses the older era, unless it has the tasks
-//! of the newer one. A second process runs only for what the first cannot do in its era.
+//! of the newer one: older clients that accept requests then share a second process. No client's calls are split between two.
 
 use std::sync::Arc;
 
@@ -69,33 +69,36 @@ impl UpstreamsHandle {
         }
     }
 
-    /// Whether the server is one process for all clients, in the older era. It may have [a second](Self::in_newer_era).
-    pub fn may_have_newer_era(&self, upstream: &UpstreamHandle) -> bool {
+    /// Whether the server is one process for all clients, in the older era.
+    pub fn is_shared_older_process(&self, upstream: &UpstreamHandle) -> bool {
         matches!(upstream.target, Target::Placed(_))
             && upstream.era() == Era::Legacy
             && self.connection_pool.servers.has_one_process(upstream.name())
     }
 
-    /// The server over a process of the newer era, which starts if necessary; `None` if the server cannot run one.
+    /// That process after a restart in the newer era; `None` if a restart could lose state, or the server lacks that era.
     pub async fn in_newer_era(
         &self,
         name: &ServerName,
         principal: &Principal,
         deadline: Deadline,
     ) -> Option<UpstreamHandle> {
-        let on_behalf_of = OnBehalfOf::principal(principal);
-        let mut upstream = self.get_as(name, &on_behalf_of, deadline).await.ok()?;
-        if let (Era::Legacy, Target::Placed(placed)) = (upstream.era(), &upstream.target) {
-            let mut connection_key = self.key_for(name, &on_behalf_of, Era::Modern);
-            connection_key.profile = Profile::MODERN_ERA;
-            let newer = placed.in_era(Era::Modern, connection_key, deadline).await;
-            upstream.target = Target::Placed(newer.ok()?);
+        let mut connection_key = self.key_for(name, &OnBehalfOf::principal(principal), Era::Modern);
+        let placement = self.connection_pool.cluster.placement_of(name.as_str());
+        // Nodes know one era for all processes of a server.
+        if !connection_key.is_shared() || placement.is_some_and(|placement| placement.nodes.len() > 1) {
+            return None;
         }
-        Some(upstream)
+        connection_key.profile = Profile::MODERN_ERA;
+        let Target::Placed(placed) = self.get(name, deadline).await.ok()?.target else {
+            return None;
+        };
+        let target = Target::Placed(placed.in_era(Era::Modern, connection_key, deadline).await.ok()?);
+        Some(UpstreamHandle { target })
     }
 
-    /// Whether this is the process of the other era, beside one for all clients.
-    pub(super) fn is_second_process(&self, upstream: &UpstreamHandle) -> bool {
+    /// Whether the handle of a server with one process for all clients is for a certain era.
+    pub(super) fn is_for_one_era(&self, upstream: &UpstreamHandle) -> bool {
         let Target::Placed(placed) = &upstream.target else {
             return false;
         };

@@ -47,6 +47,7 @@ mod files;
 mod idle_stop;
 mod info;
 mod log_level;
+mod newer_era;
 mod requests;
 mod users;
 
@@ -312,7 +313,7 @@ impl PooledServer {
         }
     }
 
-    /// Whether a move costs nobody anything: the process has no calls, and keeps no state for one of these open sessions.
+    /// Whether a move interrupts nothing: the process has no calls, and keeps no state for one of these open sessions.
     pub fn may_move(&self, open_sessions: &HashSet<CallerId>) -> bool {
         self.idle_for() >= IDLE_FROM && !self.is_used_by(open_sessions)
     }

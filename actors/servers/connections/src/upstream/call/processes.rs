@@ -1,4 +1,4 @@
-//! All processes of one server on this node, for whoever looks after the server's files.
+//! All processes of one server on this node, for the component that moves and copies the server's files.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};

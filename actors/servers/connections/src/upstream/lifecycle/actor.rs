@@ -11,7 +11,7 @@ use tokio::task::AbortHandle;
 use tokio::time::Instant;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
-use troupe_protocol::mcp::ListKind;
+use troupe_protocol::mcp::{Era, ListKind};
 use troupe_protocol::observe::ExitReason;
 use troupe_runtime::{Actor, ActorError, Context, Deadline};
 
@@ -183,13 +183,13 @@ impl UpstreamActor {
 
     /// Replaces the connection or process. Calls in flight end over the old one; without any, the old process ends
     /// before the new one starts.
-    fn reconnect(&mut self, ctx: &Context<Self>) {
+    fn reconnect(&mut self, hint: Option<Era>, ctx: &Context<Self>) {
         if let Some(outdated) = self.attempt.take() {
             outdated.abort();
         }
         self.pooled_server.circuit.reset();
         self.pooled_server.forget_roots_request();
-        *self.pooled_server.era.lock() = None;
+        *self.pooled_server.era.lock() = hint;
         self.pooled_server.set_rejects_clients(false);
         let old = self.pooled_server.state();
         self.lifecycle.set_polls(!self.pooled_server.is_process());
@@ -527,7 +527,11 @@ impl Actor for UpstreamActor {
             UpstreamMessage::Turned(turn) => self.circuit_changed(turn),
             UpstreamMessage::Reconfigured(transport) => {
                 *self.pooled_server.transport.lock() = transport;
-                self.reconnect(ctx);
+                self.reconnect(None, ctx);
+            }
+            UpstreamMessage::NewerEraNeeded(reply) => {
+                self.reconnect(Some(Era::Modern), ctx);
+                reply.send(());
             }
             UpstreamMessage::SecretsChanged => {
                 if self.lifecycle.phase() != Phase::Idle {
@@ -540,7 +544,7 @@ impl Actor for UpstreamActor {
                 if fingerprint.is_some() && fingerprint != in_use {
                     *self.pooled_server.secrets_in_use.lock() = fingerprint;
                     self.pooled_server.log.note("reconnecting: a secret has changed");
-                    self.reconnect(ctx);
+                    self.reconnect(None, ctx);
                 }
             }
         }

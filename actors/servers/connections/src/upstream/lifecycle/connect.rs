@@ -161,17 +161,8 @@ async fn connect_in_either_era(
     let connect_in = |era| try_connect(endpoint, dependencies, era, refusal);
     if dependencies.options.has_one_process && !dependencies.profile.is_none() {
         dependencies.log.note(
-            "starting a second process, for calls that need the other generation of MCP. It shares no memory with the first",
+            "starting a second process, for older clients that answer questions. It shares no memory with the first",
         );
-    }
-    if dependencies.profile == Profile::MODERN_ERA {
-        let connection = connect_in(None).await.map_err(|attempt| attempt.failure)?;
-        if connection.info.era == Era::Modern {
-            return Ok(connection);
-        }
-        connection.close().await;
-        let reason = "the server does not use protocol version 2026-07-28";
-        return Err(Failure::Protocol(reason.to_owned()).into());
     }
     if !dependencies.profile.is_none() {
         // Only legacy servers send requests to clients.

@@ -290,7 +290,7 @@ impl Starter {
     fn transport_of(&self, pooled_server: &PooledServer) -> Result<Transport, UpstreamError> {
         let name = &pooled_server.name;
         let transport = self.registered(name)?;
-        let of_one_process = [Profile::NONE, Profile::MODERN_ERA, Profile::all_shared()];
+        let of_one_process = [Profile::NONE, Profile::all_shared()];
         let is_surplus = !of_one_process.contains(&pooled_server.connection_key.profile)
             && self.connection_pool.servers.has_one_process(name);
         if is_surplus || pooled_server.is_personal != self.connection_pool.is_personal(name) {

@@ -274,8 +274,8 @@ impl Question {
             Unattributed::RootsOfOneClient => self.error(
                 code::MISSING_CLIENT_CAPABILITY,
                 &format!(
-                    "{method} refused: all clients share this process, so it gets no client's roots. To give each \
-                     client its own process, run `troupe server set {name} --sharing per_session`"
+                    "{method} refused: several clients share this process or connection, so it gets no client's roots. \
+                     To give each client its own, run `troupe server set {name} --sharing per_session`"
                 ),
             ),
             _ if method == method::ROOTS_LIST => edit::response(self.id.get(), "result", r#"{"roots":[]}"#),
@@ -294,7 +294,8 @@ impl Question {
             Unattributed::SlowCaller => self.refused("too many requests are waiting for the client"),
             Unattributed::SeveralCallers =>                 self.refused(&format!(
                     "several clients have running calls, and the request does not name its call. To give \
-                     each client its own process, run `troupe server set {name} --sharing per_session`"
+                     each client its own process, run `troupe server set {name} --sharing per_session`; for one per user, \
+                     `--sharing per_principal`"
                 )),
         };
         self.send(line);

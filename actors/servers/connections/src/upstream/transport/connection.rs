@@ -10,6 +10,7 @@ use serde_json::value::RawValue;
 use tokio_util::task::AbortOnDropHandle;
 use troupe_outbound::caller_name::CallerHeaders;
 use troupe_outbound::{BuiltinServer, LocalCall};
+use troupe_policy::CALLS;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{ClientCapabilities, Era, method};
 use troupe_protocol::trace::TraceParent;
@@ -48,6 +49,8 @@ pub(in crate::upstream) struct Connection {
     pub names_caller: bool,
     /// The names of the client's headers that the server gets.
     pub pass_headers: Vec<String>,
+    /// The calls of tools, prompts and resources that the process has received.
+    pub calls_received: AtomicUsize,
     link: Link,
     dialect: Dialect,
     /// The `subscriptions/listen` request for resources at a modern server over stdio.
@@ -113,6 +116,7 @@ impl Connection {
             info: Arc::new(info),
             names_caller: false,
             pass_headers: Vec::new(),
+            calls_received: AtomicUsize::new(0),
             link,
             dialect,
             resources: Mutex::default(),
@@ -145,7 +149,12 @@ impl Connection {
             call.trace,
         );
         let answered = match &self.link {
-            Link::Stdio(link) => link.call(call.id, line).await,
+            Link::Stdio(link) => {
+                if CALLS.contains(&call.method) {
+                    self.calls_received.fetch_add(1, Ordering::Relaxed);
+                }
+                link.call(call.id, line).await
+            }
             Link::Sse(link) => Box::pin(link.call(call.id, call.caller, line)).await,
             Link::Local(_) => Err(Failure::NotSent("the server has no connection".to_owned())),
             Link::Dormant(recording) => recording.reply(call.method, call.params),

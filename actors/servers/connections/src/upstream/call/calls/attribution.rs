@@ -60,7 +60,7 @@ pub(in crate::upstream) enum Unattributed {
     Unsupported,
     /// The same, at a process for all clients: it could not know that, and may have done without the request.
     UnsupportedByThisCaller,
-    /// The caller has roots, but a process for all clients would use them for the others too.
+    /// The caller has roots, but the server would use them for the other clients of the connection too.
     RootsOfOneClient,
     /// Too many notifications wait for the caller already.
     SlowCaller,
@@ -273,7 +273,7 @@ impl CallTable {
                 Err(reason) => Err((question, reason)),
             };
         }
-        if is_for_roots && self.has_one_process.load(Ordering::Relaxed) {
+        if is_for_roots && call.is_none() && self.roots.is_none() {
             let entries = self.entries.lock();
             let at_server = entries.values().filter(|entry| entry.is_at_server());
             let mut clients = at_server.filter_map(|entry| entry.call.questions.as_ref());
