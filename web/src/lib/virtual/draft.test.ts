@@ -72,3 +72,12 @@ describe("a virtual server as a form", () => {
     expect(moved(draft.items, 0, -1)).toBe(draft.items);
   });
 });
+
+describe("whole servers", () => {
+  it("keep their kinds when the definition is saved again", () => {
+    const definition: VirtualDefinition = { items: [{ server: "tickets", name: "*" }, { kind: "tool", server: "wiki", name: "*" }] };
+    const draft = draftOf("desk", definition);
+    expect(definitionOf(draft)).toEqual(definition);
+    expect(issuesOfDraft(draft, new Set())).toEqual([]);
+  });
+});

@@ -47,6 +47,10 @@ grpc?: GrpcSource,
  */
 headers?: { [key in string]: ClearText }, 
 /**
+ * Names of the client's HTTP headers to pass on to an MCP server with a URL, at most 16. Credentials are refused.
+ */
+pass_headers?: Array<string>, 
+/**
  * Program, for a server that runs as a process. `mcpb` starts an MCP bundle, whose URL is the first argument.
  */
 command?: string, 
@@ -84,7 +88,8 @@ call_timeout_ms?: number,
  */
 start_timeout_ms?: number, 
 /**
- * Callers that share one connection or process. Default: all.
+ * Callers that share one connection or process. Default: all, but each user has a separate session at a URL that
+ * issues session IDs.
  */
 sharing?: Sharing, 
 /**

@@ -39,6 +39,15 @@ start_timeout_ms?: number,
  */
 sharing?: Sharing, 
 /**
+ * Whether someone has set `sharing`. If false, each user has a separate session at a URL that issues session IDs.
+ * Absent for servers that were registered with release 0.3 or an earlier one, or beside such nodes.
+ */
+sharing_chosen?: boolean, 
+/**
+ * Names of the client's HTTP headers that the server gets, in lower case.
+ */
+pass_headers?: Array<string>, 
+/**
  * Whose account at the server is used for calls.
  */
 accounts?: Accounts, 

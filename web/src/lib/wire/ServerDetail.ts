@@ -31,6 +31,10 @@ restrictions?: Array<Restriction>,
  */
 placement?: ServerPlacement, 
 /**
+ * What callers share, and the option that changes it; absent once someone has set `sharing`.
+ */
+sharing_note?: string, 
+/**
  * Registry metadata of the latest version.
  */
 official: OfficialMeta, 

@@ -49,6 +49,10 @@ grpc?: GrpcSource,
  */
 headers?: { [key in string]: ClearText | null }, 
 /**
+ * Names of the client's HTTP headers to pass on to an MCP server with a URL. Replaces all names.
+ */
+pass_headers?: Array<string>, 
+/**
  * Program. A server that had a URL then runs as a process.
  */
 command?: string, 

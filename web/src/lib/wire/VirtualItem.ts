@@ -6,7 +6,7 @@ import type { VirtualKind } from "./VirtualKind";
  */
 export type VirtualItem = { 
 /**
- * Type of the item. Default: tool.
+ * Type of the item. Default: tool, or all types for the name `*`.
  */
 kind?: VirtualKind, 
 /**
@@ -15,6 +15,7 @@ kind?: VirtualKind,
 server: string, 
 /**
  * Name of the item at that server: the name of a tool or prompt, the URI of a resource, or a URI template.
+ * `*` stands for everything that the server has.
  */
 name: string, 
 /**

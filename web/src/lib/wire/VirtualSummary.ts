@@ -21,7 +21,7 @@ description?: string,
  */
 path: string, 
 /**
- * Number of tools.
+ * Number of tools. In all three numbers, an item `*` counts as one.
  */
 tools_count: number, 
 /**

@@ -59,14 +59,15 @@ async fn a_failure_of_call_tool_is_a_tool_error() {
             json!({ "server": "echo", "name": "echo__echo" }),
             "requires `server` and `tool`",
         ),
-        (json!({ "name": "call_tool" }), "call these tools directly"),
+        (json!({ "name": "pay" }), "find_tools"),
+        (json!({ "name": "echo" }), "call these tools directly"),
         (
             json!({ "name": "echo__echo", "arguments": "[1]" }),
             "must be a JSON object",
         ),
         (
-            json!({ "name": "echo__echo", "toolCallId": "1" }),
-            "--drop-argument",
+            json!({ "name": "echo__echo", "amount": 7 }),
+            "belong in `arguments`",
         ),
     ] {
         let params = json!({ "name": "call_tool", "arguments": arguments });
