@@ -10,6 +10,8 @@ TARGET_DIR = $(or $(CARGO_TARGET_DIR),target)
 DEBUG_BIN = $(abspath $(TARGET_DIR))/debug/troupe
 # What is measured, and what goes on for long, runs the program that packages ship.
 DIST_BIN = $(abspath $(TARGET_DIR))/dist/troupe
+# LLVM's optimiser for built programs, if it is installed.
+BOLT ?= $(shell command -v llvm-bolt llvm-bolt-22 | head -n 1)
 # Tests make actors panic: to put the way there in words takes a large debug build half a minute.
 export RUST_BACKTRACE := 0
 # How long `make fuzz` goes on.
@@ -36,8 +38,14 @@ run: ## build from source and start a node
 setup: ## fetch what the tests need: real MCP servers, model, Chromium
 	tests/setup
 
-build: ## the program that packages ship
+build: ## the program that packages ship; BOLT= leaves out the profile-guided step
+ifeq ($(BOLT),)
 	$(CARGO) build --profile dist
+else
+	$(CARGO) rustc --profile dist --package troupe --bin troupe -- -C strip=none -C link-arg=-Wl,--emit-relocs
+	BOLT="$(BOLT)" .ci/package/optimise "$(DIST_BIN)" "$(DIST_BIN).optimised"
+	mv "$(DIST_BIN).optimised" "$(DIST_BIN)"
+endif
 
 dist: $(if $(TROUPE_BIN),,build) ## packages for users, in target/packages; TROUPE_BIN names a program that is already built
 	.ci/package/build "$(or $(TROUPE_BIN),$(DIST_BIN))" "$(TARGET_DIR)/packages"
@@ -99,9 +107,9 @@ web: ## build the UI into web/dist (committed, embedded in the binary)
 web-check: ## type-check and unit-test the UI
 	cd web && npm ci --no-progress --loglevel=error && npm run check && npm test
 
-bench: ## what a proxied call costs beside nginx and HAProxy, memory, start, restarts, first token; three minutes on a quiet machine
+bench: build ## what a proxied call costs beside nginx and HAProxy, memory, start, restarts, first token; five minutes on a quiet machine
 	tests/setup nginx haproxy
-	$(CARGO) run --profile dist -- bench gateway
+	"$(DIST_BIN)" bench gateway
 
 bench-requests: ## what searches and questions cost beside a plain request; needs CATALOG_FILE, and setup once
 	$(CARGO) build --profile dist
