@@ -6,7 +6,7 @@ use serde_json::Value;
 
 /// What the refusal of an unknown argument advises.
 pub const DROP_ADVICE: &str =
-    "to ignore an argument that a client adds, use `troupe key … --drop-argument NAME`";
+    "to ignore an argument that a client adds, use `troupe key add … --drop-argument NAME`";
 
 /// Deepest nesting of references and combinations that is followed.
 const DEPTH_MAX: usize = 8;

@@ -12,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use troupe_policy::guards::Screen;
 use troupe_protocol::jsonrpc::{self, Message, RawReply, edit, string_of};
-use troupe_protocol::mcp::{Profile, code, method};
+use troupe_protocol::mcp::{Profile, method};
 use troupe_protocol::server::ServerName;
 
 use super::roots;
@@ -271,13 +271,10 @@ impl Question {
         let method = &self.method;
         let name = server.map_or("NAME", |server| server.as_str());
         let line = match reason {
-            Unattributed::RootsOfOneClient => self.error(
-                code::MISSING_CLIENT_CAPABILITY,
-                &format!(
-                    "{method} refused: several clients share this process or connection, so it gets no client's roots. \
-                     To give each client its own, run `troupe server set {name} --sharing per_session`"
-                ),
-            ),
+            Unattributed::RootsOfOneClient => self.refused(&format!(
+                "several clients share this process or connection, so it gets no client's roots. To give each \
+                 client its own, run `troupe server set {name} --sharing per_session`"
+            )),
             _ if method == method::ROOTS_LIST => edit::response(self.id.get(), "result", r#"{"roots":[]}"#),
             Unattributed::Unsupported => self.error(
                 jsonrpc::code::METHOD_NOT_FOUND,

@@ -3,7 +3,8 @@
 //! A server may ask for roots at any time, usually right after the handshake, and uses its old ones until it has the
 //! answer. So a call that needs them waits for the answer. A ping shows when the server has it: a server answers the
 //! ping after its earlier questions. A connection that several clients share gets no roots, except on a call's own
-//! stream: the server would use them for all clients.
+//! stream: the server would use them for all clients. If a caller has roots, the server gets an error that says so, and
+//! otherwise an empty list.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
