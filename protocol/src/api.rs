@@ -16,7 +16,8 @@ use crate::server::StatusCounts;
 
 pub(crate) use conversation::stated;
 pub use conversation::{
-    ApprovalDecision, AskRequest, ConversationPatch, NewConversation, SayAccepted, SayRequest,
+    ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation, OwnInstructions,
+    SayAccepted, SayRequest,
 };
 
 /// Default number of items per page.

@@ -22,6 +22,21 @@ pub struct UserInput {
     pub text: String,
 }
 
+/// What the client of a message knows and can show.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(default)]
+pub struct ChatClientInfo {
+    /// IANA name of the user's time zone, such as `Europe/Berlin`. Default: the zone of the previous message, or of the node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub time_zone: Option<String>,
+    /// Whether the client shows the forms with which servers ask for input during a call.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub shows_forms: bool,
+}
+
 /// The tools among which Troupe chooses for a question.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
@@ -67,6 +82,10 @@ pub struct ConversationSummary {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
+    /// Tools that the user has allowed for this conversation, as `SERVER/TOOL`. Their calls need no approval.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
+    pub allowed_tools: Vec<String>,
 }
 
 /// A conversation that a search found.
@@ -118,6 +137,14 @@ pub struct Turn {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub replaces: Option<TurnId>,
+    /// Whether a later turn has replaced this one. It stays in the conversation because its calls may have changed something.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub is_replaced: bool,
+    /// The client that sent the question.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub client: Option<ChatClientInfo>,
     /// Documents that are attached to the question.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(optional, as = "Option<Vec<Attachment>>"))]
@@ -138,7 +165,7 @@ pub struct Turn {
     pub further_routes: Vec<Route>,
     /// Calls in the order in which they began, including refused calls. Some calls run at the same time.
     pub calls: Vec<ToolCall>,
-    /// Calls that wait for approval, if the turn ended with a request for approval.
+    /// Calls that wait for approval, while the status is `approval_needed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub approval: Option<ApprovalRequest>,
@@ -173,7 +200,7 @@ pub enum TurnStatus {
     Answered,
     /// An argument is missing. The answer asks for the argument.
     ArgumentNeeded,
-    /// A call may change something. The answer asks for approval, and the next message approves or rejects the call.
+    /// A call may change something. The turn pauses until a decision continues it, or the next message approves or rejects the call.
     ApprovalNeeded,
     /// No tool matches the question. The answer names the closest tools.
     NothingFits,
@@ -184,7 +211,7 @@ pub enum TurnStatus {
 }
 
 impl TurnStatus {
-    /// Whether the turn has ended.
+    /// Whether the turn has ended, or pauses for an approval.
     pub fn is_final(self) -> bool {
         !matches!(self, Self::Routing | Self::Calling)
     }
@@ -225,6 +252,67 @@ pub struct ToolCall {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub problem: Option<Problem>,
+    /// Whether the call was started and may have changed something.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub may_change: bool,
+    /// Position in `calls` of the script that made this call. Calls of a script that only read are not listed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub script: Option<u32>,
+    /// Images and files of the result, as documents of the conversation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<Attachment>>"))]
+    pub files: Vec<Attachment>,
+    /// The result as a table, if it has rows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub table: Option<ResultTable>,
+    /// Form with which the server asks for input, until the user has replied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub form: Option<CallForm>,
+}
+
+/// A result that has rows. `/api/v1/results/{name}/rows` returns them.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct ResultTable {
+    /// Name of the result.
+    pub name: String,
+    /// Number of rows.
+    pub rows: u32,
+}
+
+/// Rows of a result.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct ResultRows {
+    /// Names of the columns.
+    pub columns: Vec<String>,
+    /// Cells of each row: texts, numbers or `null`.
+    #[cfg_attr(test, ts(type = "Array<Array<string | number | null>>"))]
+    pub rows: Vec<Vec<Value>>,
+    /// Whether the result has further rows.
+    pub truncated: bool,
+}
+
+/// A server's request for input during a call (an MCP elicitation).
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct CallForm {
+    /// ID of the form. Send it with the reply.
+    pub id: String,
+    /// What the server asks for.
+    pub message: String,
+    /// JSON Schema of the fields; absent if the server asks the user to open `url`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional, type = "unknown"))]
+    pub schema: Option<Value>,
+    /// Page that the server asks the user to open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub url: Option<String>,
 }
 
 /// Progress of a running call, as reported by its server.
@@ -251,7 +339,7 @@ impl ToolCall {
 }
 
 /// A proposed call.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ProposedCall {
     /// The server.
@@ -277,6 +365,18 @@ pub struct ProposedCall {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub replaces: Option<ReplacedText>,
+    /// Whether a script makes the call.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub in_script: bool,
+    /// Whether the call may repeat a change: its tool was called for a replaced turn, or an equal call has an unknown outcome.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub may_repeat: bool,
+    /// Whether an access rule requires an approval of each call, so that `allowed_tools` does not apply.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub is_asked_each_time: bool,
 }
 
 /// The text of a file that a call replaces as a whole.
@@ -299,6 +399,12 @@ pub struct ApprovalRequest {
     pub calls: Vec<ProposedCall>,
     /// Expiry of the request. After this time, Troupe asks for approval again.
     pub expires_at: Timestamp,
+    /// Number of the request within its turn, from 0. Send it with the decision.
+    #[serde(default)]
+    pub number: u32,
+    /// The part of the answer that precedes the request.
+    #[serde(default)]
+    pub said: String,
 }
 
 /// A tool as a form to fill in and run. Troupe offers up to three forms when it is not sure which tool is meant, and one when

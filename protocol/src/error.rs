@@ -358,6 +358,9 @@ codes! {
     TooManyConversations = 5012, 409, "too many conversations",
         "You have reached the limit of saved conversations.",
         "Delete some conversations, or raise conversation.saved_max in cluster.toml.";
+    ConversationFull = 5013, 409, "conversation is full",
+        "The conversation has reached its limit of turns. Troupe deletes no turn to make room.",
+        "Start a new conversation.";
     ScreenNotFound = 5020, 404, "no screen capture found",
         "Troupe has no capture of your screen.",
         "Send a screenshot, or request a new capture with `max_age_ms=0`.";

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use crate::conversation::{ProposedCall, ToolOffer, TurnStatus};
+use crate::conversation::{ChatClientInfo, ProposedCall, ResultTable, ToolOffer, TurnStatus};
 use crate::document::Attachment;
 use crate::error::Problem;
 use crate::id::{ConversationId, CorrelationId, TurnId};
@@ -43,6 +43,10 @@ pub enum FlowStep {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(test, ts(optional))]
         replaces: Option<TurnId>,
+        /// The client that sent the question.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        client: Option<ChatClientInfo>,
     },
     /// Documents are attached to the question.
     DocumentsAttached {
@@ -81,6 +85,10 @@ pub enum FlowStep {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[cfg_attr(test, ts(optional))]
         usage: Option<Box<ModelUsage>>,
+        /// Limits that applied to the request. The answer ends with these notes.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
+        notes: Vec<String>,
     },
     /// Calls may change something and require the user's approval.
     ApprovalRequested {
@@ -89,6 +97,8 @@ pub enum FlowStep {
         /// Expiry of the request. After this time, Troupe asks for approval again.
         expires_at: Timestamp,
     },
+    /// The user has decided on the proposed calls, and the paused turn continues.
+    ApprovalDecided,
     /// A call is not made, because it was rejected or because its arguments are invalid.
     McpCallRefused {
         /// The call.
@@ -115,6 +125,14 @@ pub enum FlowStep {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         #[cfg_attr(test, ts(as = "Option<bool>", optional))]
         in_turn: bool,
+        /// Whether the call may change something. Default: the opposite of `safe_to_repeat`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        may_change: Option<bool>,
+        /// Whether a script makes the call.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+        in_script: bool,
     },
     /// The tool returned a result.
     McpResponseReady {
@@ -127,6 +145,14 @@ pub enum FlowStep {
         /// Duration of the call in milliseconds.
         #[cfg_attr(test, ts(type = "number"))]
         duration_ms: u64,
+        /// Images and files of the result, as documents of the conversation.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[cfg_attr(test, ts(optional, as = "Option<Vec<Attachment>>"))]
+        files: Vec<Attachment>,
+        /// The result as a table, if it has rows.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, ts(optional))]
+        table: Option<ResultTable>,
     },
     /// The call failed.
     McpCallFailed {
@@ -138,7 +164,7 @@ pub enum FlowStep {
         /// Whether the call may have taken effect despite the error.
         may_have_had_effects: bool,
     },
-    /// The turn ended with an answer.
+    /// The turn ended with an answer, or pauses for an approval.
     AnswerReady {
         /// Final status of the turn.
         status: TurnStatus,
@@ -153,4 +179,23 @@ pub enum FlowStep {
         #[cfg_attr(test, ts(optional, as = "Option<Vec<ToolOffer>>"))]
         offers: Vec<ToolOffer>,
     },
+}
+
+impl FlowStep {
+    /// Whether a turn begins with this step, or continues after a pause.
+    pub fn starts_work(&self) -> bool {
+        matches!(self, Self::UserQueryReceived { .. } | Self::ApprovalDecided)
+    }
+
+    /// Whether this step starts a call that may change something.
+    pub fn starts_change(&self) -> bool {
+        match self {
+            Self::McpCallStarted {
+                may_change,
+                safe_to_repeat,
+                ..
+            } => may_change.unwrap_or(!safe_to_repeat),
+            _ => false,
+        }
+    }
 }

@@ -14,6 +14,7 @@ use troupe_protocol::routing::Route;
 
 use crate::router::selection::Ranked;
 use crate::tools::effect::may_change_something;
+use crate::tools::general::is_script;
 use crate::tools::{Arguments, ToolDocument, results};
 
 pub trait Responder: Send + Sync {
@@ -219,18 +220,21 @@ pub struct PlannedCall {
     pub(crate) may_change: bool,
     /// Set by the loop.
     pub(crate) approval: Approval,
+    pub(crate) is_asked_each_time: bool,
     pub(crate) replaces: Option<ReplacedText>,
 }
 
 impl PlannedCall {
     pub fn new(route: Route, tool: &ToolDocument) -> Self {
+        let is_script = is_script(&tool.server, &tool.name);
         Self {
             route,
             question: None,
             note: None,
-            safe_to_repeat: tool.hints.is_safe_to_repeat(),
-            may_change: may_change_something(tool),
+            safe_to_repeat: is_script || tool.hints.is_safe_to_repeat(),
+            may_change: !is_script && may_change_something(tool),
             approval: Approval::Ask,
+            is_asked_each_time: false,
             replaces: None,
         }
     }
@@ -246,6 +250,8 @@ impl PlannedCall {
             needs_approval: self.approval == Approval::Ask,
             may_change: self.may_change,
             replaces: self.replaces.clone(),
+            is_asked_each_time: self.is_asked_each_time,
+            ..ProposedCall::default()
         }
     }
 }

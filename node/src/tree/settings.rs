@@ -189,6 +189,7 @@ pub fn conversations(config: &Config, access: PolicyHandle) -> ConversationSetti
         },
         approval: ApprovalPolicy {
             via: None,
+            allowed_tools: Vec::new(),
             changing: settings.approval,
             rules: settings.approval_rules.clone(),
             access,

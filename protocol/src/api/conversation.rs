@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::conversation::ChatClientInfo;
 use crate::document::DocumentId;
 use crate::id::TurnId;
 use crate::server::ServerName;
@@ -28,6 +29,10 @@ pub struct AskRequest {
     #[serde(default)]
     #[cfg_attr(test, ts(optional))]
     pub model: Option<String>,
+    /// Time zone and capabilities of the client.
+    #[serde(default)]
+    #[cfg_attr(test, ts(optional))]
+    pub client: Option<ChatClientInfo>,
 }
 
 /// Request for a new conversation.
@@ -59,14 +64,19 @@ pub struct SayRequest {
     #[serde(default)]
     #[cfg_attr(test, ts(optional, as = "Option<Vec<DocumentId>>"))]
     pub attachments: Vec<DocumentId>,
-    /// Turn that the message replaces, together with all later turns.
+    /// Turn that the message replaces, together with all later turns. Turns whose calls may have changed something stay, with
+    /// `is_replaced`.
     #[serde(default)]
     #[cfg_attr(test, ts(optional))]
     pub replaces: Option<TurnId>,
+    /// Time zone and capabilities of the client.
+    #[serde(default)]
+    #[cfg_attr(test, ts(optional))]
+    pub client: Option<ChatClientInfo>,
 }
 
 /// Decision on the calls that a turn has proposed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 #[serde(deny_unknown_fields)]
 pub struct ApprovalDecision {
@@ -74,6 +84,39 @@ pub struct ApprovalDecision {
     pub turn_id: TurnId,
     /// `true` makes the calls; `false` rejects them.
     pub approved: bool,
+    /// `approval.number` of the turn. With it, the same turn continues. Without it, the decision is a message that begins the
+    /// next turn.
+    #[serde(default)]
+    #[cfg_attr(test, ts(optional))]
+    pub number: Option<u32>,
+    /// Positions in `approval.calls`, from 0, of calls that are rejected although the others are approved. Requires `number`.
+    #[serde(default)]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<u32>>"))]
+    pub rejected: Vec<u32>,
+}
+
+/// The user's reply to the form of a server.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(deny_unknown_fields)]
+pub struct FormReply {
+    /// `form.id` of the call.
+    pub form_id: String,
+    /// Whether the user accepts or declines the request.
+    pub accepted: bool,
+    /// Values of the fields, if the user accepts a form that has a schema.
+    #[serde(default)]
+    #[cfg_attr(test, ts(optional, type = "Record<string, unknown>"))]
+    pub content: Option<serde_json::Value>,
+}
+
+/// A user's own instructions for the language model. They apply to all conversations of this user.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(deny_unknown_fields)]
+pub struct OwnInstructions {
+    /// The instructions, at most 8,192 bytes; empty for none.
+    pub text: String,
 }
 
 /// Confirmation that a message was accepted. The answer arrives in the conversation.
@@ -107,6 +150,10 @@ pub struct ConversationPatch {
     #[cfg_attr(test, ts(optional, type = "string | null"))]
     #[schema(value_type = Option<String>)]
     pub model: Option<Option<String>>,
+    /// All tools whose calls need no approval in this conversation, as `SERVER/TOOL`.
+    #[serde(default)]
+    #[cfg_attr(test, ts(optional))]
+    pub allowed_tools: Option<Vec<String>>,
 }
 
 /// Distinguishes `null` from an absent field.

@@ -20,7 +20,7 @@ use crate::tools::Arguments;
 pub use progress::ProgressReport;
 use progress::{NOTIFICATIONS_MAX, reporting};
 use troupe_connections::upstream::{CallOptions, OnBehalfOf, UpstreamsHandle};
-use troupe_outbound::UpstreamError;
+use troupe_outbound::{ScriptHost, UpstreamError};
 use troupe_policy::{CallContext, CallSource};
 use troupe_runtime::Deadline;
 
@@ -45,6 +45,17 @@ impl CallFailure {
     }
 }
 
+/// What a call has beside its arguments.
+#[derive(Clone, Default)]
+pub struct CallExtras {
+    /// Receives the progress that the server reports.
+    pub report: Option<ProgressReport>,
+    /// Makes the calls of a script.
+    pub script: Option<Arc<dyn ScriptHost>>,
+    /// Whether the call continues work that has counted for limits. Limits that name neither a server nor a tool do not count it.
+    pub is_further: bool,
+}
+
 pub trait ToolCaller: Send + Sync + 'static {
     /// The tool's result (a `CallToolResult`). Dropping the future cancels the call, at the server too.
     fn call<'a>(
@@ -56,28 +67,15 @@ pub trait ToolCaller: Send + Sync + 'static {
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, CallFailure>>;
 
-    /// As [`call`](Self::call), reporting the progress that the server sends.
-    fn call_reporting<'a>(
+    /// As [`call`](Self::call), with extras.
+    fn call_with<'a>(
         &'a self,
         server: &'a str,
         tool: &'a str,
         arguments: Arguments,
         principal: &'a Principal,
         deadline: Deadline,
-        _report: ProgressReport,
-    ) -> BoxFuture<'a, Result<Value, CallFailure>> {
-        self.call(server, tool, arguments, principal, deadline)
-    }
-
-    /// As [`call`](Self::call), for a further search on the way to one answer. Limits that name neither a server nor a tool do not
-    /// count it.
-    fn search_further<'a>(
-        &'a self,
-        server: &'a str,
-        tool: &'a str,
-        arguments: Arguments,
-        principal: &'a Principal,
-        deadline: Deadline,
+        _extras: CallExtras,
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
         self.call(server, tool, arguments, principal, deadline)
     }
@@ -103,17 +101,17 @@ impl ToolCaller for UpstreamsHandle {
         principal: &'a Principal,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
-        self.call_reporting(server, tool, arguments, principal, deadline, Arc::new(|_| ()))
+        self.call_with(server, tool, arguments, principal, deadline, CallExtras::default())
     }
 
-    fn call_reporting<'a>(
+    fn call_with<'a>(
         &'a self,
         server: &'a str,
         tool: &'a str,
         arguments: Arguments,
         principal: &'a Principal,
         deadline: Deadline,
-        report: ProgressReport,
+        extras: CallExtras,
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
         Box::pin(async move {
             let name: ServerName = server.parse().map_err(|_| {
@@ -124,7 +122,10 @@ impl ToolCaller for UpstreamsHandle {
             let meta = json!({ PROGRESS_TOKEN: 1 });
             let params = to_raw_value(&json!({ "name": tool, "arguments": arguments, "_meta": meta }))
                 .map_err(|error| CallFailure::not_done(Code::Internal, error.to_string()))?;
-            let source = self.source();
+            let source = match extras.is_further {
+                true => CallSource::ChatSearch,
+                false => self.source(),
+            };
             // A server is not started for callers without access to it.
             let request = CallContext::new(&source, principal, &name, method::TOOLS_CALL, Some(&params));
             self.gate().check_server(&request).map_err(failure)?;
@@ -142,6 +143,8 @@ impl ToolCaller for UpstreamsHandle {
             options.source = source;
             options.began = Some(began);
             options.precedes_move = true;
+            options.script = extras.script;
+            let report = extras.report.unwrap_or_else(|| Arc::new(|_| ()));
             let request = upstream.request(method::TOOLS_CALL, Some(params), options);
             match reporting(request, notifications, report).await {
                 Ok(RawReply::Result(result)) => {
@@ -153,21 +156,6 @@ impl ToolCaller for UpstreamsHandle {
                 }),
                 Err(error) => Err(failure(error)),
             }
-        })
-    }
-
-    fn search_further<'a>(
-        &'a self,
-        server: &'a str,
-        tool: &'a str,
-        arguments: Arguments,
-        principal: &'a Principal,
-        deadline: Deadline,
-    ) -> BoxFuture<'a, Result<Value, CallFailure>> {
-        let searching = self.through(CallSource::ChatSearch);
-        Box::pin(async move {
-            let called = ToolCaller::call(&searching, server, tool, arguments, principal, deadline);
-            called.await
         })
     }
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
+use std::time::Duration;
 
 use parking_lot::Mutex;
 use serde_json::json;
@@ -13,11 +14,13 @@ use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 use troupe_store::WriteError;
 
 use super::eviction::Activity;
-use super::messages::{Answer, ConversationMessage};
+use super::messages::{Answer, ConversationMessage, MessageDetails};
 use super::now;
 use super::shared::{ConversationContext, EventSender};
 use super::state::{ConversationState, Effect};
 use super::steps::holding::Held;
+use super::storage::fitting;
+use super::work::wait_of;
 use super::write_failures::UnwrittenEnd;
 
 /// The actor of one conversation.
@@ -65,6 +68,14 @@ pub(super) struct CurrentTurn {
 }
 
 impl CurrentTurn {
+    /// Moves the turn's time limit. Time in which it only waits does not count.
+    pub fn extend(&mut self, by: Duration, ctx: &Context<ConversationActor>) {
+        let (within, turn_id) = (self.deadline.remaining() + by, self.turn_id);
+        self.deadline = Deadline::within(within);
+        self.timer.cancel();
+        self.timer = ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id });
+    }
+
     fn abort(&mut self) {
         self.work.drain(..).for_each(|work| work.abort());
     }
@@ -106,7 +117,10 @@ impl ConversationActor {
                     while let Some(Effect::Write(_)) = effects.front() {
                         steps.extend(effects.pop_front().and_then(Effect::into_step));
                     }
-                    let events: Vec<_> = steps.into_iter().filter_map(|step| self.event(step)).collect();
+                    let mut events: Vec<_> = steps.into_iter().filter_map(|step| self.event(step)).collect();
+                    for later in events.split_off(fitting(&events)).into_iter().rev() {
+                        effects.push_front(Effect::Write(later.step));
+                    }
                     if !self.hold(&events, ctx)
                         && let Err(error) = self.write(events).await
                     {
@@ -117,30 +131,19 @@ impl ConversationActor {
                 Effect::Run(submission) => self.run(*submission, ctx),
                 Effect::Think { may_call } => self.think(may_call, ctx),
                 Effect::Judge => self.judge(ctx),
-                Effect::Call {
-                    number,
-                    server,
-                    tool,
-                    arguments,
-                } => self.call(number, (server, tool), arguments, ctx),
+                Effect::Call { number } => self.call(number, ctx),
                 Effect::GoOn => effects.extend(self.state.go_on()),
                 Effect::Abort => {
                     if let Some(current) = self.current.as_mut() {
                         current.abort();
                     }
                 }
-                Effect::Drop(turn_id) => {
-                    self.state.drop_oldest();
-                    if let Err(error) = self.shared.trees.remove_turn(self.id, turn_id).await {
-                        tracing::warn!(conversation = %self.id, %error, "cannot delete an old turn");
-                    }
-                }
             }
         }
     }
 
-    /// Makes this the running turn.
-    pub fn take(&mut self, turn: Assignment, ctx: &Context<Self>) {
+    /// Makes this the running turn. `said` is the part of its answer that is already written.
+    pub fn take(&mut self, turn: Assignment, said: String, ctx: &Context<Self>) {
         let Assignment {
             turn_id,
             correlation_id,
@@ -162,7 +165,7 @@ impl ConversationActor {
             kept_bytes: Arc::default(),
             principal,
             work: Vec::new(),
-            streamed: Arc::default(),
+            streamed: Arc::new(Mutex::new(said)),
             deadline: Deadline::within(within),
             timer: ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id }),
             is_resumed,
@@ -221,6 +224,21 @@ pub(super) struct Assignment {
     pub may_hold: bool,
 }
 
+impl Assignment {
+    pub fn new(turn_id: TurnId, correlation_id: CorrelationId, details: &MessageDetails, principal: Principal) -> Self {
+        Self {
+            turn_id,
+            correlation_id,
+            scope: details.scope.clone(),
+            instructions: details.instructions.clone(),
+            model: details.model.clone(),
+            principal,
+            is_resumed: false,
+            may_hold: false,
+        }
+    }
+}
+
 impl Actor for ConversationActor {
     type Message = ConversationMessage;
     const KIND: &'static str = "conversation";
@@ -274,8 +292,9 @@ impl ConversationActor {
         };
         let (turn_id, correlation_id, said) = (turn.id, turn.correlation_id, turn.answer.clone());
         let age_ms = now().unix_ms().saturating_sub(unfinished.since.unix_ms());
-        let has_had_its_time = u128::try_from(age_ms)
-            .is_ok_and(|age_ms| age_ms >= self.shared.services.settings.turn_within.as_millis());
+        let waited: Duration = turn.calls.iter().map(wait_of).sum();
+        let within = self.shared.services.settings.turn_within + waited;
+        let has_had_its_time = u128::try_from(age_ms).is_ok_and(|age_ms| age_ms >= within.as_millis());
         let turn = Assignment {
             turn_id,
             correlation_id,
@@ -286,10 +305,7 @@ impl ConversationActor {
             is_resumed: true,
             may_hold: false,
         };
-        self.take(turn, ctx);
-        if let Some(current) = &self.current {
-            *current.streamed.lock() = said;
-        }
+        self.take(turn, said, ctx);
         if has_had_its_time {
             // The person may have found another way in the meantime.
             self.break_off(ConversationState::timed_out, ctx).await;

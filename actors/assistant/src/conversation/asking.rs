@@ -6,11 +6,12 @@ use std::time::Duration;
 use tokio::sync::broadcast;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::{AskAnswer, ConversationEvent, Scope, Turn, TurnStatus, UserInput};
-use troupe_protocol::document::{Attachment, DocumentId};
+use troupe_protocol::document::DocumentId;
 use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::error::ConversationError;
 use super::handle::{ConversationsHandle, TEXT_BYTES_MAX, check_length};
+use super::messages::MessageDetails;
 use super::storage::record::EphemeralConversation;
 use troupe_runtime::Deadline;
 
@@ -31,11 +32,11 @@ impl ConversationsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<AskAnswer, ConversationError> {
-        self.ask_about(text, Vec::new(), None, conversation_id, principal, deadline)
+        self.ask_about(text, MessageDetails::default(), conversation_id, principal, deadline)
             .await
     }
 
-    /// Asks a question about these documents and waits for the answer. Without a conversation, it opens one that expires a day
+    /// Asks a question with these details and waits for the answer. Without a conversation, it opens one that expires a day
     /// after its last turn. The conversation keeps a chosen `model`.
     ///
     /// # Errors
@@ -43,12 +44,12 @@ impl ConversationsHandle {
     pub async fn ask_about(
         &self,
         text: &str,
-        attachments: Vec<Attachment>,
-        model: Option<String>,
+        details: MessageDetails,
         conversation_id: Option<ConversationId>,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<AskAnswer, ConversationError> {
+        let model = details.model.clone();
         self.check_model(model.as_deref())?;
         let id = match conversation_id {
             Some(id) => id,
@@ -66,7 +67,7 @@ impl ConversationsHandle {
         let input = UserInput {
             text: text.to_owned(),
         };
-        let turn_id = self.say_about(id, input, attachments, principal).await?;
+        let turn_id = self.say_with(id, input, details, principal).await?;
         let ended = async {
             loop {
                 match events.recv().await.map(Arc::unwrap_or_clone) {

@@ -1,4 +1,4 @@
-//! The virtual server and the language model that a conversation uses. Part of the conversation's record, which any node may change.
+//! The virtual server, the language model and the allowed tools of a conversation. Part of the conversation's record, which any node may change.
 
 use std::sync::Arc;
 
@@ -7,9 +7,12 @@ use troupe_protocol::conversation::{ConversationEvent, ConversationSummary};
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::server::ServerName;
 
-use super::error::ConversationError;
+use super::error::{ALLOWED_TOOLS_MAX, ConversationError};
 use super::handle::ConversationsHandle;
 use crate::chat::models::NotConnected;
+
+/// Longest name of an allowed tool with its server.
+const TOOL_BYTES_MAX: usize = 256;
 
 impl ConversationsHandle {
     /// Has a conversation use the tools of this virtual server from its next question on; without one, all tools.
@@ -41,6 +44,26 @@ impl ConversationsHandle {
         self.check_owner(id, principal).await?;
         self.check_model(model.as_deref())?;
         self.choose(id, |summary| summary.model.clone_from(&model)).await
+    }
+
+    /// Sets the tools whose calls need no approval in a conversation.
+    ///
+    /// # Errors
+    /// When there is no such conversation, a name is invalid, or the choice cannot be stored.
+    pub async fn allow_tools(
+        &self,
+        id: ConversationId,
+        mut tools: Vec<String>,
+        principal: &Principal,
+    ) -> Result<ConversationSummary, ConversationError> {
+        self.check_owner(id, principal).await?;
+        tools.sort();
+        tools.dedup();
+        let is_valid = |tool: &String| tool.len() <= TOOL_BYTES_MAX && tool.contains('/');
+        if tools.len() > ALLOWED_TOOLS_MAX || !tools.iter().all(is_valid) {
+            return Err(ConversationError::InvalidAllowedTools);
+        }
+        self.choose(id, |summary| summary.allowed_tools.clone_from(&tools)).await
     }
 
     /// The name of the language model that a conversation has chosen.

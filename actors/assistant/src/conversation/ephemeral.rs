@@ -162,7 +162,7 @@ impl ConversationsHandle {
             scope: turn.scope.clone(),
             instructions: turn.instructions.clone(),
             model: turn.model.clone(),
-            replaces: None,
+            ..MessageDetails::default()
         };
         let said = self.say_detailed(id, input, details, principal).await;
         // Another turn may be running, which this stream must not cancel.

@@ -7,7 +7,11 @@ use troupe_runtime::{AskError, StartChildError};
 use troupe_store::{StoreError, WriteError};
 
 use super::eviction::AWAKE_MAX;
+use super::state::TURNS_MAX;
 use crate::chat::models::NotConnected;
+
+/// Tools that a person may allow for one conversation.
+pub(super) const ALLOWED_TOOLS_MAX: usize = 200;
 
 /// Why a conversation could not do what was asked.
 #[derive(Debug, thiserror::Error)]
@@ -23,6 +27,16 @@ pub enum ConversationError {
     /// It does not wait for the approval that was given or denied.
     #[error("conversation {0} no longer waits for this approval; reload the conversation")]
     ApprovalNotPending(ConversationId),
+    #[error("`rejected` must contain positions of the {calls} calls that wait, from 0")]
+    UnknownRejectedCall { calls: usize },
+    #[error("`rejected` requires `number`, and all nodes must run release 0.4 or later")]
+    RejectedWithoutNumber,
+    #[error("`allowed_tools` must be at most {ALLOWED_TOOLS_MAX} names of the form SERVER/TOOL")]
+    InvalidAllowedTools,
+    #[error("`client.time_zone` must be an IANA name such as Europe/Berlin, not {0:?}")]
+    UnknownTimeZone(String),
+    #[error("conversation {0} has {TURNS_MAX} turns, which is the limit; start a new conversation")]
+    Full(ConversationId),
     /// The turn that a message is to replace does not exist.
     #[error("`replaces` must be the ID of a turn in this conversation, not {0}")]
     TurnNotFound(TurnId),
@@ -82,7 +96,8 @@ impl Coded for ConversationError {
             Self::NotFound(_) | Self::Deleted(_) => Code::ConversationNotFound,
             Self::TurnInProgress(_) => Code::TurnInProgress,
             Self::ApprovalNotPending(_) => Code::ApprovalNotPending,
-            Self::InvalidText { .. } | Self::TurnNotFound(_) | Self::Model(_) => Code::InvalidField,
+            Self::Full(_) => Code::ConversationFull,
+            Self::InvalidText { .. } | Self::TurnNotFound(_) | Self::Model(_) | Self::UnknownRejectedCall { .. } | Self::RejectedWithoutNumber | Self::InvalidAllowedTools | Self::UnknownTimeZone(_) => Code::InvalidField,
             Self::VirtualServerNotFound(_) => Code::VirtualServerNotFound,
             Self::TooManySaved { .. } => Code::TooManyConversations,
             Self::TooManyAtWork => Code::TooManyRequests,

@@ -6,8 +6,9 @@ use std::time::Duration;
 use tokio::sync::broadcast;
 use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
+use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::conversation::{Conversation, ConversationSummary, Scope, UserInput};
-use troupe_protocol::document::Attachment;
 use troupe_protocol::event::FlowEvent;
 use troupe_protocol::id::{ActorPath, ConversationId, CorrelationId, TurnId};
 use troupe_protocol::text::with_visible_marks;
@@ -42,7 +43,7 @@ const KNOWN_LOOK: Duration = Duration::from_millis(10);
 /// Longest text of a message, in bytes.
 pub const TEXT_BYTES_MAX: usize = 32 * 1024;
 /// Longest instructions for a language model, in bytes; the rest is left out.
-const INSTRUCTIONS_BYTES_MAX: usize = 32 * 1024;
+pub(super) const INSTRUCTIONS_BYTES_MAX: usize = 32 * 1024;
 /// Longest title, in bytes.
 pub const TITLE_BYTES_MAX: usize = 200;
 
@@ -112,49 +113,31 @@ impl ConversationsHandle {
         input: UserInput,
         principal: &Principal,
     ) -> Result<TurnId, ConversationError> {
-        self.say_about(id, input, Vec::new(), principal).await
+        self.say_with(id, input, MessageDetails::default(), principal).await
     }
 
-    /// As [`say`](Self::say), with documents attached.
+    /// As [`say`](Self::say), with attachments, a client, or turns that the message replaces. The conversation chooses tools and model.
     ///
     /// # Errors
-    /// As there.
-    pub async fn say_about(
+    /// As there, and when the conversation does not have the turn to replace.
+    pub async fn say_with(
         &self,
         id: ConversationId,
         input: UserInput,
-        attachments: Vec<Attachment>,
+        details: MessageDetails,
         principal: &Principal,
     ) -> Result<TurnId, ConversationError> {
-        let details = MessageDetails {
-            attachments,
-            scope: self.scope_of(id),
-            model: self.model_of(id),
-            ..MessageDetails::default()
-        };
-        self.say_detailed(id, input, details, principal).await
+        self.check_owner(id, principal).await?;
+        self.say_detailed(id, input, self.with_choices(id, details), principal).await
     }
 
-    /// As [`say_about`](Self::say_about), in place of a turn and all turns after it.
-    ///
-    /// # Errors
-    /// As there, and when the conversation does not have that turn.
-    pub async fn say_instead(
-        &self,
-        id: ConversationId,
-        replaces: TurnId,
-        input: UserInput,
-        attachments: Vec<Attachment>,
-        principal: &Principal,
-    ) -> Result<TurnId, ConversationError> {
-        let details = MessageDetails {
-            attachments,
+    /// Adds the tools and the model that a conversation uses.
+    pub(super) fn with_choices(&self, id: ConversationId, details: MessageDetails) -> MessageDetails {
+        MessageDetails {
             scope: self.scope_of(id),
             model: self.model_of(id),
-            replaces: Some(replaces),
-            ..MessageDetails::default()
-        };
-        self.say_detailed(id, input, details, principal).await
+            ..details
+        }
     }
 
     /// The tools that a conversation uses.
@@ -173,6 +156,10 @@ impl ConversationsHandle {
     ) -> Result<TurnId, ConversationError> {
         self.check_owner(id, principal).await?;
         check_length("text", input.text.trim(), TEXT_BYTES_MAX)?;
+        let time_zone = details.client.as_ref().and_then(|client| client.time_zone.as_deref());
+        if let Some(name) = time_zone.filter(|name| jiff::tz::TimeZone::get(name).is_err()) {
+            return Err(ConversationError::UnknownTimeZone(beginning(name, TITLE_BYTES_MAX)));
+        }
         let instructions = details.instructions.take();
         details.instructions = instructions.map(|text| beginning(&text, INSTRUCTIONS_BYTES_MAX));
         let turn_id = TurnId::from_ulid(Ulid::generate());
@@ -192,15 +179,14 @@ impl ConversationsHandle {
         }
     }
 
-    /// Approves or denies the calls that a turn has asked for; the turn that this begins makes them, or says that it does not.
+    /// Approves or denies the calls that a turn has asked for. Returns the turn that goes on.
     ///
     /// # Errors
     /// When there is no such conversation, or it does not wait for this approval.
     pub async fn decide(
         &self,
         id: ConversationId,
-        asked: TurnId,
-        is_approved: bool,
+        decision: ApprovalDecision,
         principal: &Principal,
     ) -> Result<TurnId, ConversationError> {
         self.check_owner(id, principal).await?;
@@ -209,12 +195,22 @@ impl ConversationsHandle {
         if kind == Some(ConversationKind::ByThread) {
             return Err(ConversationError::ApprovalNotPending(id));
         }
-        let decided = ConversationRequest::Decide {
-            turn_id: TurnId::from_ulid(Ulid::generate()),
-            correlation_id: correlation_id(),
-            asked,
-            is_approved,
-            principal: AsJson(principal.clone()),
+        // A node of release 0.3 cannot read a turn that has continued.
+        let can_continue = self.shared.services.cluster.membership().format() >= ClusterFormat::V4;
+        let (correlation_id, principal) = (correlation_id(), AsJson(principal.clone()));
+        let decided = if decision.number.is_some() && can_continue {
+            let decision = AsJson(decision);
+            ConversationRequest::Continue { correlation_id, decision, principal }
+        } else if decision.rejected.is_empty() {
+            ConversationRequest::Decide {
+                turn_id: TurnId::from_ulid(Ulid::generate()),
+                correlation_id,
+                asked: decision.turn_id,
+                is_approved: decision.approved,
+                principal,
+            }
+        } else {
+            return Err(ConversationError::RejectedWithoutNumber);
         };
         match self.question(id, decided).await? {
             Answer::Said(turn_id) => Ok(turn_id),

@@ -37,6 +37,8 @@ impl ConversationsHandle {
             }),
         };
         let entries = history[too_old.map_or(0, |place| place + 1)..].iter().map(entry);
+        let left_out = too_old.map(|place| (Speaker::User, format!("[The first {} messages are left out.]", place + 1)));
+        let entries = left_out.iter().map(entry).chain(entries);
         self.begin_with(id, Transcript::of(entries.collect())).await
     }
 
@@ -55,9 +57,8 @@ impl ConversationsHandle {
             contents,
             from.conversation_id,
             |turn| turn <= from.turn_id,
-            |_| true,
         );
-        self.begin_with(to, transcript).await
+        self.begin_with(to, transcript.copy()).await
     }
 
     async fn begin_with(&self, id: ConversationId, transcript: Transcript) -> Result<(), WriteError> {

@@ -1,17 +1,17 @@
 //! Messages of a conversation's actor.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use troupe_protocol::access::Principal;
-use troupe_protocol::conversation::{CallProgress, Conversation, ConversationSummary, Scope};
+use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::conversation::{CallProgress, ChatClientInfo, Conversation, ConversationSummary, Scope};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::id::{CorrelationId, TurnId};
 
 use super::error::ConversationError;
-use super::state::{ModelReply, ScreenResult};
+use super::state::{CallResult, ModelReply, ScreenResult};
 use super::storage::contents::PreparedContent;
 use crate::calls::CallFailure;
-use crate::responder::Response;
+use crate::responder::{PlannedCall, Response};
 use troupe_runtime::Reply;
 
 pub(super) type Answer<T> = Reply<Result<T, ConversationError>>;
@@ -30,6 +30,7 @@ pub struct MessageDetails {
     pub model: Option<String>,
     /// The turn that it replaces, with all turns after it.
     pub replaces: Option<TurnId>,
+    pub client: Option<ChatClientInfo>,
 }
 
 /// Messages of a conversation's actor.
@@ -45,6 +46,15 @@ pub enum ConversationMessage {
         /// The turn whose question for approval it answers, if it does.
         answers: Option<TurnId>,
         /// Answered when the message is stored.
+        reply: Answer<TurnId>,
+    },
+    /// Continues the paused turn.
+    Decision {
+        correlation_id: CorrelationId,
+        decision: ApprovalDecision,
+        details: MessageDetails,
+        principal: Box<Principal>,
+        /// Answered when the decision is stored.
         reply: Answer<TurnId>,
     },
     /// The screen was read, or could not be.
@@ -75,11 +85,19 @@ pub enum ConversationMessage {
         /// Which of its calls.
         number: u32,
         /// The result, or why there is none.
-        outcome: Result<Value, CallFailure>,
+        outcome: Result<Box<CallResult>, CallFailure>,
         /// The result for a language model, if a step cannot hold it.
         kept: Option<PreparedContent>,
         /// How long it took, in milliseconds.
         duration_ms: u64,
+    },
+    /// A script waits for calls that the turn has to make.
+    ScriptWaits {
+        turn_id: TurnId,
+        /// Which of its calls the script is.
+        number: u32,
+        planned: Vec<PlannedCall>,
+        stage: PreparedContent,
     },
     /// The turn has exceeded its time limit.
     TurnTimedOut { turn_id: TurnId },

@@ -12,8 +12,8 @@
 //! - `write_failures`: turns whose steps cannot be stored
 //! - `responding`: asking a language model or the phrasebook for the next step; `work`: calls and the screen
 //! - `thinking`: a language model as a responder; `history`: messages that a client brings
-//! - `result_ranges`: results that a model reads by range
-//! - `calling`: tools, approvals and forms
+//! - `results`: whole results, by their names
+//! - `calling`: tools, approvals, scripts and forms
 //! - [`storage`]: the stored records
 //! - `replacing`: edited and repeated questions; `searching`: full-text search
 //! - `saving`: how many conversations an owner may save; [`ephemeral`]: conversations that expire
@@ -39,7 +39,7 @@ mod placed;
 mod receiving;
 mod replacing;
 mod responding;
-mod result_ranges;
+mod results;
 mod saving;
 mod searching;
 pub mod settings;
@@ -61,7 +61,7 @@ pub use calling::toolbox::ToolboxServices;
 pub use ephemeral::{NewTurn, TurnStream};
 pub use error::ConversationError;
 pub use handle::{ConversationServices, ConversationsHandle};
-pub use messages::ConversationMessage;
+pub use messages::{ConversationMessage, MessageDetails};
 pub use searching::FoundTurn;
 pub use settings::ConversationSettings;
 pub use shared::EventReceiver;

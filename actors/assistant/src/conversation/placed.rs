@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::Principal;
+use troupe_protocol::api::ApprovalDecision;
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
 use troupe_protocol::conversation::{Conversation, ConversationSummary, Scope};
 use troupe_protocol::document::Attachment;
@@ -66,7 +67,7 @@ pub(super) enum ConversationRequest {
         principal: AsJson<Principal>,
         scope: AsJson<Scope>,
     },
-    /// Approves or denies what a turn has asked for: [`Answer::Said`].
+    /// Replies "Yes" or "No" to what a turn has asked for: [`Answer::Said`].
     Decide {
         turn_id: TurnId,
         correlation_id: CorrelationId,
@@ -90,6 +91,12 @@ pub(super) enum ConversationRequest {
         text: String,
         principal: AsJson<Principal>,
         details: AsJson<MessageDetails>,
+    },
+    /// Continues a paused turn with a decision: [`Answer::Said`].
+    Continue {
+        correlation_id: CorrelationId,
+        decision: AsJson<ApprovalDecision>,
+        principal: AsJson<Principal>,
     },
 }
 
@@ -223,11 +230,7 @@ impl ConversationsHandle {
                 is_approved,
                 principal,
             } => {
-                let details = MessageDetails {
-                    scope: self.scope_of(id),
-                    model: self.model_of(id),
-                    ..MessageDetails::default()
-                };
+                let details = self.with_choices(id, MessageDetails::default());
                 let decided = self.ask_actor(id, |reply| ConversationMessage::UserInput {
                     turn_id,
                     correlation_id,
@@ -235,6 +238,16 @@ impl ConversationsHandle {
                     details,
                     principal: Box::new(principal.0),
                     answers: Some(asked),
+                    reply,
+                });
+                decided.await?.map(Answer::Said)
+            }
+            ConversationRequest::Continue { correlation_id, decision, principal } => {
+                let decided = self.ask_actor(id, |reply| ConversationMessage::Decision {
+                    correlation_id,
+                    decision: decision.0,
+                    details: self.with_choices(id, MessageDetails::default()),
+                    principal: Box::new(principal.0),
                     reply,
                 });
                 decided.await?.map(Answer::Said)
@@ -406,6 +419,12 @@ mod tests {
         Pinned::new("conversation")
             .example(&Principal::anonymous())
             .example(&Scope::All)
+            .example(&ApprovalDecision {
+                turn_id: TurnId::from_ulid(ulid::Ulid::nil()),
+                approved: true,
+                number: Some(0),
+                rejected: Vec::new(),
+            })
             .with::<ConversationRequest>("question")
             .with::<Part>("part")
             .with::<Answered>("answer")

@@ -1,12 +1,12 @@
 //! What a conversation's actor does with each message.
 
-use troupe_protocol::document::Attachment;
+use troupe_protocol::api::ApprovalDecision;
 use troupe_protocol::id::TurnId;
 
 use super::actor::{Assignment, ConversationActor};
 use super::error::ConversationError;
-use super::messages::{Answer, ConversationMessage};
-use super::state::ConversationState;
+use super::messages::{Answer, ConversationMessage, MessageDetails};
+use super::state::{ApprovalChoice, ConversationState, TURNS_MAX};
 use super::write_failures::WRITE_AGAIN_AFTER;
 use super::{now, replacing};
 use crate::responder::Response;
@@ -52,24 +52,18 @@ impl ConversationActor {
                 answers: _,
                 reply,
             } => {
-                let turn = Assignment {
-                    turn_id,
-                    correlation_id,
-                    scope: details.scope,
-                    instructions: details.instructions,
-                    model: details.model,
-                    principal: *principal,
-                    is_resumed: false,
-                    may_hold: false,
-                };
-                return self
-                    .begin_turn(turn, &text, details.attachments, details.replaces, reply, ctx)
-                    .await;
+                let turn = Assignment::new(turn_id, correlation_id, &details, *principal);
+                return self.begin_turn(turn, &text, details, reply, ctx).await;
+            }
+            ConversationMessage::Decision { correlation_id, decision, details, principal, reply } => {
+                let turn = Assignment::new(decision.turn_id, correlation_id, &details, *principal);
+                self.continue_turn(turn, &decision, reply, ctx).await;
             }
             ConversationMessage::Seen { .. }
             | ConversationMessage::Responded { .. }
             | ConversationMessage::CallProgressed { .. }
             | ConversationMessage::CallEnded { .. }
+            | ConversationMessage::ScriptWaits { .. }
             | ConversationMessage::TurnTimedOut { .. }
             | ConversationMessage::WorkPanicked { .. } => self.receive_result(message, ctx).await,
             ConversationMessage::Cancel(reply) => {
@@ -115,8 +109,7 @@ impl ConversationActor {
         &mut self,
         mut turn: Assignment,
         text: &str,
-        attachments: Vec<Attachment>,
-        replaces: Option<TurnId>,
+        details: MessageDetails,
         reply: Answer<TurnId>,
         ctx: &Context<Self>,
     ) -> Result<(), ActorError> {
@@ -124,7 +117,11 @@ impl ConversationActor {
             reply.send(Err(error.into()));
             return self.end_if_overtaken();
         }
-        let replaced = match replaces.map(|first| self.take_back(first)).transpose() {
+        if details.replaces.is_none() && self.state.turns().len() >= TURNS_MAX {
+            reply.send(Err(ConversationError::Full(self.id)));
+            return Ok(());
+        }
+        let replaced = match details.replaces.map(|first| self.take_back(first)).transpose() {
             Ok(replaced) => replaced,
             Err(error) => {
                 reply.send(Err(error));
@@ -136,16 +133,44 @@ impl ConversationActor {
         // A model streams its answer, which watchers can place only after the steps before it.
         turn.may_hold = !has_model && replaced.is_none() && !self.state.has_waiting_calls();
         let turn_id = turn.turn_id;
-        self.take(turn, ctx);
+        self.take(turn, String::new(), ctx);
         self.asker = Some((reply, turn_id));
-        let effects = self.state.said(text, attachments, now());
-        let effects = replacing::noted(effects, replaces);
+        let effects = self.state.said(text, details.attachments, now());
+        let replaces = replaced.as_ref().map(|replaced| replaced.first);
+        let effects = replacing::noted(effects, replaces, details.client.as_ref());
         self.perform(effects, ctx).await;
         if let Some(replaced) = replaced {
             self.settle_replaced(replaced, self.refusal.is_none()).await;
         }
         self.acknowledge();
         self.end_if_overtaken()
+    }
+
+    /// Continues the paused turn with the person's decision.
+    async fn continue_turn(&mut self, turn: Assignment, decision: &ApprovalDecision, reply: Answer<TurnId>, ctx: &Context<Self>) {
+        let request = self.state.open_request().filter(|request| Some(request.number) == decision.number);
+        let Some(request) = request.filter(|_| self.state.waits_for_approval(turn.turn_id)) else {
+            // The first answer to a repeated request may have been lost.
+            reply.send(match self.state.is_decided_by(turn.correlation_id) {
+                true => Ok(turn.turn_id),
+                false => Err(ConversationError::ApprovalNotPending(self.id)),
+            });
+            return;
+        };
+        let (calls, said) = (request.calls.len(), request.said.clone());
+        if decision.rejected.iter().any(|place| *place as usize >= calls) {
+            reply.send(Err(ConversationError::UnknownRejectedCall { calls }));
+            return;
+        }
+        let choice = match decision.approved {
+            true => ApprovalChoice::Approve { rejected: &decision.rejected },
+            false => ApprovalChoice::Reject,
+        };
+        self.state.lead_by_model(self.shared.services.router.language_models().is_any());
+        self.asker = Some((reply, turn.turn_id));
+        self.take(turn, said, ctx);
+        let effects = self.state.continued(choice, now());
+        self.perform(effects, ctx).await;
     }
 
     /// Continues the current turn with a result of its work.
@@ -187,9 +212,17 @@ impl ConversationActor {
             } if self.is_current(turn_id) => {
                 self.store_with_next_step(kept);
                 let effects = match outcome {
-                    Ok(result) => self.state.call_answered(number, result, duration_ms),
+                    Ok(result) => self.state.call_answered(number, *result, duration_ms),
                     Err(failure) => self.state.call_failed(number, failure),
                 };
+                self.perform(effects, ctx).await;
+            }
+            ConversationMessage::ScriptWaits { turn_id, number, planned, stage } if self.is_current(turn_id) => {
+                if let Some(current) = &mut self.current {
+                    current.may_hold = false;
+                }
+                self.store_with_next_step(Some(stage));
+                let effects = self.state.script_waits(number, &planned, now());
                 self.perform(effects, ctx).await;
             }
             ConversationMessage::WorkPanicked { turn_id } if self.is_current(turn_id) => {

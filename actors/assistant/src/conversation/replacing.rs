@@ -1,26 +1,31 @@
 //! Questions that replace earlier ones: a question that is edited or repeated.
 //!
 //! The first step of the new turn names the turn that it replaces, so that one write does both. The steps of replaced turns are
-//! removed afterwards; until then they count for nothing.
+//! removed afterwards; until then they count for nothing. A turn that may have changed something is not removed: it stays, marked as
+//! replaced, so that neither the person nor the model can overlook the change.
 
+use troupe_protocol::conversation::ChatClientInfo;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::id::TurnId;
 
 use super::actor::ConversationActor;
 use super::error::ConversationError;
-use super::state::{ConversationState, Effect, standing};
+use super::state::{ConversationState, Effect};
 
 /// What a new question replaces.
 pub(super) struct Replaced {
     /// The former conversation, in case the question cannot be stored.
     before: ConversationState,
+    pub first: TurnId,
+    /// The turns to delete.
     turns: Vec<TurnId>,
 }
 
-/// Stores with the question which turn it replaces.
-pub(super) fn noted(mut effects: Vec<Effect>, replaced: Option<TurnId>) -> Vec<Effect> {
+/// Stores with the question which turn it replaces, and its client.
+pub(super) fn noted(mut effects: Vec<Effect>, replaced: Option<TurnId>, from: Option<&ChatClientInfo>) -> Vec<Effect> {
     for effect in &mut effects {
-        if let Effect::Write(FlowStep::UserQueryReceived { replaces, .. }) = effect {
+        if let Effect::Write(FlowStep::UserQueryReceived { replaces, client, .. }) = effect {
+            *client = from.cloned();
             *replaces = replaced;
         }
     }
@@ -36,15 +41,15 @@ impl ConversationActor {
         if !self.has_turn(first) {
             return Err(ConversationError::TurnNotFound(first));
         }
-        let turns = self.state.turns().map(|turn| turn.id);
-        let turns = turns.filter(|id| *id >= first).collect();
-        let mut steps = standing(self.shared.trees.steps(self.id)?);
-        steps.retain(|step| step.turn_id < first);
+        let first = self.state.first_replaced(first);
+        let steps = self.shared.trees.steps(self.id)?;
         let services = &self.shared.services;
         let has_model = services.router.language_models().is_any();
-        let state = ConversationState::rebuild(steps).within(services.settings.limits, has_model);
+        let state = ConversationState::before_replacing(steps, first).within(services.settings.limits, has_model);
         let before = std::mem::replace(&mut self.state, state);
-        Ok(Replaced { before, turns })
+        let turns = before.turns().map(|turn| turn.id);
+        let turns = turns.filter(|id| !self.has_turn(*id)).collect();
+        Ok(Replaced { before, first, turns })
     }
 
     /// Deletes the replaced turns, or restores them if the new question could not be stored.
@@ -80,6 +85,7 @@ mod tests {
             step: FlowStep::UserQueryReceived {
                 text: text.to_owned(),
                 replaces: replaces.map(|turn| TurnId::from_ulid(Ulid(turn))),
+client: None,
             },
         }
     }

@@ -4,7 +4,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use jiff::Zoned;
 use serde_json::Value;
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{Scope, Turn};
@@ -13,11 +12,11 @@ use super::ConversationMessage;
 use super::actor::{ConversationActor, CurrentTurn};
 use super::calling::submission;
 use super::calling::toolbox::TurnTools;
-use super::state::ModelReply;
+use super::state::ConversationState;
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{AnswerStream, Thinking};
 use super::work::{guarded, stored};
-use crate::responder::{Request, Responder, Response, Step, Toolbox};
+use crate::responder::{PlannedCall, Request, Responder, Response, Step, Toolbox};
 use crate::router::RouterHandle;
 use crate::tools::form::Submission;
 use troupe_runtime::{Context, Deadline};
@@ -64,7 +63,9 @@ impl ConversationActor {
         } = *current;
         let (id, shared) = (self.id, Arc::clone(&self.shared));
         let (scope, principal) = (current.scope.clone(), current.principal.clone());
-        let turns: Arc<[Turn]> = self.state.turns().cloned().collect();
+        // Only a language model can take the changes of replaced turns into account.
+        let turns = self.state.turns().filter(|turn| self.state.thinks() || !turn.is_replaced);
+        let turns: Arc<[Turn]> = turns.cloned().collect();
         let model = self
             .state
             .thinks()
@@ -76,7 +77,7 @@ impl ConversationActor {
                 wait_for_servers(&shared.services.router).await;
             }
             let (phrasebook, contents) = (&*shared.services.phrasebook, &shared.trees.contents);
-            let tools = shared.tools(&scope, &principal, deadline).await;
+            let tools = shared.tools_in(id, &scope, &principal, deadline).await;
             let mut model = model.map(|thinking| thinking(&tools));
             let message = turns.last().map_or("", |turn| &turn.question);
             let step = match &task {
@@ -89,7 +90,7 @@ impl ConversationActor {
                         turns: &turns,
                         memo: memo.as_ref(),
                         tools: &tools,
-                        now: &Zoned::now(),
+                        now: &jiff::Timestamp::now().to_zoned(ConversationState::time_zone(&turns)),
                         may_call: *may_call,
                         has_looked,
                         has_model: tools.router.language_models().is_any(),
@@ -113,18 +114,10 @@ impl ConversationActor {
                 _ => (None, message),
             };
             let is_approved = form.is_some_and(|form| form.is_offered);
-            check(
-                &mut response,
-                request,
-                is_approved,
-                model.is_some(),
-                phrasebook,
-                &tools,
-            )
-            .await;
-            let (page, usage) = model
-                .map(|model| (model.page.into_inner(), model.usage.into_inner()))
-                .unzip();
+            if let Response::Calls { planned, .. } = &mut response {
+                check(planned, request, is_approved, model.is_some(), phrasebook, &tools).await;
+            }
+            let (page, model) = model.map(Thinking::into_parts).unzip();
             let key = |name| Contents::key(id, turn_id, name);
             let kept = match (page.flatten(), memo) {
                 (Some(page), _) => stored(contents, key(ContentName::Page(steps)), &page).await,
@@ -134,7 +127,7 @@ impl ConversationActor {
             ConversationMessage::Responded {
                 turn_id,
                 response: Box::new(response),
-                model: usage.map(|usage| ModelReply(usage.map(Box::new))),
+                model,
                 kept,
             }
         };
@@ -170,6 +163,7 @@ impl ConversationActor {
         }
         let instructions = [connected.instructions, of_scope, current.instructions.clone()];
         let (conversation, contents) = (self.id, self.shared.trees.contents.clone());
+        let limit = self.state.limit_reached();
         let tokens_max = services.settings.context_tokens_max;
         let answer = AnswerStream {
             turn_id: current.turn_id,
@@ -193,6 +187,8 @@ impl ConversationActor {
             turns,
             instructions: instructions.into_iter().flatten().collect(),
             tokens_max,
+            limit,
+            notes: Default::default(),
             answer,
             usage: Default::default(),
             page: Default::default(),
@@ -203,19 +199,17 @@ impl ConversationActor {
 
 /// Decides which calls need an approval, and marks those that replace the text of a file. `is_approved`: the person has run an
 /// offered form.
-async fn check(
-    response: &mut Response,
+pub(super) async fn check(
+    planned: &mut [PlannedCall],
     request: &str,
     is_approved: bool,
     is_of_model: bool,
     phrasebook: &dyn Responder,
     tools: &TurnTools,
 ) {
-    let Response::Calls { planned, .. } = response else {
-        return;
-    };
     for call in planned {
         let tool = tools.tool(&call.route.server, &call.route.tool);
+        call.is_asked_each_time = tool.as_ref().is_some_and(|tool| tools.policy.asks_each_time(tool));
         call.approval = match tool.map_or(Approval::Ask, |tool| tools.policy.of(&tool)) {
             Approval::Ask if is_approved => Approval::Auto,
             approval => approval,

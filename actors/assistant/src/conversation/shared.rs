@@ -97,6 +97,15 @@ impl ConversationContext {
         TurnTools::new(self.within(scope), policy, principal.clone(), services, deadline).await
     }
 
+    /// As [`tools`](Self::tools), with what the person has allowed for this conversation.
+    pub async fn tools_in(&self, id: ConversationId, scope: &Scope, principal: &Principal, deadline: Deadline) -> TurnTools {
+        let mut tools = self.tools(scope, principal, deadline).await;
+        if let Some(record) = self.record(id) {
+            tools.policy.allowed_tools = record.summary.allowed_tools;
+        }
+        tools
+    }
+
     /// Begins to load the reranking model for a person with documents, who will ask soon.
     pub fn load_reranker(&self, principal: &Principal) {
         if (self.services.for_tools.documents)(principal, None) {

@@ -13,12 +13,11 @@ use troupe_protocol::time::Timestamp;
 use super::ephemeral::{NewTurn, TurnStream};
 use super::error::ConversationError;
 use super::handle::ConversationsHandle;
+use super::storage::fitting;
 use super::storage::record::EphemeralConversation;
 
 /// Turns that are copied when a conversation branches: the latest.
 const COPIED_TURNS_MAX: usize = 32;
-/// Steps that are copied with one write, in bytes of JSON. A turn with several large results needs more than one.
-const COPIED_BYTES_MAX: usize = 96 * 1024;
 
 /// A turn of a conversation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -165,16 +164,6 @@ impl ConversationsHandle {
         }
         Ok(id)
     }
-}
-
-/// How many of the steps fit into one write, at least one.
-fn fitting(steps: &[FlowEvent]) -> usize {
-    let mut bytes = 0;
-    let fitting = steps.iter().take_while(|step| {
-        bytes += serde_json::to_string(step).map_or(0, |text| text.len());
-        bytes <= COPIED_BYTES_MAX
-    });
-    fitting.count().max(1)
 }
 
 /// An approval counts once. In a copy, the request for it has expired, so a "yes" is asked for again.

@@ -2,27 +2,59 @@
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use serde_json::Value;
 use troupe_protocol::access::Principal;
+use troupe_protocol::conversation::{Scope, ToolCall};
+use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::{ConversationId, TurnId};
 
-use super::actor::{ConversationActor, CurrentTurn};
+use super::actor::ConversationActor;
+use super::calling::script::{Stage, StageHost};
+use super::responding::check;
+use super::results::keeping::{Keeping, with_whole_result};
 use super::shared::ConversationContext;
-use super::state::{Glance, RESULT_BYTES_MAX};
+use super::state::{CallResult, Glance};
 use super::storage::contents::{ContentName, Contents, PreparedContent};
-use super::thinking::Reading;
+use super::thinking::ResultId;
 use super::{ConversationMessage, ConversationsHandle};
-use crate::tools::Arguments;
+use crate::calls::{CallExtras, CallFailure};
+use crate::responder::PlannedCall;
+use crate::tools::general::{WAIT, WAIT_SECONDS_MAX, is_script};
+use crate::tools::{Arguments, SERVER_NAME};
 use troupe_runtime::{Context, Deadline};
 
 /// Longest wait for the content of the screen. Then the turn continues without it.
 const LOOK_WITHIN: Duration = Duration::from_secs(10);
-/// Large results and pictures that one turn keeps, on every node.
-const KEPT_BYTES_MAX: usize = 32 * 1024 * 1024;
+
+/// One call of a turn.
+struct CallWork {
+    shared: Arc<ConversationContext>,
+    conversation: ConversationId,
+    id: ResultId,
+    call: ToolCall,
+    scope: Scope,
+    principal: Principal,
+    deadline: Deadline,
+    extras: CallExtras,
+}
+
+/// What the turn knows of a script.
+struct ScriptSoFar {
+    /// Its calls, with their numbers.
+    made: Vec<(u32, ToolCall)>,
+    /// The turns that may have its stages.
+    turns: Vec<TurnId>,
+    /// The number of the turn's next step.
+    step: usize,
+}
+
+enum Called {
+    Result(Value),
+    ScriptWaits(Vec<PlannedCall>, PreparedContent),
+}
 
 impl ConversationActor {
     pub(super) fn look(&mut self, glance: Glance, ctx: &Context<Self>) {
@@ -42,32 +74,18 @@ impl ConversationActor {
             .push(ctx.spawn_to_self("look at the screen", guarded(turn_id, work)));
     }
 
-    pub(super) fn call(
-        &mut self,
-        number: u32,
-        (server, tool): (String, String),
-        arguments: Arguments,
-        ctx: &Context<Self>,
-    ) {
-        let Some(current) = self.current.as_mut() else {
+    pub(super) fn call(&mut self, number: u32, ctx: &Context<Self>) {
+        let call = self.state.last_turn().and_then(|turn| turn.calls.get(number as usize));
+        let script = call.filter(|call| is_script(&call.server, &call.tool));
+        let script = script.map(|_| self.script_so_far(number));
+        let (Some(current), Some(call)) = (self.current.as_mut(), call.cloned()) else {
             return;
         };
-        let CurrentTurn {
-            turn_id, deadline, ..
-        } = *current;
-        let principal: Principal = current.principal.clone();
-        let (router, caller) = self.shared.within(&current.scope);
-        let services = &self.shared.services;
-        // Settings and access rules may have changed since the call was planned.
-        let turn = self.state.last_turn();
-        let planned = turn.and_then(|turn| turn.calls.get(number as usize));
-        let planned_at = planned.and_then(|call| call.started_at);
-        let approval = self.shared.approval_within(&current.scope);
-        let has_model = services.router.language_models().is_any();
-        let keeping = has_model.then(|| Keeping::of(&self.shared, self.id, current, number));
-        let (cluster, id) = (services.cluster.clone(), self.id);
-        let mailbox = ctx.mailbox().clone();
-        let report = Arc::new(move |progress| {
+        if !wait_of(&call).is_zero() {
+            current.extend(wait_of(&call), ctx);
+        }
+        let (turn_id, mailbox) = (current.turn_id, ctx.mailbox().clone());
+        let report = move |progress| {
             let message = ConversationMessage::CallProgressed {
                 turn_id,
                 number,
@@ -75,67 +93,138 @@ impl ConversationActor {
             };
             // A full mailbox misses no more than a number on the screen.
             let _ = mailbox.tell(message);
-        });
-        let work = async move {
-            let router = router.with_accounts_of(&principal).await;
-            let known = router.tool(&server, &tool, &principal);
-            let forbidden =
-                known.and_then(|tool| approval.refuses_start(&tool, &arguments, &principal, planned_at));
-            ConversationsHandle::until_here(&cluster, id).await;
-            let began = Instant::now();
-            let outcome = match forbidden {
-                Some(failure) => Err(failure),
-                None => {
-                    caller
-                        .call_reporting(&server, &tool, arguments, &principal, deadline, report)
-                        .await
-                }
-            };
-            let duration = began.elapsed();
-            let kept = match (&outcome, keeping) {
-                (Ok(result), Some(keeping)) => keeping.keep(result).await,
-                _ => None,
-            };
-            ConversationMessage::CallEnded {
-                turn_id,
-                number,
-                outcome,
-                kept,
-                duration_ms: duration.as_millis() as u64,
-            }
         };
-        current
-            .work
-            .push(ctx.spawn_to_self("call tool", guarded(turn_id, work)));
-    }
-}
-
-/// Keeps a result for the model, if its step cannot hold it or if it has pictures.
-struct Keeping {
-    contents: Contents,
-    key: String,
-    kept_bytes: Arc<AtomicUsize>,
-}
-
-impl Keeping {
-    pub fn of(shared: &ConversationContext, id: ConversationId, current: &CurrentTurn, call: u32) -> Self {
-        Self {
-            contents: shared.trees.contents.clone(),
-            key: Contents::key(id, current.turn_id, ContentName::Result(call)),
+        let id = ResultId { turn: turn_id, call: number };
+        let keeping = Keeping {
+            contents: self.shared.trees.contents.clone(),
+            conversation: self.id,
+            id,
             kept_bytes: Arc::clone(&current.kept_bytes),
+        };
+        let work = CallWork {
+            shared: Arc::clone(&self.shared),
+            conversation: self.id,
+            id,
+            call,
+            scope: current.scope.clone(),
+            principal: current.principal.clone(),
+            deadline: current.deadline,
+            extras: CallExtras {
+                report: Some(Arc::new(report)),
+                ..CallExtras::default()
+            },
+        };
+        let work = guarded(turn_id, work.run(script, keeping));
+        current.work.push(ctx.spawn_to_self("call tool", work));
+    }
+
+    fn script_so_far(&self, number: u32) -> ScriptSoFar {
+        let calls = self.state.last_turn().into_iter().flat_map(|turn| &turn.calls);
+        let made = (0..).zip(calls).filter(|(_, call)| call.script == Some(number));
+        let standing = self.state.turns().filter(|turn| !turn.is_replaced);
+        ScriptSoFar {
+            made: made.map(|(number, call)| (number, call.clone())).collect(),
+            turns: standing.map(|turn| turn.id).collect(),
+            step: self.state.steps_written(),
+        }
+    }
+}
+
+impl CallWork {
+    async fn run(self, script: Option<ScriptSoFar>, keeping: Keeping) -> ConversationMessage {
+        let (turn_id, number) = (self.id.turn, self.id.call);
+        ConversationsHandle::until_here(&self.shared.services.cluster, self.conversation).await;
+        let began = Instant::now();
+        let called = match script {
+            Some(script) => self.run_stage(script).await,
+            None => self.call(self.extras.clone()).await.map(Called::Result),
+        };
+        let duration_ms = began.elapsed().as_millis() as u64;
+        let (outcome, kept) = match called {
+            Ok(Called::ScriptWaits(planned, stage)) => {
+                return ConversationMessage::ScriptWaits { turn_id, number, planned, stage };
+            }
+            Ok(Called::Result(result)) => {
+                let files = Vec::new();
+                let (kept, table) = keeping.keep(&result).await;
+                (Ok(Box::new(CallResult { result, files, table })), kept)
+            }
+            Err(failure) => (Err(*failure), None),
+        };
+        ConversationMessage::CallEnded { turn_id, number, outcome, kept, duration_ms }
+    }
+
+    async fn call(&self, extras: CallExtras) -> Result<Value, Box<CallFailure>> {
+        let Self { call, principal, .. } = self;
+        let arguments: Arguments = call.arguments.as_object().cloned().unwrap_or_default();
+        let (router, caller) = self.shared.within(&self.scope);
+        // Settings and access rules may have changed since the call was planned.
+        let approval = self.shared.approval_within(&self.scope);
+        let known = router.with_accounts_of(principal).await.tool(&call.server, &call.tool, principal);
+        if let Some(failure) = known.and_then(|tool| approval.refuses_start(&tool, &arguments, principal, call.started_at)) {
+            return Err(Box::new(failure));
+        }
+        let called = caller.call_with(&call.server, &call.tool, arguments, principal, self.deadline, extras);
+        called.await.map_err(Box::new)
+    }
+
+    /// Runs a script until it ends, or waits for calls that the turn has to make.
+    async fn run_stage(&self, script: ScriptSoFar) -> Result<Called, Box<CallFailure>> {
+        let (conversation, contents) = (self.conversation, &self.shared.trees.contents);
+        let is_further = !script.made.is_empty();
+        let stages = match is_further {
+            true => self.stages(&script.turns)?,
+            false => Vec::new(),
+        };
+        let whole = |(number, call)| with_whole_result(contents, conversation, ResultId { call: number, ..self.id }, call);
+        let made: Vec<ToolCall> = script.made.into_iter().map(whole).collect();
+        let tools = self.shared.tools_in(conversation, &self.scope, &self.principal, self.deadline).await;
+        let host = Arc::new(StageHost::new(tools, stages, &made));
+        let extras = CallExtras {
+            script: Some(host.clone()),
+            is_further,
+            ..self.extras.clone()
+        };
+        let result = self.call(extras).await?;
+        let Some((stage, mut planned)) = host.suspension()? else {
+            return Ok(Called::Result(result));
+        };
+        check(&mut planned, "", false, true, &*self.shared.services.phrasebook, host.tools()).await;
+        let key = Contents::key(conversation, self.id.turn, ContentName::Stage(script.step));
+        match contents.prepare(key, &stage).await {
+            Ok(stage) => Ok(Called::ScriptWaits(planned, stage)),
+            Err(error) => Err(Box::new(CallFailure {
+                problem: Problem::from(&error),
+                may_have_had_effects: false,
+                is_retryable: false,
+            })),
         }
     }
 
-    pub async fn keep(self, result: &Value) -> Option<PreparedContent> {
-        if !Reading::has_pictures(result) && result.to_string().len() <= RESULT_BYTES_MAX {
-            return None;
+    /// The stages of the script that ran last, oldest first. Without one of them, the script would repeat its changes.
+    fn stages(&self, turns: &[TurnId]) -> Result<Vec<Stage>, Box<CallFailure>> {
+        let (contents, mut stages) = (&self.shared.trees.contents, Vec::new());
+        let keys = contents.stages(self.conversation).into_iter().rev();
+        for (_, key) in keys.filter(|(turn, _)| turns.contains(turn)) {
+            let Some(stage) = contents.get::<Stage>(&key) else {
+                break;
+            };
+            let is_first = stage.start.is_some();
+            stages.push(stage);
+            if is_first {
+                stages.reverse();
+                return Ok(stages);
+            }
         }
-        let reading = Reading::of(result).await;
-        if self.kept_bytes.fetch_add(reading.bytes(), Ordering::Relaxed) > KEPT_BYTES_MAX {
-            return None;
-        }
-        stored(&self.contents, self.key, &reading).await
+        let detail = "the script cannot continue, because the results of its earlier calls are no longer stored";
+        Err(Box::new(CallFailure::not_done(Code::CallCancelled, detail)))
     }
+}
+
+/// How long a call only waits.
+pub(super) fn wait_of(call: &ToolCall) -> Duration {
+    let seconds = call.arguments["seconds"].as_u64().filter(|_| call.server == SERVER_NAME && call.tool == WAIT);
+    Duration::from_secs(seconds.unwrap_or(0).min(WAIT_SECONDS_MAX))
 }
 
 /// Without the value, a responder reads what the steps have.

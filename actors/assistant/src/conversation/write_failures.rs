@@ -31,7 +31,7 @@ impl ConversationActor {
         let Some(turn_id) = self.current.as_ref().map(|current| current.turn_id) else {
             return;
         };
-        let has_begun = self.steps_stored() > 0;
+        let has_begun = self.steps_stored() > self.state.steps_before_pause();
         match error {
             WriteError::Conflict(_) => self.is_overtaken = true,
             WriteError::OutcomeUnknown => {

@@ -16,6 +16,12 @@ const READ_CHARS_MAX: usize = 100_000;
 /// Turns that are found when no limit is named.
 pub(crate) const TURNS_DEFAULT: usize = 5;
 
+/// The tool that runs a script, and the one that waits.
+pub(crate) const RUN_SCRIPT: &str = "run_script";
+pub(crate) const WAIT: &str = "wait";
+/// Longest wait of one call.
+pub(crate) const WAIT_SECONDS_MAX: u64 = 600;
+
 static TOOLS: LazyLock<Vec<Arc<ToolDocument>>> =
     LazyLock::new(|| descriptions().iter().map(tool_document).collect());
 
@@ -29,6 +35,11 @@ pub fn tool<'a>(server: &str, name: &str) -> Option<&'a Arc<ToolDocument>> {
     tools()
         .iter()
         .find(|tool| &*tool.server == server && tool.name == name)
+}
+
+/// Whether this is the tool that runs a script. In a conversation, the script itself changes nothing: each change is a call of its own.
+pub(crate) fn is_script(server: &str, tool: &str) -> bool {
+    server == super::SERVER_NAME && tool == RUN_SCRIPT
 }
 
 pub(super) fn descriptions() -> Vec<Value> {

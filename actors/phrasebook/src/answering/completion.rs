@@ -4,7 +4,6 @@
 use std::ops::Range;
 
 use troupe_assistant::words::analysis;
-use troupe_protocol::conversation::TurnStatus;
 use troupe_protocol::text::escape_markdown;
 
 use super::follow_ups::{FORMS, Recipe};
@@ -87,18 +86,11 @@ fn changed(before: &Sentence, found: &Found<'_, Recipe>, ask: &Ask<'_>) -> Optio
         }
     };
     // A correction takes nothing back.
-    let is_approved = ask
-        .turns
-        .iter()
-        .nth_back(2)
-        .is_some_and(|turn| turn.status == TurnStatus::ApprovalNeeded);
-    let made = ask
-        .previous()
-        .filter(|_| is_approved && *found.recipe == Recipe::Correction);
+    let made = ask.previous().filter(|_| *found.recipe == Recipe::Correction);
     let made = made
         .into_iter()
         .flat_map(|turn| &turn.calls)
-        .filter(|call| !call.failed);
+        .filter(|call| call.may_change && !call.failed);
     let made: Vec<String> = made
         .map(|call| format!("{}/{}", call.server, escape_markdown(&call.tool)))
         .collect();

@@ -4,7 +4,7 @@
 //! - [`http_client`]: HTTP clients; [`trust`]: certificates of single servers; [`caller_name`]: the caller's name in headers
 //! - `error`: why a request got no reply; [`programs`]: programs that start servers, and how to install them
 //! - `options`: the settings of a connection beside its transport
-//! - `builtin`: servers for which the node itself answers; `local_call`: one call of such a server
+//! - `builtin`: servers for which the node itself answers; `local_call`: one call of such a server; `script_host`: the calls of a script
 
 mod builtin;
 pub mod caller_name;
@@ -13,9 +13,11 @@ pub mod http_client;
 mod local_call;
 mod options;
 pub mod programs;
+mod script_host;
 pub mod trust;
 
 pub use builtin::{BuiltinError, BuiltinServer};
 pub use error::{UpstreamError, on_path, retry_in};
 pub use local_call::{LocalCall, ProgressReceiver};
 pub use options::{ConnectOptions, KeptFiles};
+pub use script_host::{ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};

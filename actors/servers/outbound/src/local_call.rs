@@ -27,6 +27,8 @@ pub struct LocalCall {
     pub idle_timeout: Option<Duration>,
     /// What the server's headers say about the caller, if anything.
     pub caller: Option<CallerHeaders>,
+    /// Makes the calls of a script.
+    pub script: Option<Arc<dyn crate::ScriptHost>>,
     reports_to: Option<(Arc<dyn ProgressReceiver>, u64)>,
 }
 
@@ -37,6 +39,7 @@ impl LocalCall {
             deadline,
             idle_timeout: None,
             caller: None,
+            script: None,
             reports_to: None,
         }
     }
@@ -53,6 +56,7 @@ impl LocalCall {
             deadline,
             idle_timeout,
             caller: caller.cloned(),
+            script: None,
             reports_to: Some((table, id)),
         }
     }

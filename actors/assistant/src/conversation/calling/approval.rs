@@ -15,6 +15,7 @@ use crate::calls::CallFailure;
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;
 use crate::tools::effect::may_change_something;
+use crate::tools::general::is_script;
 
 /// The error of a call that the operator denies.
 pub(in crate::conversation) const FORBIDDEN: &str =
@@ -34,6 +35,8 @@ pub struct ApprovalPolicy {
     pub access: PolicyHandle,
     /// The virtual server of the turn, if it has one.
     pub via: Option<Arc<Via>>,
+    /// The tools that the person has allowed for the conversation, as `SERVER/TOOL`.
+    pub allowed_tools: Vec<String>,
 }
 
 impl ApprovalPolicy {
@@ -72,20 +75,19 @@ impl ApprovalPolicy {
 
     /// Whether calls of this tool are made, need an approval, or are denied.
     pub fn of(&self, tool: &ToolDocument) -> Approval {
-        let access = self.access.load();
+        let is_allowed = || self.allowed_tools.contains(&format!("{}/{}", tool.server, tool.name));
         match self.set_for(tool) {
-            Approval::Auto
-                if access.may_ask_callers(
-                    self.via.as_deref(),
-                    &tool.server,
-                    &tool.name,
-                    tool.hints.annotations,
-                ) =>
-            {
-                Approval::Ask
-            }
+            Approval::Deny => Approval::Deny,
+            _ if self.asks_each_time(tool) => Approval::Ask,
+            Approval::Ask if is_allowed() => Approval::Auto,
             approval => approval,
         }
+    }
+
+    /// Whether an access rule may require the caller's approval of each call.
+    pub(in crate::conversation) fn asks_each_time(&self, tool: &ToolDocument) -> bool {
+        let (access, via) = (self.access.load(), self.via.as_deref());
+        access.may_ask_callers(via, &tool.server, &tool.name, tool.hints.annotations)
     }
 
     fn set_for(&self, tool: &ToolDocument) -> Approval {
@@ -100,7 +102,7 @@ impl ApprovalPolicy {
         if let Some(approval) = rule(Some(&tool.name)) {
             return approval;
         }
-        match may_change_something(tool) {
+        match may_change_something(tool) && !is_script(&tool.server, &tool.name) {
             true => rule(None).unwrap_or(self.changing),
             false => Approval::Auto,
         }
@@ -153,6 +155,20 @@ mod tests {
         ] {
             assert_eq!(policy.of(&tool(name, annotations)), approval, "{name}");
         }
+    }
+
+    #[test]
+    fn a_tool_that_is_allowed_for_the_conversation_stays_denied_by_the_operator() {
+        let policy = ApprovalPolicy {
+            rules: vec!["s/delete_all=deny".parse().unwrap()],
+            allowed_tools: vec!["s/send_mail".to_owned(), "s/delete_all".to_owned()],
+            ..ApprovalPolicy::default()
+        };
+        let of = |name| policy.of(&tool(name, json!({})));
+        assert_eq!(
+            ["send_mail", "send_fax", "delete_all"].map(of),
+            [Approval::Auto, Approval::Ask, Approval::Deny]
+        );
     }
 
     #[test]

@@ -3,9 +3,10 @@
 //! # Layout
 //! - `scope`: the tools of a virtual server
 //! - [`approval`]: which calls need an approval; `submission`: the call of a form
-//! - `toolbox`: the tools as a responder gets them
+//! - `toolbox`: the tools as a responder gets them; `script`: the calls of a script
 
 pub mod approval;
 pub(super) mod scope;
+pub(super) mod script;
 pub(super) mod submission;
 pub(super) mod toolbox;

@@ -20,7 +20,7 @@ use troupe_registry::virtual_servers::view;
 use troupe_registry::{VirtualServer, VirtualServersHandle};
 use troupe_runtime::Deadline;
 
-use crate::calls::{CallFailure, ProgressReport, ToolCaller};
+use crate::calls::{CallExtras, CallFailure, ToolCaller};
 use crate::router::{RouterHandle, ToolLens};
 use crate::tools::Arguments;
 use crate::tools::document::ToolDocument;
@@ -165,17 +165,17 @@ impl ToolCaller for CallerThrough {
         principal: &'a Principal,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
-        self.call_reporting(server, tool, arguments, principal, deadline, Arc::new(|_| ()))
+        self.call_with(server, tool, arguments, principal, deadline, CallExtras::default())
     }
 
-    fn call_reporting<'a>(
+    fn call_with<'a>(
         &'a self,
         server: &'a str,
         tool: &'a str,
         arguments: Arguments,
         principal: &'a Principal,
         deadline: Deadline,
-        report: ProgressReport,
+        extras: CallExtras,
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
         Box::pin(async move {
             let prepared = self.prepared(server, tool, arguments);
@@ -183,26 +183,7 @@ impl ToolCaller for CallerThrough {
             let deadline = shortened(deadline, time_max);
             let principal = &self.part.principal_for(server, tool, principal);
             self.caller
-                .call_reporting(server, tool, arguments, principal, deadline, report)
-                .await
-        })
-    }
-
-    fn search_further<'a>(
-        &'a self,
-        server: &'a str,
-        tool: &'a str,
-        arguments: Arguments,
-        principal: &'a Principal,
-        deadline: Deadline,
-    ) -> BoxFuture<'a, Result<Value, CallFailure>> {
-        Box::pin(async move {
-            let prepared = self.prepared(server, tool, arguments);
-            let (arguments, time_max) = prepared.map_err(|failure| *failure)?;
-            let deadline = shortened(deadline, time_max);
-            let principal = &self.part.principal_for(server, tool, principal);
-            self.caller
-                .search_further(server, tool, arguments, principal, deadline)
+                .call_with(server, tool, arguments, principal, deadline, extras)
                 .await
         })
     }

@@ -12,7 +12,7 @@ use troupe_protocol::approval::Approval;
 use troupe_protocol::error::{Code, Problem};
 
 use super::approval::ApprovalPolicy;
-use crate::calls::ToolCaller;
+use crate::calls::{CallExtras, ToolCaller};
 use crate::responder::{Read, Toolbox};
 use crate::router::RouterHandle;
 use crate::router::selection::Ranked;
@@ -53,9 +53,9 @@ pub(in crate::conversation) struct TurnTools {
     pub router: RouterHandle,
     pub policy: ApprovalPolicy,
     pub principal: Principal,
-    caller: Arc<dyn ToolCaller>,
+    pub caller: Arc<dyn ToolCaller>,
     services: ToolboxServices,
-    deadline: Deadline,
+    pub deadline: Deadline,
     all: OnceLock<Vec<Arc<ToolDocument>>>,
     reads: Mutex<Reads>,
     running: Semaphore,
@@ -109,8 +109,12 @@ impl TurnTools {
         let (began, sent) = (Instant::now(), arguments.clone());
         let outcome = if *has_counted {
             drop(has_counted);
+            let further = CallExtras {
+                is_further: true,
+                ..CallExtras::default()
+            };
             self.caller
-                .search_further(&tool.server, &tool.name, sent, &self.principal, deadline)
+                .call_with(&tool.server, &tool.name, sent, &self.principal, deadline, further)
                 .await
         } else {
             let outcome = self

@@ -1,11 +1,10 @@
-//! Calls that wait for a yes. A turn ends with asking for it, so that every client can answer, by voice too; the next
-//! message says it, and makes the calls.
+//! Calls that wait for an approval. The turn pauses, and a decision continues it. Clients that have only text or voice reply with a
+//! message instead; the turn of that message then takes over the calls that wait.
 
-use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::{ApprovalRequest, ProposedCall, Turn, TurnStatus};
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
-use troupe_protocol::id::TurnId;
+use troupe_protocol::id::{CorrelationId, TurnId};
 use troupe_protocol::routing::Route;
 use troupe_protocol::text::escape_markdown;
 use troupe_protocol::time::Timestamp;
@@ -13,39 +12,67 @@ use troupe_protocol::time::Timestamp;
 use super::effect::Outcome;
 use super::wording;
 use super::{ConversationState, Effect, Running, RunningCall};
-use crate::conversation::calling::approval::FORBIDDEN;
 use crate::responder::{Ending, PlannedCall};
+use crate::tools::general::is_script;
 
 /// A longer message says more than yes or no.
 const REPLY_CHARS_MAX: usize = 200;
 
-/// Calls that wait for an approval, and their choices.
-#[derive(Debug, Clone, PartialEq)]
+/// What the person has decided on the calls that wait.
+#[derive(Debug, Clone, Copy)]
+pub enum Decision<'a> {
+    /// All calls are approved, except those at these positions.
+    Approve { rejected: &'a [u32] },
+    Reject,
+}
+
+impl Decision<'_> {
+    pub(super) fn of(is_approved: bool) -> Self {
+        match is_approved {
+            true => Self::Approve { rejected: &[] },
+            false => Self::Reject,
+        }
+    }
+}
+
+/// A paused turn.
+#[derive(Debug, Clone)]
 pub(super) struct Waiting {
     pub request: ApprovalRequest,
     pub routes: Vec<Route>,
+    /// The script that waits for the calls, and the calls that wait for the script.
+    pub unfinished: Vec<ProposedCall>,
+    pub paused: Running,
 }
 
 impl Waiting {
-    pub fn after(turn: &Turn) -> Option<Self> {
+    pub fn after(turn: &Turn, paused: Running) -> Option<Self> {
+        let mut unfinished = Vec::new();
+        for (call, state) in turn.calls.iter().zip(&paused.calls) {
+            if !call.is_over() {
+                unfinished.push(ProposedCall {
+                    server: call.server.clone(),
+                    tool: call.tool.clone(),
+                    arguments: call.arguments.clone(),
+                    safe_to_repeat: state.safe_to_repeat,
+                    may_change: call.may_change,
+                    ..ProposedCall::default()
+                });
+            }
+        }
         Some(Self {
-            request: turn
-                .approval
-                .clone()
-                .filter(|_| turn.status == TurnStatus::ApprovalNeeded)?,
+            request: turn.approval.clone()?,
             routes: turn.route.iter().chain(&turn.further_routes).cloned().collect(),
+            unfinished,
+            paused,
         })
     }
 }
 
 impl Running {
     pub(super) fn note_replaced<'a>(&mut self, calls: impl IntoIterator<Item = &'a ProposedCall>) {
-        for note in calls
-            .into_iter()
-            .flat_map(|call| &call.replaces)
-            .map(wording::of_replaced)
-        {
-            self.notes.extend((!self.notes.contains(&note)).then_some(note));
+        for replaced in calls.into_iter().flat_map(|call| &call.replaces) {
+            self.note(wording::of_replaced(replaced));
         }
     }
 }
@@ -56,6 +83,7 @@ impl RunningCall {
         let is_denied = is(Code::CallDenied);
         Self {
             is_mistake: is(Code::ArgumentsInvalid) || is(Code::ToolNotFound),
+            in_script: call.in_script,
             outcome: Some(Outcome {
                 text: wording::of_refusal(call, problem),
                 is_result: false,
@@ -93,7 +121,7 @@ impl ConversationState {
         let waiting = self.waiting.as_ref()?;
         let is_new = self.running.as_ref().is_some_and(|running| running.replies == 0);
         match text.to_lowercase().trim_end_matches('.') {
-            word @ ("yes" | "no") => Some(self.decided(waiting, word == "yes", at)),
+            word @ ("yes" | "no") => Some(self.decided_by_message(waiting, word == "yes", at)),
             _ => (is_new && text.chars().count() <= REPLY_CHARS_MAX).then(|| vec![Effect::Judge]),
         }
     }
@@ -109,35 +137,66 @@ impl ConversationState {
         self.running.is_none() && self.turns.back().is_some_and(asks)
     }
 
-    /// Makes the calls if all may be made unasked; asks for all if not, so that they are decided on together.
-    pub(super) fn propose(&self, planned: Vec<PlannedCall>, at: Timestamp) -> Vec<Effect> {
-        let calls_made = self.running.as_ref().map_or(0, |running| running.calls.len());
-        let calls_left = self.limits.calls_max.saturating_sub(calls_made);
+    /// The request for approval at which the last turn pauses.
+    pub fn open_request(&self) -> Option<&ApprovalRequest> {
+        let waiting = self.waiting.as_ref().filter(|_| self.running.is_none())?;
+        Some(&waiting.request)
+    }
+
+    /// Whether this request has continued the last pause.
+    pub fn is_decided_by(&self, request: CorrelationId) -> bool {
+        self.decided_by == Some(request)
+    }
+
+    /// The person has decided, and the paused turn continues. Only when no turn is running.
+    pub fn continued(&mut self, decision: Decision<'_>, at: Timestamp) -> Vec<Effect> {
+        self.running = self.unpaused();
+        let Some(waiting) = &self.waiting else {
+            return Vec::new();
+        };
+        let mut effects = vec![Effect::Write(FlowStep::ApprovalDecided)];
+        effects.extend(self.decided(&waiting.request, decision, at));
+        effects
+    }
+
+    /// The state in which the paused turn continues.
+    pub(super) fn unpaused(&self) -> Option<Running> {
+        let paused = self.waiting.as_ref()?.paused.clone();
+        Some(Running {
+            steps_before: paused.steps,
+            calls_before: paused.calls.len(),
+            replies: 0,
+            tokens: 0,
+            is_without_model: false,
+            ..paused
+        })
+    }
+
+    /// Makes the calls if all may be made unasked; asks for all if not, because their order may matter.
+    pub(super) fn propose(&self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<Effect> {
         let (mut allowed, mut refused) = (Vec::new(), Vec::new());
         for call in planned {
-            let proposed = call.proposed();
-            let problem = if call.approval == Approval::Deny {
-                Problem::new(Code::CallForbidden, FORBIDDEN)
-            } else if allowed.len() >= calls_left {
-                let calls_max = self.limits.calls_max;
-                Problem::new(
-                    Code::CallForbidden,
-                    format!(
-                        "the limit of {calls_max} calls per question is reached (conversation.calls_max)"
-                    ),
-                )
-            } else {
-                allowed.push(proposed);
+            let mut proposed = ProposedCall { in_script, ..call.proposed() };
+            if let Some(problem) = self.refusal(&proposed, call.approval, allowed.len()) {
+                refused.push((proposed, problem));
                 continue;
-            };
-            refused.push((proposed, problem));
+            }
+            proposed.may_repeat = self.may_repeat_change(&proposed);
+            proposed.needs_approval |= proposed.may_repeat;
+            allowed.push(proposed);
         }
-        if allowed.iter().any(|call| call.needs_approval) {
-            let mut effects = refuse(refused);
-            effects.extend(self.ask(allowed, at));
-            return effects;
+        if !allowed.iter().any(|call| call.needs_approval) {
+            return self.make_and_refuse(allowed, refused);
         }
-        self.make_and_refuse(allowed, refused)
+        // A script gets the outcomes of its calls from one turn.
+        if in_script && !refused.is_empty() {
+            let problem = Problem::new(Code::CallCancelled, "the call was not started, because another call was refused");
+            refused.extend(allowed.into_iter().map(|call| (call, problem.clone())));
+            return self.make_and_refuse(Vec::new(), refused);
+        }
+        let mut effects = refuse(refused);
+        effects.extend(self.ask(allowed, at));
+        effects
     }
 
     /// The numbers of the calls that are made follow from those that are there: they are written down first.
@@ -146,20 +205,7 @@ impl ConversationState {
         made: Vec<ProposedCall>,
         refused: Vec<(ProposedCall, Problem)>,
     ) -> Vec<Effect> {
-        // Who has something changed and looked at wants to see it changed. What an operator has asked for is a change, too,
-        // whatever the tool says.
-        let is_ordered = made.iter().any(|call| call.may_change || call.needs_approval);
-        let started = made.into_iter().enumerate().map(|(place, call)| {
-            Effect::Write(FlowStep::McpCallStarted {
-                server: call.server,
-                tool: call.tool,
-                arguments: call.arguments,
-                safe_to_repeat: call.safe_to_repeat,
-                question: call.question,
-                in_turn: is_ordered && place > 0,
-            })
-        });
-        let mut effects: Vec<Effect> = started.collect();
+        let mut effects = start(made);
         effects.extend(refuse(refused));
         effects.push(Effect::GoOn);
         effects
@@ -184,30 +230,51 @@ impl ConversationState {
         ]
     }
 
-    /// The person has approved or denied the calls.
-    pub(super) fn decided(
-        &self,
-        Waiting { request, routes }: &Waiting,
-        is_approved: bool,
-        at: Timestamp,
-    ) -> Vec<Effect> {
+    /// A message has approved or rejected the calls. Its turn takes over what the paused turn has not finished.
+    pub(super) fn decided_by_message(&self, waiting: &Waiting, is_approved: bool, at: Timestamp) -> Vec<Effect> {
         let route = |route: &Route| Effect::Write(FlowStep::RouteChosen { route: route.clone() });
-        let mut effects: Vec<Effect> = routes.iter().map(route).collect();
-        let calls = request.calls.clone();
-        if is_approved && at > request.expires_at {
-            effects.extend(self.ask(calls, at));
-            return effects;
-        }
-        let (denied, made): (Vec<_>, Vec<_>) = calls
-            .into_iter()
-            .partition(|call| call.needs_approval && !is_approved);
-        let denied = denied.into_iter().map(|call| {
-            let problem = Problem::new(Code::CallDenied, "the call was not approved");
-            (call, problem)
-        });
-        effects.extend(self.make_and_refuse(made, denied.collect()));
+        let mut effects: Vec<Effect> = waiting.routes.iter().map(route).collect();
+        effects.extend(start(waiting.unfinished.clone()));
+        effects.extend(self.decided(&waiting.request, Decision::of(is_approved), at));
         effects
     }
+
+    fn decided(&self, request: &ApprovalRequest, decision: Decision<'_>, at: Timestamp) -> Vec<Effect> {
+        let (mut made, mut denied) = (Vec::new(), Vec::new());
+        for (place, call) in (0..).zip(request.calls.iter().cloned()) {
+            let is_rejected = match decision {
+                Decision::Approve { rejected } => rejected.contains(&place),
+                Decision::Reject => call.needs_approval || call.may_change,
+            };
+            match is_rejected {
+                true => denied.push((call, Problem::new(Code::CallDenied, "the call was not approved"))),
+                false => made.push(call),
+            }
+        }
+        if at > request.expires_at && made.iter().any(|call| call.needs_approval) {
+            return self.ask(request.calls.clone(), at).into();
+        }
+        self.make_and_refuse(made, denied)
+    }
+}
+
+fn start(calls: Vec<ProposedCall>) -> Vec<Effect> {
+    // A read after a change must see that change. A call for which an operator requires an approval counts as a change.
+    let may_change = |call: &ProposedCall| call.may_change || call.needs_approval;
+    let is_ordered = calls.iter().any(|call| may_change(call) || is_script(&call.server, &call.tool));
+    let started = calls.into_iter().enumerate().map(|(place, call)| {
+        Effect::Write(FlowStep::McpCallStarted {
+            may_change: Some(may_change(&call)),
+            server: call.server,
+            tool: call.tool,
+            arguments: call.arguments,
+            safe_to_repeat: call.safe_to_repeat,
+            question: call.question,
+            in_turn: is_ordered && place > 0,
+            in_script: call.in_script,
+        })
+    });
+    started.collect()
 }
 
 fn refuse(refused: Vec<(ProposedCall, Problem)>) -> Vec<Effect> {

@@ -2,13 +2,12 @@
 
 use serde_json::Value;
 use troupe_policy::guards::CHANGED_KEY;
-use troupe_protocol::error::Problem;
+use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
-use troupe_protocol::id::TurnId;
 
 use super::sight::Glance;
 use crate::tools::form::Submission;
-use crate::tools::{Arguments, results};
+use crate::tools::results;
 
 /// What is to be done, in order.
 #[derive(Debug, Clone, PartialEq)]
@@ -31,16 +30,11 @@ pub enum Effect {
     Call {
         /// Which call of the turn.
         number: u32,
-        server: String,
-        tool: String,
-        arguments: Arguments,
     },
     /// See what follows from what is written by now.
     GoOn,
     /// Stop all that the turn is doing.
     Abort,
-    /// Forget a turn, on the disk too.
-    Drop(TurnId),
 }
 
 impl Effect {
@@ -66,6 +60,10 @@ pub(super) struct Outcome {
 }
 
 impl Outcome {
+    pub fn has_code(&self, code: Code) -> bool {
+        self.problem.as_ref().is_some_and(|problem| problem.code == code.to_string())
+    }
+
     pub fn of_result(result: &Value) -> Self {
         // The notice that a guard has changed the arguments is a part of the result that short answers leave out.
         let is_as_asked = result["_meta"].get(CHANGED_KEY).is_none();

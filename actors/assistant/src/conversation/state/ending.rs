@@ -9,6 +9,9 @@ use super::{ConversationState, Effect, Running};
 use crate::responder::Ending;
 use crate::tools::results;
 
+/// Longest text that a record has room for beside the notes, in bytes of JSON.
+const STEP_TEXT_BYTES_MAX: usize = 88 * 1024;
+
 impl Running {
     /// The end of the turn. The text comes after what a model has written already, and before what people should know.
     pub(super) fn end_with(&self, ending: Ending) -> Effect {
@@ -17,9 +20,13 @@ impl Running {
             .iter()
             .chain(&self.notes)
             .map(|note| format!("(Note: {note}.)"));
-        let parts = [self.said.clone(), results::cut(ending.text)]
-            .into_iter()
-            .chain(notes);
+        // A request for approval shows all that will be sent.
+        let fits = || serde_json::json!([&self.said, &ending.text]).to_string().len() <= STEP_TEXT_BYTES_MAX;
+        let text = match ending.status == TurnStatus::ApprovalNeeded && fits() {
+            true => ending.text,
+            false => results::cut(ending.text),
+        };
+        let parts = [self.said.clone(), text].into_iter().chain(notes);
         Effect::Write(FlowStep::AnswerReady {
             status: ending.status,
             text: parts
@@ -54,6 +61,8 @@ impl ConversationState {
         let has_results = running.calls.iter().any(|call| !call.is_mistake);
         let ended = running.calls.iter().zip(&turn.calls);
         let ended = ended.filter(|(running, _)| !(has_results && running.is_mistake));
+        // A script reports its own calls.
+        let ended = ended.filter(|(running, _)| !running.in_script || running.outcome.as_ref().is_some_and(|outcome| outcome.is_unsure));
         let outcomes: Vec<_> = ended
             .filter_map(|(running, call)| Some((running.outcome.as_ref()?, call)))
             .collect();
@@ -98,10 +107,12 @@ impl ConversationState {
         )
     }
 
-    /// The message could not be stored, so it does not count.
+    /// The message or the decision could not be stored, so it does not count.
     pub fn unsaid(&mut self, turn_id: TurnId) {
+        if self.steps_before_pause() == 0 {
+            self.turns.retain(|turn| turn.id != turn_id);
+        }
         self.running = None;
-        self.turns.retain(|turn| turn.id != turn_id);
     }
 
     /// The end of a turn of which a step could not be written down. What tools have done by then is done, and not all of it

@@ -1,10 +1,11 @@
 //! Turns as the fold of their steps: living through them and reading them back gives the same.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use serde_json::Value;
-use troupe_protocol::conversation::{ProposedCall, ToolCall, Turn, TurnStatus};
-use troupe_protocol::error::Problem;
+use troupe_protocol::conversation::{ApprovalRequest, ProposedCall, ToolCall, Turn, TurnStatus};
+use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{CorrelationId, TurnId};
 use troupe_protocol::routing::Route;
@@ -14,7 +15,7 @@ use super::approval::Waiting;
 use super::effect::Outcome;
 use super::sight::{Glance, Sight};
 use super::wording;
-use super::{ConversationState, Running, RunningCall, TURNS_MAX};
+use super::{ConversationState, Running, RunningCall};
 use crate::screen::Want;
 use crate::tools::{SERVER_NAME, results};
 
@@ -23,15 +24,46 @@ impl ConversationState {
     pub fn rebuild(steps: Vec<FlowEvent>) -> Self {
         let mut state = Self::default();
         for event in standing(steps) {
-            if let FlowStep::UserQueryReceived { text, .. } = &event.step {
-                state.running = Some(state.begun_by(text));
+            match &event.step {
+                FlowStep::UserQueryReceived { text, replaces, .. } => {
+                    if let Some(first) = replaces {
+                        state.mark_replaced(*first);
+                    }
+                    state.running = Some(state.begun_by(text));
+                }
+                FlowStep::ApprovalDecided => state.running = state.unpaused(),
+                _ => {}
             }
             state.apply(event);
         }
-        while state.turns.len() > TURNS_MAX {
-            state.turns.pop_front();
-        }
         state
+    }
+
+    /// The state before a message that replaces this turn and all later ones.
+    pub fn before_replacing(mut steps: Vec<FlowEvent>, first: TurnId) -> Self {
+        remove_replaced(&mut steps, first);
+        let mut state = Self::rebuild(steps);
+        state.mark_replaced(first);
+        state
+    }
+
+    /// The turn that a message names as replaced, if the person replaces this one. Turns that it replaced are included, because
+    /// its own steps may be deleted.
+    pub fn first_replaced(&self, turn_id: TurnId) -> TurnId {
+        let before = self.turns.iter().rev().skip_while(|turn| turn.id >= turn_id);
+        let first = before.take_while(|turn| turn.is_replaced).last();
+        first.map_or(turn_id, |turn| turn.id)
+    }
+
+    /// Replaced turns that stay have used up their approvals, and wait for none.
+    fn mark_replaced(&mut self, first: TurnId) {
+        for turn in self.turns.iter_mut().filter(|turn| turn.id >= first) {
+            turn.is_replaced = true;
+            if turn.approval.take().is_some() {
+                turn.status = TurnStatus::Cancelled;
+            }
+            self.waiting = None;
+        }
     }
 
     /// What a step changes.
@@ -46,9 +78,9 @@ impl ConversationState {
             step,
             ..
         } = event;
-        if let FlowStep::UserQueryReceived { text, replaces } = step {
+        if let FlowStep::UserQueryReceived { text, replaces, client } = step {
             let turn = new_turn(turn_id, correlation_id, at, text);
-            self.turns.push_back(Turn { replaces, ..turn });
+            self.turns.push_back(Turn { replaces, client, ..turn });
             return;
         }
         let Some(turn) = self.turns.back_mut().filter(|turn| turn.id == turn_id) else {
@@ -62,7 +94,7 @@ impl ConversationState {
         match step {
             FlowStep::DocumentsAttached { attachments } => turn.attachments = attachments,
             FlowStep::RouteChosen { route } => add_route(turn, route),
-            FlowStep::ModelReplied { text, tokens, usage } => {
+            FlowStep::ModelReplied { text, tokens, usage, notes } => {
                 if let Some(usage) = usage {
                     turn.usage.get_or_insert_default().add(&usage);
                 }
@@ -71,10 +103,21 @@ impl ConversationState {
                     running.said = text;
                     running.replies += 1;
                     running.tokens += tokens;
+                    notes.into_iter().for_each(|note| running.note(note));
                 }
             }
             FlowStep::ApprovalRequested { calls, expires_at } => {
-                turn.approval = Some(troupe_protocol::conversation::ApprovalRequest { calls, expires_at });
+                if let Some(running) = running {
+                    let (number, said) = (running.approvals, running.said.clone());
+                    turn.approval = Some(ApprovalRequest { calls, expires_at, number, said });
+                    running.approvals += 1;
+                }
+            }
+            FlowStep::ApprovalDecided => {
+                turn.answer = turn.approval.take().map(|request| request.said).unwrap_or_default();
+                turn.status = TurnStatus::Calling;
+                turn.duration_ms = None;
+                self.decided_by = Some(correlation_id);
             }
             FlowStep::McpCallRefused { .. }
             | FlowStep::McpCallStarted { .. }
@@ -92,42 +135,52 @@ impl ConversationState {
                 turn.answer = text;
                 turn.problem = problem;
                 turn.duration_ms = Some(at.unix_ms().saturating_sub(turn.at.unix_ms()).max(0) as u64);
-                self.running = None;
-                self.waiting = Waiting::after(turn);
+                turn.approval.take_if(|_| status != TurnStatus::ApprovalNeeded);
+                self.waiting = self.running.take().and_then(|paused| Waiting::after(turn, paused));
             }
-            FlowStep::GlazyrContextRequested { want, max_age_ms } => {
-                if let Some(running) = running {
-                    running.sight = Sight::Wanted(Glance {
-                        want: Want::named(&want),
-                        age_max: Duration::from_millis(max_age_ms),
-                    });
-                }
-            }
-            FlowStep::ContextReady(context) => {
-                if let Some(running) = running {
-                    running.sight = Sight::Had;
-                }
-                turn.screen = Some(context);
-            }
-            FlowStep::ContextFailed { problem } => {
-                if let Some(running) = running {
-                    running.sight = Sight::Had;
-                    running.notes.push(problem.detail);
-                }
+            FlowStep::GlazyrContextRequested { .. } | FlowStep::ContextReady(_) | FlowStep::ContextFailed { .. } => {
+                apply_to_sight(step, turn, running);
             }
             FlowStep::UserQueryReceived { .. } => {}
         }
     }
 }
 
+/// What a step of reading the screen changes.
+fn apply_to_sight(step: FlowStep, turn: &mut Turn, running: Option<&mut Running>) {
+    let Some(running) = running else {
+        return;
+    };
+    running.sight = Sight::Had;
+    match step {
+        FlowStep::GlazyrContextRequested { want, max_age_ms } => {
+            running.sight = Sight::Wanted(Glance {
+                want: Want::named(&want),
+                age_max: Duration::from_millis(max_age_ms),
+            });
+        }
+        FlowStep::ContextReady(context) => turn.screen = Some(context),
+        FlowStep::ContextFailed { problem } => running.notes.push(problem.detail),
+        _ => {}
+    }
+}
+
+/// The script that is running in a turn. Calls are ordered around a script, so it is the first that has not ended.
+fn running_script(turn: &Turn) -> Option<u32> {
+    let place = turn.calls.iter().position(|call| !call.is_over())?;
+    u32::try_from(place).ok()
+}
+
 /// What a step of a call changes.
 fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Option<&mut Running>) {
+    let may_change = step.starts_change();
     match step {
         FlowStep::McpCallRefused { call, problem } => {
             if let Some(running) = running {
                 running.calls.push(RunningCall::refused(&call, &problem));
             }
-            turn.calls.push(refused_call(call, problem));
+            let script = running_script(turn).filter(|_| call.in_script);
+            turn.calls.push(ToolCall { script, ..refused_call(call, problem) });
         }
         FlowStep::McpCallStarted {
             server,
@@ -136,15 +189,21 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             safe_to_repeat,
             question,
             in_turn,
+            may_change: _,
+            in_script,
         } => {
+            let script = running_script(turn).filter(|_| in_script);
             turn.status = TurnStatus::Calling;
             turn.calls.push(ToolCall {
                 started_at: Some(at),
+may_change,
+script,
                 ..new_call(server, tool, arguments, question)
             });
             if let Some(running) = running {
                 running.calls.push(RunningCall {
                     in_turn,
+in_script,
                     ..RunningCall::new(safe_to_repeat)
                 });
             }
@@ -153,6 +212,8 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             call: number,
             result,
             duration_ms,
+files,
+table,
         } => {
             let outcome = Outcome::of_result(&result);
             if let Some(confidence) = results::confidence(&result) {
@@ -163,6 +224,8 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
                 call.progress = None;
                 call.result = Some(result);
                 call.duration_ms = Some(duration_ms);
+                call.files = files;
+                call.table = table;
             }
             if let Some(running) = running {
                 running.end(number, outcome);
@@ -177,6 +240,10 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
                 call.failed = true;
                 call.progress = None;
                 call.problem = Some(problem.clone());
+                // The outcome of a call that is safe to repeat is never reported as unknown.
+                let state = running.as_ref().and_then(|running| running.calls.get(number as usize));
+                let was_started = problem.code != Code::CallCancelled.to_string();
+                call.may_change &= may_have_had_effects || (was_started && state.is_some_and(|state| state.safe_to_repeat));
                 if let Some(running) = running {
                     running.end(number, Outcome::of_failure(call, problem, may_have_had_effects));
                 }
@@ -186,7 +253,7 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
     }
 }
 
-/// The steps without those of replaced turns.
+/// The steps without those of replaced turns, unless these may have changed something.
 pub fn standing(steps: Vec<FlowEvent>) -> Vec<FlowEvent> {
     let mut standing: Vec<FlowEvent> = Vec::with_capacity(steps.len());
     for step in steps {
@@ -195,11 +262,17 @@ pub fn standing(steps: Vec<FlowEvent>) -> Vec<FlowEvent> {
             ..
         } = &step.step
         {
-            standing.retain(|earlier| earlier.turn_id < *first);
+            remove_replaced(&mut standing, *first);
         }
         standing.push(step);
     }
     standing
+}
+
+fn remove_replaced(steps: &mut Vec<FlowEvent>, first: TurnId) {
+    let changes = steps.iter().filter(|event| event.step.starts_change());
+    let with_changes: HashSet<TurnId> = changes.map(|event| event.turn_id).collect();
+    steps.retain(|event| event.turn_id < first || with_changes.contains(&event.turn_id));
 }
 
 impl Outcome {
@@ -267,6 +340,8 @@ fn new_turn(id: TurnId, correlation_id: CorrelationId, at: Timestamp, question: 
         at,
         question,
         replaces: None,
+is_replaced: false,
+client: None,
         attachments: Vec::new(),
         answer: String::new(),
         status: TurnStatus::Routing,
@@ -294,6 +369,11 @@ fn new_call(server: String, tool: String, arguments: Value, question: Option<Str
         duration_ms: None,
         question,
         problem: None,
+may_change: false,
+script: None,
+files: Vec::new(),
+table: None,
+form: None,
     }
 }
 

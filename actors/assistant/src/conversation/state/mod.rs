@@ -8,7 +8,7 @@
 //!
 //! # Layout
 //! - `effect`: what goes in and comes out
-//! - `approval`: calls that wait for a yes
+//! - `approval`: calls that wait for a yes; `guarding`: calls that are refused or asked for again, and the limits of a turn
 //! - `sight`: questions about what is on the screen
 //! - `response`: what follows from a response
 //! - `ending`: the answer made of the calls' outcomes; cancelling
@@ -22,6 +22,7 @@ mod approval;
 mod effect;
 mod ending;
 mod fold;
+mod guarding;
 mod reading;
 mod response;
 mod resumption;
@@ -32,16 +33,19 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde_json::Value;
-use troupe_protocol::conversation::{CallProgress, ToolCall, ToolOffer, Turn};
+use troupe_protocol::conversation::{CallProgress, ResultTable, ToolCall, ToolOffer, Turn};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
+use troupe_protocol::id::CorrelationId;
 use troupe_protocol::time::Timestamp;
 
 use crate::calls::CallFailure;
+use crate::responder::PlannedCall;
 use crate::tools::form::Submission;
 use crate::tools::results;
 use approval::Waiting;
+pub use approval::Decision as ApprovalChoice;
 pub use effect::Effect;
 use effect::Outcome;
 pub(super) use fold::standing;
@@ -49,8 +53,8 @@ pub use response::ModelReply;
 use sight::Sight;
 pub use sight::{Glance, ScreenResult};
 
-/// Most turns that are kept; the oldest goes when another comes.
-pub const TURNS_MAX: usize = 200;
+/// Most turns of a conversation. A further message is refused.
+pub const TURNS_MAX: usize = 1_000;
 /// Largest result that a step holds, in bytes of JSON. A record of the store has room for it and the names around it.
 pub(super) const RESULT_BYTES_MAX: usize = 48 * 1024;
 /// Member of the `_meta` of a result that a step holds in part: the size of the whole.
@@ -79,10 +83,24 @@ impl Default for TurnLimits {
     }
 }
 
+/// A call's result, and what was made of it.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct CallResult {
+    /// A `CallToolResult`.
+    pub result: Value,
+    pub files: Vec<Attachment>,
+    pub table: Option<ResultTable>,
+}
+
 #[derive(Debug, Clone, Default)]
 struct Running {
     /// How many steps are written.
     steps: usize,
+    /// How many steps and calls precede the last pause. The limits of a turn count from there.
+    steps_before: usize,
+    calls_before: usize,
+    /// How often the turn has asked for an approval.
+    approvals: u32,
     /// As many as the turn has.
     calls: Vec<RunningCall>,
     /// What the model has written of the answer.
@@ -107,6 +125,7 @@ struct RunningCall {
     outcome: Option<Outcome>,
     /// Whether a language model asked for something that cannot be called.
     is_mistake: bool,
+    in_script: bool,
 }
 
 impl RunningCall {
@@ -118,6 +137,7 @@ impl RunningCall {
             attempts: 0,
             outcome: None,
             is_mistake: false,
+            in_script: false,
         }
     }
 
@@ -138,6 +158,13 @@ impl Running {
     fn end(&mut self, number: u32, outcome: Outcome) {
         if let Some(call) = self.calls.get_mut(number as usize) {
             call.outcome.get_or_insert(outcome);
+        }
+    }
+
+    /// Adds a note to the answer, once.
+    fn note(&mut self, note: String) {
+        if !self.notes.contains(&note) {
+            self.notes.push(note);
         }
     }
 
@@ -173,6 +200,8 @@ pub struct ConversationState {
     running: Option<Running>,
     /// The calls that the next message may approve.
     waiting: Option<Waiting>,
+    /// The request that continued a paused turn last.
+    decided_by: Option<CorrelationId>,
     limits: TurnLimits,
     /// Whether there is a language model to lead turns.
     has_model: bool,
@@ -213,19 +242,25 @@ impl ConversationState {
         self.running.as_ref().map_or(0, |running| running.steps)
     }
 
+    /// How many steps of the running turn precede its last pause.
+    pub fn steps_before_pause(&self) -> usize {
+        self.running.as_ref().map_or(0, |running| running.steps_before)
+    }
+
+    /// The person's time zone: the last one that a client has named, or the node's.
+    pub fn time_zone(turns: &[Turn]) -> jiff::tz::TimeZone {
+        let name = turns.iter().rev().find_map(|turn| turn.client.as_ref()?.time_zone.as_deref());
+        name.and_then(|name| jiff::tz::TimeZone::get(name).ok()).unwrap_or_else(jiff::tz::TimeZone::system)
+    }
+
     /// A person sends a message. Only when no turn is running.
     pub fn said(&mut self, text: &str, attachments: Vec<Attachment>, at: Timestamp) -> Vec<Effect> {
         self.running = Some(self.begun_by(text));
-        let mut effects = Vec::new();
-        if self.turns.len() >= TURNS_MAX
-            && let Some(oldest) = self.turns.front()
-        {
-            effects.push(Effect::Drop(oldest.id));
-        }
-        effects.push(Effect::Write(FlowStep::UserQueryReceived {
+        let mut effects = vec![Effect::Write(FlowStep::UserQueryReceived {
             text: text.to_owned(),
             replaces: None,
-        }));
+            client: None,
+        })];
         if !attachments.is_empty() {
             effects.push(Effect::Write(FlowStep::DocumentsAttached { attachments }));
         }
@@ -270,7 +305,8 @@ impl ConversationState {
     }
 
     /// A call brought a result.
-    pub fn call_answered(&mut self, number: u32, result: Value, duration_ms: u64) -> Vec<Effect> {
+    pub fn call_answered(&mut self, number: u32, result: CallResult, duration_ms: u64) -> Vec<Effect> {
+        let CallResult { result, files, table } = result;
         let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
             return Vec::new();
         };
@@ -282,10 +318,21 @@ impl ConversationState {
             call: number,
             result,
             duration_ms,
+            files,
+            table,
         })];
         effects.extend(seen);
         effects.extend(self.go_on());
         effects
+    }
+
+    /// A script waits for these calls. It runs again once they have ended.
+    pub fn script_waits(&mut self, number: u32, planned: &[PlannedCall], at: Timestamp) -> Vec<Effect> {
+        let Some(script) = self.running.as_mut().and_then(|running| running.calls.get_mut(number as usize)) else {
+            return Vec::new();
+        };
+        script.is_begun = false;
+        self.propose(planned, true, at)
     }
 
     /// A call brought no result. It is made once more where that is safe.
@@ -300,7 +347,7 @@ impl ConversationState {
         let is_safe = state.safe_to_repeat || !failure.may_have_had_effects;
         if failure.is_retryable && is_safe && state.attempts == 0 {
             state.attempts += 1;
-            return vec![make(number, &call.server, &call.tool, &call.arguments)];
+            return vec![Effect::Call { number }];
         }
         let may_have_had_effects = failure.may_have_had_effects && !state.safe_to_repeat;
         let mut effects = vec![state.fail(number, call, failure.problem, may_have_had_effects)];
@@ -314,12 +361,10 @@ impl ConversationState {
         let Some(running) = self.running.as_ref().filter(|running| !running.is_calling()) else {
             return effects;
         };
-        // Whether to do again what may have been done is for people to decide.
-        let is_unsure = running
-            .calls
-            .iter()
-            .any(|call| call.outcome.as_ref().is_some_and(|outcome| outcome.is_unsure));
-        effects.push(match !is_unsure && (self.thinks() || !running.has_failures()) {
+        // A model can check what came of a call that timed out. If the server or the node has died, the person decides.
+        let mut outcomes = running.calls[running.calls_before..].iter().flat_map(|call| &call.outcome);
+        let is_lost = outcomes.any(|outcome| outcome.is_unsure && outcome.has_code(Code::UpstreamDied));
+        effects.push(match !is_lost && (self.thinks() || !running.has_failures()) {
             true => self.think(),
             false => self.finish_with_outcomes(),
         });
@@ -331,17 +376,19 @@ impl ConversationState {
         let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
             return Vec::new();
         };
+        let script_waits = running.calls.iter().any(|call| call.in_script && call.outcome.is_none());
         let mut effects = Vec::new();
         for (number, call) in (0..).zip(&turn.calls) {
             let went_well = running.went_well_before(number);
             let state = running.calls.get_mut(number as usize);
             let state = state.filter(|state| state.outcome.is_none() && !state.is_begun);
+            let state = state.filter(|state| state.in_script || !script_waits);
             let (Some(state), Some(went_well)) = (state, went_well) else {
                 continue;
             };
             effects.push(if went_well {
                 state.is_begun = true;
-                make(number, &call.server, &call.tool, &call.arguments)
+                Effect::Call { number }
             } else {
                 let problem = Problem::new(
                     Code::CallCancelled,
@@ -350,21 +397,11 @@ impl ConversationState {
                 state.fail(number, call, problem, false)
             });
         }
+        // The script's last calls were just cancelled, so no further outcome will continue it.
+        if script_waits && running.calls.iter().all(|call| !call.in_script || call.outcome.is_some()) {
+            effects.push(Effect::GoOn);
+        }
         effects
-    }
-
-    /// Forgets the oldest turn.
-    pub fn drop_oldest(&mut self) {
-        self.turns.pop_front();
-    }
-}
-
-fn make(number: u32, server: &str, tool: &str, arguments: &Value) -> Effect {
-    Effect::Call {
-        number,
-        server: server.to_owned(),
-        tool: tool.to_owned(),
-        arguments: arguments.as_object().cloned().unwrap_or_default(),
     }
 }
 

@@ -2,20 +2,21 @@
 //! calls once. What either may take is bounded, and what it may call is not its to decide.
 
 use troupe_protocol::conversation::TurnStatus;
-use troupe_protocol::error::Code;
 use troupe_protocol::event::FlowStep;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::time::Timestamp;
 
-use super::{ConversationState, Effect, sight};
+use super::{ConversationState, Effect, sight, wording};
 use crate::responder::{PlannedCall, Response};
 
-/// Equal calls with equal results in a row, after which a model has to answer.
-const REPEATS_MAX: usize = 3;
-
-/// A reply of a language model, with what its requests took.
+/// A reply of a language model.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub struct ModelReply(pub Option<Box<ModelUsage>>);
+pub struct ModelReply {
+    /// What its requests took.
+    pub usage: Option<Box<ModelUsage>>,
+    /// What the model could not read, for the person.
+    pub notes: Vec<String>,
+}
 
 impl ConversationState {
     /// Whether a language model leads the turn.
@@ -34,37 +35,8 @@ impl ConversationState {
                 may_call: calls.all(|call| call.is_mistake),
             };
         }
-        let may_call = self.running.as_ref().is_some_and(|running| {
-            running.replies + 1 < self.limits.replies_max
-                && running.tokens < self.limits.tokens_max
-                && running.calls.len() < self.limits.calls_max
-        });
-        let may_call = may_call && !self.goes_in_circles() && !self.has_denied_call();
+        let may_call = self.limit_reached().is_none();
         Effect::Think { may_call }
-    }
-
-    /// Whether a call of the turn was denied. Small models then request the same call again.
-    fn has_denied_call(&self) -> bool {
-        let denied = Code::CallDenied.to_string();
-        let mut calls = self.turns.back().into_iter().flat_map(|turn| &turn.calls);
-        calls.any(|call| {
-            call.problem
-                .as_ref()
-                .is_some_and(|problem| problem.code == denied)
-        })
-    }
-
-    /// Whether the last calls are the same, with the same outcome. Small models go on like that.
-    fn goes_in_circles(&self) -> bool {
-        let (Some(running), Some(turn)) = (&self.running, self.turns.back()) else {
-            return false;
-        };
-        // The turn may not have the last result yet.
-        let calls = turn.calls.iter().zip(&running.calls).rev().take(REPEATS_MAX);
-        let calls: Vec<_> = calls
-            .map(|(call, state)| (&call.server, &call.tool, &call.arguments, &state.outcome))
-            .collect();
-        calls.len() == REPEATS_MAX && calls.windows(2).all(|pair| pair[0] == pair[1])
     }
 
     /// What the model has written of the answer, which watchers have heard: what is added comes after it.
@@ -77,15 +49,22 @@ impl ConversationState {
     /// A responder has answered, or wants something.
     pub fn responded(&mut self, response: Response, model: Option<ModelReply>, at: Timestamp) -> Vec<Effect> {
         let has_calls = matches!(response, Response::Calls { .. });
-        let mut effects = self.follow(response, model.is_some(), at);
-        let usage = model
-            .map(|reply| reply.0)
-            .filter(|usage| usage.is_some() || has_calls);
-        if let Some((running, usage)) = self.running.as_ref().zip(usage) {
+        let Some(ModelReply { usage, mut notes }) = model else {
+            return self.follow(response, false, at);
+        };
+        notes.extend(self.limit_reached().as_deref().map(wording::of_limit));
+        if let Some(running) = self.running.as_mut() {
+            for note in &notes {
+                running.note(note.clone());
+            }
+        }
+        let mut effects = self.follow(response, true, at);
+        if let Some(running) = self.running.as_ref().filter(|_| usage.is_some() || has_calls) {
             let replied = FlowStep::ModelReplied {
                 text: running.said.clone(),
                 tokens: usage.as_deref().map_or(0, ModelUsage::tokens),
                 usage,
+                notes,
             };
             effects.insert(0, Effect::Write(replied));
         }
@@ -101,6 +80,11 @@ impl ConversationState {
             Response::Answered { said } if said.trim().is_empty() => vec![self.finish_with_outcomes()],
             Response::Answered { said } => {
                 running.said = said;
+                for (call, state) in turn.calls.iter().zip(running.calls.clone()) {
+                    if state.outcome.is_some_and(|outcome| outcome.is_unsure) {
+                        running.note(wording::of_unknown_outcome(&call.server, &call.tool));
+                    }
+                }
                 let asks_back = running.calls.is_empty() && running.said.trim_end().ends_with('?');
                 let status = match asks_back {
                     true => TurnStatus::ArgumentNeeded,
@@ -131,7 +115,7 @@ impl ConversationState {
                         .notes
                         .extend(planned.iter().filter_map(|call| call.note.clone()));
                     running.note_replaced(&planned.iter().map(PlannedCall::proposed).collect::<Vec<_>>());
-                    effects.extend(self.propose(planned, at));
+                    effects.extend(self.propose(&planned, false, at));
                 } else {
                     // The model learns about invalid calls before any call is made.
                     effects.extend(self.make_and_refuse(Vec::new(), refused));
@@ -140,7 +124,7 @@ impl ConversationState {
             }
             Response::Look => sight::look(),
             Response::Judged(decision) => match self.waiting.as_ref().zip(decision) {
-                Some((waiting, is_approved)) => self.decided(waiting, is_approved, at),
+                Some((waiting, is_approved)) => self.decided_by_message(waiting, is_approved, at),
                 None => vec![self.think()],
             },
             Response::Limited { said, problem } => {

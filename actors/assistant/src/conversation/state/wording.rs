@@ -3,12 +3,9 @@
 use serde_json::Value;
 use troupe_protocol::conversation::{ProposedCall, ReplacedText};
 use troupe_protocol::error::Problem;
-use troupe_protocol::text::{escape_markdown, shortened, with_visible_marks};
+use troupe_protocol::text::{escape_markdown, with_visible_marks};
 
 use crate::tools::results::values;
-
-/// Longest argument that a question for approval shows, in characters.
-const ARGUMENT_CHARS_MAX: usize = 1_000;
 
 /// Longest title that is made of a question, in characters.
 const TITLE_CHARS_MAX: usize = 60;
@@ -39,16 +36,35 @@ pub fn of_approval(calls: &[ProposedCall]) -> String {
 
 fn proposed(call: &ProposedCall) -> String {
     let mut text = format!("- {}/{}", call.server, escape_markdown(&call.tool));
+    if call.may_repeat {
+        text.push_str(" (this may repeat a change that was already made)");
+    }
     let arguments = call.arguments.as_object().into_iter().flatten();
     for (name, value) in arguments {
         let value = match value {
             Value::String(text) if !text.contains('\n') => escape_markdown(text),
-            value => format!("`{value}`"),
+            value => code(&value.to_string()),
         };
-        let value = shortened(&value, ARGUMENT_CHARS_MAX);
         text.push_str(&format!("\n  - {}: {value}", values::label(name)));
     }
     text
+}
+
+/// A Markdown code span that no backtick of the text can end.
+fn code(text: &str) -> String {
+    let longest = text.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
+    let mark = "`".repeat(longest + 1);
+    format!("{mark}{text}{mark}")
+}
+
+/// The note on a turn in which the language model had to answer.
+pub fn of_limit(limit: &str) -> String {
+    format!("I could call no further tools, because {limit}. The answer may be incomplete; send a message to continue")
+}
+
+/// The note on a call that may have changed something, and brought no result.
+pub fn of_unknown_outcome(server: &str, tool: &str) -> String {
+    format!("a call to {server}/{} brought no result, but may have changed data", escape_markdown(tool))
 }
 
 /// The note on a call that replaces the text of a file.
@@ -111,16 +127,18 @@ mod tests {
             server: "files".to_owned(),
             tool: "write_file".to_owned(),
             arguments: json!({"path": "a.txt", "content": "one\ntwo", "mode": 7}),
-            question: None,
-            safe_to_repeat: false,
-            needs_approval: true,
-            may_change: true,
-            replaces: None,
+            ..ProposedCall::default()
         };
         assert_eq!(
             of_approval(&[call]),
             "May I call this tool?\n\n- files/write_file\n  - path: a.txt\n  - content: `\"one\\ntwo\"`\n  - mode: `7`\n\n\
              Reply yes or no."
         );
+        let long = "a`b\n".repeat(2_000) + "end";
+        let call = ProposedCall {
+            arguments: json!({ "content": long }),
+            ..ProposedCall::default()
+        };
+        assert!(of_approval(&[call]).contains(&format!("``{}``", json!(long))));
     }
 }

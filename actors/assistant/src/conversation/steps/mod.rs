@@ -24,9 +24,7 @@ impl ConversationActor {
         };
         let held = self.held.steps.iter().map(|(event, _)| event);
         let events: Vec<FlowEvent> = held.chain(&new).cloned().collect();
-        let first = events
-            .first()
-            .filter(|event| matches!(event.step, FlowStep::UserQueryReceived { .. }));
+        let first = events.first().filter(|event| event.step.starts_work());
         let begun = first.map(|event| Unfinished {
             turn_id: event.turn_id,
             principal: current.principal.clone(),

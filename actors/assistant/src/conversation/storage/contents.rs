@@ -1,4 +1,4 @@
-//! Values of a conversation that may be larger than a record: the pages of its transcript, and large results.
+//! Values of a conversation that may be larger than a record: the pages of its transcript, large results, and the stages of scripts.
 //!
 //! A value is JSON text. A short one is a single record. A long one is written in parts first, under a name of its own; the record
 //! that names the parts is written together with a step, so a value exists exactly if its step does.
@@ -45,6 +45,8 @@ pub(in crate::conversation) enum ContentName {
     Page(usize),
     /// The result of the call of this number.
     Result(u32),
+    /// The stage of a script that ends before the step of this number.
+    Stage(usize),
     /// What the phrasebook wants to know later.
     Memo,
 }
@@ -67,6 +69,7 @@ impl Contents {
         match name {
             ContentName::Page(step) => format!("{id}/{turn}/page/{step:06}"),
             ContentName::Result(call) => format!("{id}/{turn}/result/{call:06}"),
+            ContentName::Stage(step) => format!("{id}/{turn}/stage/{step:06}"),
             ContentName::Memo => format!("{id}/{turn}/memo"),
         }
     }
@@ -139,9 +142,18 @@ impl Contents {
 
     /// The keys of a conversation's pages with their turns, oldest first.
     pub fn pages(&self, id: ConversationId) -> Vec<(TurnId, String)> {
+        self.keys_of(id, "page")
+    }
+
+    /// As [`pages`](Self::pages), for the stages of scripts.
+    pub fn stages(&self, id: ConversationId) -> Vec<(TurnId, String)> {
+        self.keys_of(id, "stage")
+    }
+
+    fn keys_of(&self, id: ConversationId, wanted: &str) -> Vec<(TurnId, String)> {
         let keys = self.tree.keys_with_prefix(&format!("{id}/")).flatten();
         let page = |key: String| match key.split('/').collect::<Vec<_>>().as_slice() {
-            [_, turn, "page", _] => Some((turn.parse().ok()?, key.clone())),
+            [_, turn, kind, _] if *kind == wanted => Some((turn.parse().ok()?, key.clone())),
             _ => None,
         };
         keys.filter_map(page).collect()

@@ -36,6 +36,9 @@ const CHANGE_TRIES: u32 = 3;
 const LINEARIZE_WITHIN: Duration = Duration::from_secs(2);
 /// Steps removed with one write, and as many contents.
 const REMOVED_AT_ONCE: usize = 512;
+/// The steps of one write, in bytes of JSON with their keys. The rest of the write is for records that belong to them.
+const STEPS_BYTES_MAX: usize = 160 * 1024;
+const STEP_KEYS_BYTES: usize = 300;
 /// How long a new conversation waits for its first question; the request that opened it has ended by then.
 const UNSTORED_MS_MAX: i64 = 60_000;
 
@@ -278,7 +281,7 @@ impl ConversationTrees {
         if let Some(content) = &content {
             self.contents.put_into(&mut batch, content)?;
         }
-        match steps.iter().find(|step| is_begin(step) || is_end(step)) {
+        match steps.iter().find(|step| step.step.starts_work() || is_end(step)) {
             Some(step) => self.change_with(step.conversation_id, summarise, batch).await,
             None => self.write(batch).await.map(|()| None),
         }
@@ -363,8 +366,14 @@ fn turn_prefix(key: &str) -> &str {
     key.rsplit_once('/').map_or(key, |(turn, _)| turn)
 }
 
-fn is_begin(event: &FlowEvent) -> bool {
-    matches!(event.step, FlowStep::UserQueryReceived { .. })
+/// How many of the steps fit into one write; at least one, if there is any.
+pub(super) fn fitting(steps: &[FlowEvent]) -> usize {
+    let mut bytes = 0;
+    let fitting = steps.iter().take_while(|step| {
+        bytes += STEP_KEYS_BYTES + serde_json::to_string(step).map_or(0, |text| text.len());
+        bytes <= STEPS_BYTES_MAX
+    });
+    fitting.count().max(1).min(steps.len())
 }
 
 fn is_end(event: &FlowEvent) -> bool {
@@ -395,6 +404,7 @@ mod tests {
             turns: 0,
             virtual_server: None,
             model: None,
+allowed_tools: Vec::new(),
         };
         let owner = Owner::of(&Principal::anonymous());
         let record = ConversationRecord {

@@ -8,6 +8,13 @@ fn said(text: &str) -> UserInput {
     }
 }
 
+fn replacing(turn_id: TurnId) -> MessageDetails {
+    MessageDetails {
+        replaces: Some(turn_id),
+        ..MessageDetails::default()
+    }
+}
+
 /// The turn, once it has ended.
 async fn ended(node: &Node, id: ConversationId, turn_id: TurnId) -> Turn {
     let ended = async || node.conversations.ended_turn(id, turn_id, &ada()).await.unwrap();
@@ -45,7 +52,7 @@ async fn a_question_replaces_a_turn_and_those_after_it() {
 
     let mut events = conversations.subscribe(id, &ada()).unwrap();
     let instead = conversations
-        .say_instead(id, asked[1], said("and in Berlin?"), Vec::new(), &ada())
+        .say_with(id, said("and in Berlin?"), replacing(asked[1]), &ada())
         .await
         .unwrap();
     let turn = ended(&node, id, instead).await;
@@ -71,7 +78,7 @@ async fn a_question_replaces_a_turn_and_those_after_it() {
         .unwrap();
 
     let gone = conversations
-        .say_instead(id, asked[1], said("?"), Vec::new(), &ada())
+        .say_with(id, said("?"), replacing(asked[1]), &ada())
         .await;
     assert_eq!(gone.unwrap_err().code(), Code::InvalidField);
     assert_eq!(questions().await.len(), 2);

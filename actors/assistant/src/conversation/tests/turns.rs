@@ -157,23 +157,29 @@ async fn an_approval_applies_to_its_turn_only() {
         asked.turn.approval.unwrap().calls[0].arguments["email"],
         "bob@example.org"
     );
+    let approval = |turn_id| troupe_protocol::api::ApprovalDecision {
+        turn_id,
+        approved: true,
+        number: None,
+        rejected: Vec::new(),
+    };
     let other = TurnId::from_ulid(ulid::Ulid(1));
     let refused = node
         .conversations
-        .decide(id, other, true, &ada())
+        .decide(id, approval(other), &ada())
         .await
         .unwrap_err();
     assert_eq!(refused.code(), Code::ApprovalNotPending);
     let decided = node
         .conversations
-        .decide(id, turn_id, true, &ada())
+        .decide(id, approval(turn_id), &ada())
         .await
         .unwrap();
     let turn = last_turn(&node, id).await;
     assert_eq!((turn.id, turn.answer.as_str()), (decided, "sent"));
     let again = node
         .conversations
-        .decide(id, turn_id, true, &ada())
+        .decide(id, approval(turn_id), &ada())
         .await
         .unwrap_err();
     assert_eq!(again.code(), Code::ApprovalNotPending);

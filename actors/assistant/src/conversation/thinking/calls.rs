@@ -19,7 +19,7 @@ const TOOLS_FOUND_MAX: usize = 5;
 /// Matches among which those of one server are looked for.
 const RANKED_MAX: usize = 200;
 /// The arguments of one reply are stored with one write.
-const ARGUMENTS_BYTES_MAX: usize = 60 * 1024;
+pub(in crate::conversation) const ARGUMENTS_BYTES_MAX: usize = 60 * 1024;
 
 impl Thinking {
     /// The calls for the transcript, and what the turn does about them. `fault` is why the arguments could not be read.
@@ -165,11 +165,7 @@ fn refusal(server: &str, tool: &str, arguments: Value, problem: Problem) -> (Pro
         server: server.to_owned(),
         tool: tool.to_owned(),
         arguments,
-        question: None,
-        safe_to_repeat: false,
-        needs_approval: false,
-        may_change: false,
-        replaces: None,
+        ..ProposedCall::default()
     };
     (call, problem)
 }

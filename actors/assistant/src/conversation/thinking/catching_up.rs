@@ -12,13 +12,20 @@ use super::offer::{READ_RESULT, Toolset, function_name};
 use super::reading::{Reading, ResultId};
 use super::system_text::Briefing;
 use super::transcript::{Call, Entry, Position, Reply, Transcript};
+use crate::conversation::state::ConversationState;
 use crate::conversation::storage::contents::{ContentName, Contents};
+use crate::tools::general::is_script;
 
 /// No result is cut to less, however many there are.
 const RESULT_BYTES_MIN: usize = 500;
 const NOT_APPROVED: &str = "The call was not made: the person did not approve it.";
 const NOT_MADE: &str =
     "The call was not made. If another call of this reply was invalid, correct it and make both again.";
+const WITHDRAWN: &str = "[The person has withdrawn this answer.]";
+const REPLACES: &str = "\n\n[This message replaces the previous one. The calls that were made for that one remain in effect: do not repeat \
+    them unless the person asks for that.]";
+/// The arguments of a change that a script did not report.
+const CHANGE_BYTES_MAX: usize = 300;
 
 /// The outcome of a call, before its text is cut.
 struct Outcome {
@@ -36,18 +43,18 @@ struct Pairing<'a> {
     budget: Budget,
     /// The function that reads on in a result, if the person may call it.
     reader: Option<&'a str>,
-    has_cut: bool,
+    /// The changes of a script whose result does not report them.
+    unreported: Vec<String>,
 }
 
 impl Thinking {
-    /// Returns whether a result was cut.
     pub(super) async fn catch_up(
         &self,
         transcript: &mut Transcript,
         tools: &Toolset,
         briefing: &Briefing,
         budget: Budget,
-    ) -> bool {
+    ) {
         let position = transcript.position;
         let first = position.map_or(0, |position| {
             let same = self.turns.iter().position(|turn| turn.id == position.turn);
@@ -60,14 +67,18 @@ impl Thinking {
             .filter_map(|call| tools.get(&call.name));
         let mut introduced: HashSet<&str> = called.map(|tool| &*tool.server).collect();
         let mut awaits_approval = false;
-        for turn in &self.turns[first..] {
+        for (place, turn) in self.turns.iter().enumerate().skip(first) {
             let known = position.filter(|position| position.turn == turn.id);
             if known.is_none() && !(awaits_approval && pairing.is_decided_by(turn)) {
                 pairing.close(awaits_approval);
-                let message = self.opening(turn, budget).await;
+                let message = self.opening(&self.turns[..place], turn, budget).await;
                 pairing.transcript.entries.push(Entry::Person(message));
             }
             for (number, call) in (0..).zip(&turn.calls).skip(known.map_or(0, |known| known.calls)) {
+                if !is_in_transcript(turn, call) {
+                    pairing.note_change(turn, call);
+                    continue;
+                }
                 let id = ResultId {
                     turn: turn.id,
                     call: number,
@@ -80,7 +91,7 @@ impl Thinking {
             }
             awaits_approval = turn.status == TurnStatus::ApprovalNeeded && !pairing.open.is_empty();
             if turn.status.is_final() && !awaits_approval {
-                pairing.answer(&turn.answer);
+                pairing.answer(if turn.is_replaced { WITHDRAWN } else { &turn.answer });
             }
             pairing.transcript.position = Some(Position {
                 turn: turn.id,
@@ -88,11 +99,10 @@ impl Thinking {
             });
         }
         pairing.close(false);
-        pairing.has_cut
     }
 
     /// The person's message with its attachments. The time is here, because the system text has to stay the same.
-    async fn opening(&self, turn: &Turn, budget: Budget) -> Reading {
+    async fn opening(&self, before: &[Turn], turn: &Turn, budget: Budget) -> Reading {
         let (mut text, mut pictures) = (turn.question.clone(), Vec::new());
         let bytes_max = budget.results_bytes() / turn.attachments.len().max(1);
         for attachment in &turn.attachments {
@@ -107,9 +117,12 @@ impl Thinking {
             text += &format!("\n\n<attachment>\n{content}\n</attachment>");
             pictures.extend(presented.picture);
         }
+        if before.last().is_some_and(|turn| turn.is_replaced) {
+            text += REPLACES;
+        }
         let at = jiff::Timestamp::from_millisecond(turn.at.unix_ms()).unwrap_or_default();
         let at = at
-            .to_zoned(jiff::tz::TimeZone::system())
+            .to_zoned(ConversationState::time_zone(&self.turns[..=before.len()]))
             .strftime("%A, %Y-%m-%d %H:%M %:z (%Q)")
             .to_string();
         text += &format!("\n\n<sent by={:?} at={at:?}/>", self.principal.name);
@@ -121,6 +134,10 @@ impl Thinking {
             return Outcome::said(
                 match &call.problem {
                     Some(problem) if problem.code == Code::CallDenied.to_string() => NOT_APPROVED.to_owned(),
+                    Some(problem) if call.may_change => format!(
+                        "There is no result: {} ({}). The call may have taken effect; check that before you repeat it.",
+                        problem.detail, problem.code
+                    ),
                     Some(problem) => format!("There is no result: {} ({}).", problem.detail, problem.code),
                     None => "The call was interrupted. It may have taken effect.".to_owned(),
                 },
@@ -138,6 +155,15 @@ impl Thinking {
             instructions: None,
         }
     }
+}
+
+/// Whether the model gets this call with its outcome. It gets a script's result instead of the script's calls, only the changes of
+/// a replaced turn, and nothing yet of a call that an approval has paused.
+fn is_in_transcript(turn: &Turn, call: &ToolCall) -> bool {
+    if turn.is_replaced {
+        return call.may_change;
+    }
+    call.script.is_none() && (call.is_over() || turn.status != TurnStatus::ApprovalNeeded)
 }
 
 impl Outcome {
@@ -169,7 +195,7 @@ impl<'a> Pairing<'a> {
             transcript,
             budget,
             reader,
-            has_cut: false,
+            unreported: Vec::new(),
         }
     }
 
@@ -194,7 +220,20 @@ impl<'a> Pairing<'a> {
         first.is_some_and(|(server, tool, arguments)| self.place(server, tool, arguments).is_some())
     }
 
+    /// Notes the change of a script that has no result.
+    fn note_change(&mut self, turn: &Turn, call: &ToolCall) {
+        let script = call.script.and_then(|script| turn.calls.get(script as usize));
+        if call.may_change && script.is_some_and(|script| script.result.is_none()) {
+            let arguments = beginning(&call.arguments.to_string(), CHANGE_BYTES_MAX);
+            let doubt = if call.failed || call.result.is_none() { " (may have failed)" } else { "" };
+            self.unreported.push(format!("{} {arguments}{doubt}", function_name(&call.server, &call.tool)));
+        }
+    }
+
     fn add(&mut self, call: &ToolCall, id: ResultId, outcome: Outcome) {
+        if is_script(&call.server, &call.tool) && call.result.is_some() {
+            self.unreported.clear();
+        }
         if let Some(place) = self.place(&call.server, &call.tool, &call.arguments) {
             self.open[place].1 = Some(outcome);
             return;
@@ -240,12 +279,18 @@ impl<'a> Pairing<'a> {
                 id,
                 instructions,
             } = outcome.unwrap_or_else(|| Outcome::said(missing.to_owned(), true));
-            self.has_cut |= id.is_some_and(|id| reading.cut(bytes_max, id, self.reader));
+            if let Some(id) = id {
+                reading.cut(bytes_max, id, self.reader);
+            }
             if let Some(instructions) = instructions {
                 let instructions = beginning(&instructions, self.budget.servers_bytes());
                 reading.text += &format!("\n\n[What this server says about its tools:]\n{instructions}");
             }
             self.transcript.entries.push(Entry::Result { reading, is_error });
+        }
+        if !self.unreported.is_empty() {
+            let changes = std::mem::take(&mut self.unreported).join("\n");
+            self.transcript.add_note(&format!("The script did not finish, but it has made these changes:\n{changes}"));
         }
     }
 }

@@ -32,7 +32,7 @@ use troupe_protocol::id::ConversationId;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::routing::Candidate;
 
-use super::state::TURNS_MAX;
+use super::state::ModelReply;
 use super::storage::contents::Contents;
 use crate::chat::{
     ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool, ToolChoice,
@@ -43,7 +43,9 @@ use crate::tools::Arguments;
 pub(super) use answer_stream::AnswerStream;
 use budget::Budget;
 pub(super) use budget::beginning;
-use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL, READ_RESULT, Toolset};
+pub(super) use calls::ARGUMENTS_BYTES_MAX;
+use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL};
+pub(super) use offer::{Toolset, function_name};
 pub(super) use reading::{Reading, ResultId};
 use services::{Introduction, ModelServices};
 use system_text::Briefing;
@@ -59,6 +61,7 @@ const SUMMARIES_MAX: usize = 16;
 const UNFINISHED: &str = " …\n\n(The answer is incomplete: the language model took too long.)";
 const AT_TOKEN_LIMIT: &str = " …\n\n(The answer is incomplete: the language model reached its token limit.)";
 const FILTERED: &str = " …\n\n(The answer is incomplete: the provider's content filter stopped it.)";
+const SUMMARISED: &str = "this conversation exceeds the context of the language model, which now reads a summary of its beginning";
 
 /// What a language model needs to go on with a turn.
 pub(super) struct Thinking {
@@ -77,6 +80,10 @@ pub(super) struct Thinking {
     pub instructions: Vec<String>,
     /// The operator's limit for a request.
     pub tokens_max: usize,
+    /// Why the model has to answer now.
+    pub limit: Option<String>,
+    /// What the model could not read, for the person.
+    pub notes: Mutex<Vec<String>>,
     pub answer: AnswerStream,
     /// What the requests have taken so far.
     pub usage: Mutex<Option<ModelUsage>>,
@@ -93,6 +100,21 @@ struct Attempt<'a> {
     transcript: Transcript,
     /// The matches of the last search for tools.
     candidates: Vec<Candidate>,
+    /// What this model could not read.
+    notes: Vec<String>,
+}
+
+impl Attempt<'_> {
+    /// Notes what the person has written, and the model does not get in full.
+    fn note_cuts(&mut self, briefing: &Briefing) {
+        let bytes_max = self.budget.message_bytes();
+        if matches!(self.transcript.entries.last(), Some(Entry::Person(message)) if message.text.len() > bytes_max) {
+            self.notes.push(format!("the language model read only the first {bytes_max} bytes of your message"));
+        }
+        if self.transcript.tools.is_empty() && briefing.cuts_instructions(self.budget) {
+            self.notes.push("the language model read only the beginning of its instructions, because they are too long".to_owned());
+        }
+    }
 }
 
 /// Why a model took no step.
@@ -118,12 +140,19 @@ impl Responder for Thinking {
 }
 
 impl Thinking {
+    /// What the step adds to the transcript, and to the turn.
+    pub fn into_parts(self) -> (Option<Page>, ModelReply) {
+        let reply = ModelReply {
+            usage: self.usage.into_inner().map(Box::new),
+            notes: self.notes.into_inner(),
+        };
+        (self.page.into_inner(), reply)
+    }
+
     async fn think(&self, Request { tools, may_call, .. }: Request<'_>) -> Response {
-        let recent = &self.turns[self.turns.len().saturating_sub(TURNS_MAX / 2)..];
-        let is_old = |id| self.turns.len() > recent.len() && !recent.iter().any(|turn| turn.id == id);
-        // The pages of a replaced turn are removed only after the new turn has begun.
-        let counts = |id| self.turns.iter().any(|turn| turn.id == id);
-        let stored = Transcript::load(&self.contents, self.conversation, counts, is_old);
+        // The pages of a replaced turn may still be stored.
+        let counts = |id| self.turns.iter().any(|turn| turn.id == id && !turn.is_replaced);
+        let stored = Transcript::load(&self.contents, self.conversation, counts);
         let tools = Toolset::of(tools.tools().to_vec());
         let briefing = self.briefing(&tools);
         let mut failures = Vec::new();
@@ -141,9 +170,11 @@ impl Thinking {
                     tools: &tools,
                     transcript: stored.clone(),
                     candidates: Vec::new(),
+notes: Vec::new(),
                 };
                 match self.step(&mut attempt, &briefing, may_call).await {
                     Ok(response) => {
+                        *self.notes.lock() = attempt.notes;
                         *self.page.lock() = Some(attempt.transcript.into_page());
                         return response;
                     }
@@ -177,10 +208,11 @@ impl Thinking {
     fn briefing(&self, tools: &Toolset) -> Briefing {
         let introduced = |server: &str| {
             let lookup = self.services.introduction.as_ref();
-            (
-                server.to_owned(),
-                lookup.map_or_else(Introduction::default, |lookup| lookup(server)),
-            )
+            let mut introduction = lookup.map_or_else(Introduction::default, |lookup| lookup(server));
+            if let Some(repository) = self.router.repository(server, &self.principal) {
+                introduction.description = format!("Repository: {repository}. {}", introduction.description);
+            }
+            (server.to_owned(), introduction)
         };
         Briefing {
             servers: tools.servers().into_iter().map(introduced).collect(),
@@ -194,10 +226,14 @@ impl Thinking {
         briefing: &Briefing,
         may_call: bool,
     ) -> Result<Response, Failure> {
-        let has_cut = self
-            .catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
-            .await;
-        self.offer(attempt, has_cut).await;
+        self.catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget).await;
+        if let Some(limit) = &self.limit {
+            attempt.transcript.add_note(&format!(
+                "You can call no further tools, because {limit}. Answer now: say what is done and what is not."
+            ));
+        }
+        attempt.note_cuts(briefing);
+        self.offer(attempt).await;
         let system = briefing.text(attempt.budget);
         let names = attempt.transcript.tools.iter();
         let tools: Vec<FunctionTool> = names.filter_map(|name| attempt.tools.function(name)).collect();
@@ -286,27 +322,21 @@ impl Thinking {
         Ok(thought)
     }
 
-    /// Adds to the offered tools.
-    async fn offer(&self, attempt: &mut Attempt<'_>, has_cut: bool) {
+    /// Chooses the tools for the first request. Tools come first in a request, so later only the model adds any: each addition
+    /// discards the provider's prompt cache.
+    async fn offer(&self, attempt: &mut Attempt<'_>) {
         let (tools, budget) = (attempt.tools, attempt.budget);
         if let Some(all) = tools.all_within(budget) {
             return tools.require(&mut attempt.transcript.tools, &all, budget);
         }
-        let is_new_message = matches!(attempt.transcript.entries.last(), Some(Entry::Person(_)));
-        let has_attachments = self.turns.last().is_some_and(|turn| !turn.attachments.is_empty());
-        let mut needed = vec![FIND_TOOLS];
-        needed.extend(has_cut.then_some(READ_RESULT));
-        needed.extend(
-            FOR_ATTACHMENTS
-                .into_iter()
-                .filter(|_| is_new_message && has_attachments),
-        );
-        let needed: Vec<String> = needed.into_iter().map(str::to_owned).collect();
+        let is_first = attempt.transcript.tools.is_empty();
+        let mut needed = vec![FIND_TOOLS.to_owned()];
+        if is_first && self.turns.iter().any(|turn| !turn.attachments.is_empty()) {
+            needed.extend(FOR_ATTACHMENTS.map(str::to_owned));
+        }
         tools.require(&mut attempt.transcript.tools, &needed, budget);
-        if is_new_message {
-            let mut useful = self
-                .best_tools(self.question(), TOOLS_SUGGESTED_MAX, attempt)
-                .await;
+        if is_first {
+            let mut useful = self.best_tools(self.question(), TOOLS_SUGGESTED_MAX, attempt).await;
             useful.extend(GENERAL.map(str::to_owned));
             tools.suggest(&mut attempt.transcript.tools, &useful, budget);
         }
@@ -323,6 +353,7 @@ impl Thinking {
             model,
             budget,
             transcript,
+            notes,
             ..
         } = attempt;
         for _ in 0..SUMMARIES_MAX {
@@ -344,6 +375,7 @@ impl Thinking {
                 "" => "There is no summary. Ask the person for what you need to know.",
                 summary => summary,
             };
+            notes.push(SUMMARISED.to_owned());
             transcript.summarise(
                 oldest,
                 &beginning(summary, budget.summary_bytes()),

@@ -1,5 +1,5 @@
-//! The tools that a language model is offered: all that the person may use, if they fit; otherwise a set that grows by the best
-//! tools for each message and by what the model finds.
+//! The tools that a language model is offered: all that the person may use, if they fit; otherwise the best tools for the
+//! first message, and what the model finds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,10 +21,17 @@ pub const FOR_ATTACHMENTS: [&str; 3] = [
     "troupe__search_documents",
 ];
 /// Useful for any subject, so no search for a message would find them.
-pub const GENERAL: [&str; 5] = [
+pub const GENERAL: [&str; 12] = [
+    READ_RESULT,
+    "troupe__query_tables",
+    "troupe__run_script",
     "troupe__calculate",
     "troupe__search_documents",
-    "troupe__query_tables",
+    "troupe__read_document",
+    "troupe__create_file",
+    "troupe__wait",
+    "troupe__read_resource",
+    "troupe__look_at_picture",
     "troupe__look_at_screen",
     "troupe__search_chats",
 ];

@@ -76,23 +76,22 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// The transcript of the turns that count. `is_old` is true for turns that will be dropped soon, with their pages.
+    /// The transcript of the turns that count.
     pub(in crate::conversation) fn load(
         contents: &Contents,
         id: ConversationId,
         counts: impl Fn(TurnId) -> bool,
-        is_old: impl Fn(TurnId) -> bool,
     ) -> Self {
         let (mut pages, mut restarts) = (Vec::new(), true);
         let keys = contents.pages(id).into_iter().rev();
-        for (turn, key) in keys.filter(|(turn, _)| turn.as_ulid().is_nil() || counts(*turn)) {
+        for (_, key) in keys.filter(|(turn, _)| turn.as_ulid().is_nil() || counts(*turn)) {
             let Some(page) = contents.get::<Page>(&key) else {
                 break;
             };
             let is_first = page.restarts;
             pages.push(page);
             if is_first {
-                restarts = is_old(turn);
+                restarts = false;
                 break;
             }
         }
@@ -114,6 +113,11 @@ impl Transcript {
         }
     }
 
+    /// The transcript for another conversation, which has none of its pages.
+    pub fn copy(self) -> Self {
+        Self { stored: None, ..self }
+    }
+
     /// What the stored pages lack.
     pub fn into_page(mut self) -> Page {
         let (entries, tools) = self.stored.clone().unwrap_or_default();
@@ -122,6 +126,13 @@ impl Transcript {
             entries: self.entries.split_off(entries),
             tools: (self.tools != tools).then_some(self.tools),
             position: self.position,
+        }
+    }
+
+    /// Adds Troupe's own words to the last entry, which no page has yet.
+    pub fn add_note(&mut self, note: &str) {
+        if let Some(Entry::Person(reading) | Entry::Result { reading, .. }) = self.entries.last_mut() {
+            reading.text += &format!("\n\n[{note}]");
         }
     }
 
@@ -342,14 +353,14 @@ mod tests {
     }
 
     #[tokio::test(flavor = "multi_thread")]
-    async fn pages_add_up_and_are_copied_before_their_turn_is_dropped() {
+    async fn pages_add_up_and_can_be_copied() {
         let folder = tempfile::tempdir().unwrap();
         let contents = Contents::open(&Store::open(folder.path()).unwrap());
         let (id, turn) = (ConversationId::from_ulid(Ulid(1)), |number| {
             TurnId::from_ulid(Ulid(number))
         });
         for number in 1..=3 {
-            let mut transcript = Transcript::load(&contents, id, |_| true, |_| false);
+            let mut transcript = Transcript::load(&contents, id, |_| true);
             transcript.entries.extend(chain(1));
             transcript.tools = vec!["f".to_owned()];
             let page = transcript.into_page();
@@ -363,12 +374,12 @@ mod tests {
                 .unwrap();
         }
         assert_eq!(
-            Transcript::load(&contents, id, |id| id <= turn(2), |_| false)
+            Transcript::load(&contents, id, |id| id <= turn(2))
                 .entries
                 .len(),
             6
         );
-        let page = Transcript::load(&contents, id, |_| true, |old| old == turn(1)).into_page();
+        let page = Transcript::load(&contents, id, |_| true).copy().into_page();
         assert_eq!((page.entries.len(), page.tools), (9, Some(vec!["f".to_owned()])));
     }
 }

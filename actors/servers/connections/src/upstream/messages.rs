@@ -57,6 +57,8 @@ pub struct CallOptions {
     /// Whether the caller is a placed actor of this node. Such an actor ends its work before its node hands over, so its calls do not
     /// wait for the server's next node.
     pub precedes_move: bool,
+    /// Makes the calls of the script, in a call of the built-in tool `run_script`.
+    pub script: Option<Arc<dyn troupe_outbound::ScriptHost>>,
 }
 
 impl CallOptions {
@@ -75,6 +77,7 @@ impl CallOptions {
             began: None,
             caller: None,
             precedes_move: false,
+            script: None,
         }
     }
 

@@ -6,7 +6,7 @@ use axum::{Json, extract::State, response::IntoResponse};
 use http::StatusCode;
 use serde_json::{Value, json};
 use tokio::task::spawn_blocking;
-use troupe_assistant::conversation::ConversationError;
+use troupe_assistant::conversation::{ConversationError, MessageDetails};
 use troupe_edge::extract::OptionalJson;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
@@ -52,12 +52,16 @@ async fn ask(
 ) -> ApiResult<Json<AskAnswer>> {
     let deadline = Deadline::within(turn_timeout(&state));
     let conversations = &state.conversations;
-    let attachments = attached(&state, &request.attachments, &caller).await?;
+    let details = MessageDetails {
+        attachments: attached(&state, &request.attachments, &caller).await?,
+        model: request.model,
+        client: request.client,
+        ..MessageDetails::default()
+    };
     let answer = conversations
         .ask_about(
             &request.text,
-            attachments,
-            request.model,
+            details,
             request.conversation_id,
             &caller.principal,
             deadline,
@@ -152,7 +156,7 @@ async fn show_conversation(
     ))
 }
 
-/// Changes the title, the pin, the virtual server or the language model of a conversation.
+/// Changes the title, the pin, the virtual server, the language model or the allowed tools of a conversation.
 #[utoipa::path(
     patch, path = "/api/v1/conversations/{id}", tag = "conversations", params(("id" = ConversationId, Path)),
     request_body = ConversationPatch, responses((status = 200, body = ConversationSummary))
@@ -181,9 +185,13 @@ async fn change(
         pinned,
         virtual_server,
         model,
+        allowed_tools,
     } = patch;
     let (conversations, principal) = (&state.conversations, &caller.principal);
     let mut chosen = None;
+    if let Some(tools) = allowed_tools {
+        chosen = Some(conversations.allow_tools(id, tools, principal).await?);
+    }
     if let Some(model) = model {
         chosen = Some(conversations.use_model(id, model, principal).await?);
     }
@@ -230,21 +238,22 @@ async fn say(
     ApiPath(id): ApiPath<String>,
     ApiJson(request): ApiJson<SayRequest>,
 ) -> ApiResult<impl IntoResponse> {
-    let attachments = attached(&state, &request.attachments, &caller).await?;
-    let input = UserInput { text: request.text };
-    let (id, conversations, principal) = (conversation(&id)?, &state.conversations, &caller.principal);
-    let turn_id = match request.replaces {
-        None => conversations.say_about(id, input, attachments, principal).await,
-        Some(replaced) => {
-            conversations
-                .say_instead(id, replaced, input, attachments, principal)
-                .await
-        }
-    }?;
+    let details = MessageDetails {
+        attachments: attached(&state, &request.attachments, &caller).await?,
+        replaces: request.replaces,
+        client: request.client,
+        ..MessageDetails::default()
+    };
+    let (id, input) = (conversation(&id)?, UserInput { text: request.text });
+    let turn_id = state
+        .conversations
+        .say_with(id, input, details, &caller.principal)
+        .await?;
     Ok((StatusCode::ACCEPTED, Json(SayAccepted { turn_id })))
 }
 
-/// Approves or denies the pending calls of the last turn. The result is the next turn, as for a message.
+/// Approves or denies the pending calls of the last turn. With `number`, the same turn continues; otherwise the result is the
+/// next turn, as for a message.
 #[utoipa::path(
     post, path = "/api/v1/conversations/{id}/approval", tag = "conversations",
     params(("id" = ConversationId, Path)), request_body = ApprovalDecision,
@@ -262,10 +271,7 @@ async fn decide(
         false => "conversation.deny",
     };
     let audited = state.auditing(&caller, action, &id.to_string());
-    let decided = state
-        .conversations
-        .decide(id, decision.turn_id, decision.approved, &caller.principal)
-        .await;
+    let decided = state.conversations.decide(id, decision, &caller.principal).await;
     audited.ended(&decided);
     Ok((StatusCode::ACCEPTED, Json(SayAccepted { turn_id: decided? })))
 }

@@ -42,9 +42,14 @@ pub fn of_event(event: &FlowEvent) -> FlowEvent {
 
 fn of_step(step: FlowStep) -> FlowStep {
     match step {
-        FlowStep::UserQueryReceived { text: _, replaces } => FlowStep::UserQueryReceived {
+        FlowStep::UserQueryReceived {
+            text: _,
+            replaces,
+            client: _,
+        } => FlowStep::UserQueryReceived {
             text: private(),
             replaces,
+            client: None,
         },
         FlowStep::DocumentsAttached { attachments } => FlowStep::DocumentsAttached {
             attachments: attachments.into_iter().map(of_attachment).collect(),
@@ -63,15 +68,18 @@ fn of_step(step: FlowStep) -> FlowStep {
             text: _,
             tokens,
             usage,
+            notes: _,
         } => FlowStep::ModelReplied {
             text: private(),
             tokens,
             usage,
+            notes: Vec::new(),
         },
         FlowStep::ApprovalRequested { calls, expires_at } => FlowStep::ApprovalRequested {
             calls: calls.into_iter().map(of_call).collect(),
             expires_at,
         },
+        FlowStep::ApprovalDecided => FlowStep::ApprovalDecided,
         FlowStep::McpCallRefused { call, problem } => FlowStep::McpCallRefused {
             call: of_call(call),
             problem: of_problem(problem),
@@ -83,6 +91,8 @@ fn of_step(step: FlowStep) -> FlowStep {
             safe_to_repeat,
             question: _,
             in_turn,
+            may_change,
+            in_script,
         } => FlowStep::McpCallStarted {
             server,
             tool,
@@ -90,15 +100,21 @@ fn of_step(step: FlowStep) -> FlowStep {
             safe_to_repeat,
             question: None,
             in_turn,
+            may_change,
+            in_script,
         },
         FlowStep::McpResponseReady {
             call,
             result,
             duration_ms,
+            files,
+            table: _,
         } => FlowStep::McpResponseReady {
             call,
             result: json!({ "content": [], "isError": result["isError"] == true }),
             duration_ms,
+            files: files.into_iter().map(of_attachment).collect(),
+            table: None,
         },
         FlowStep::McpCallFailed {
             call,
@@ -181,6 +197,9 @@ fn of_call(call: ProposedCall) -> ProposedCall {
         needs_approval: call.needs_approval,
         may_change: call.may_change,
         replaces: None,
+        in_script: call.in_script,
+        may_repeat: call.may_repeat,
+        is_asked_each_time: call.is_asked_each_time,
     }
 }
 

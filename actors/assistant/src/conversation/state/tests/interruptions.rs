@@ -29,7 +29,7 @@ fn a_call_that_waited_for_approval_is_made_after_a_crash() {
     let mut again = played.crashed();
     let effects = again.state.resume(|call| call.tool == "send");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { tool, .. }] if tool == "send"),
+        matches!(effects.as_slice(), [Effect::Call { number }] if again.tool(*number) == "send"),
         "{effects:?}"
     );
     again.answered("sent");
@@ -44,7 +44,7 @@ fn a_harmless_call_is_made_again_after_a_crash() {
     let mut again = played.crashed();
     let effects = again.state.resume(|_| false);
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { tool, .. }] if tool == "look"),
+        matches!(effects.as_slice(), [Effect::Call { number }] if again.tool(*number) == "look"),
         "{effects:?}"
     );
     again.answered("seen");

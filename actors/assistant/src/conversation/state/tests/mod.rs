@@ -12,8 +12,10 @@ use ulid::Ulid;
 use super::*;
 use crate::responder::{Ending, PlannedCall, Read, Response};
 
+mod approvals;
 mod calls;
 mod interruptions;
+mod random_order;
 mod sight;
 mod thought;
 
@@ -64,6 +66,7 @@ fn planned(tool: &str, arguments: Value, safe_to_repeat: bool) -> PlannedCall {
         may_change: false,
         replaces: None,
         approval: Approval::Auto,
+        is_asked_each_time: false,
         note: None,
     }
 }
@@ -111,9 +114,34 @@ impl Played {
     }
 
     fn say(&mut self, text: &str) -> Vec<Effect> {
-        self.turn_id = TurnId::from_ulid(Ulid::generate());
+        self.say_instead(text, None)
+    }
+
+    /// As the actor does it: the steps of replaced turns that do not stay are deleted.
+    fn say_instead(&mut self, text: &str, replaced: Option<TurnId>) -> Vec<Effect> {
+        let first = replaced.map(|turn_id| self.state.first_replaced(turn_id));
+        if let Some(first) = first {
+            let state = ConversationState::before_replacing(self.written.clone(), first);
+            self.state = state.within(self.state.limits, self.state.has_model);
+            self.written.retain(|step| self.state.turns().any(|turn| turn.id == step.turn_id));
+        }
+        self.turn_id = TurnId::from_ulid(Ulid(self.turn_id.as_ulid().0 + 1));
         let effects = self.state.said(text, Vec::new(), at(self.now_ms));
+        self.play(crate::conversation::replacing::noted(effects, first, None))
+    }
+
+    fn decide(&mut self, choice: ApprovalChoice<'_>) -> Vec<Effect> {
+        let effects = self.state.continued(choice, at(self.now_ms));
         self.play(effects)
+    }
+
+    fn script_waits(&mut self, number: u32, planned: &[PlannedCall]) -> Vec<Effect> {
+        let effects = self.state.script_waits(number, planned, at(self.now_ms));
+        self.play(effects)
+    }
+
+    fn tool(&self, number: u32) -> &str {
+        &self.last().calls[number as usize].tool
     }
 
     /// Writes what is to be written, and has a phrasebook leave results as they are; answers the rest.
@@ -164,6 +192,7 @@ impl Played {
 
     fn call_answered(&mut self, number: u32, text: &str) -> Vec<Effect> {
         let result = json!({"content": [{"type": "text", "text": text}]});
+        let result = CallResult { result, ..CallResult::default() };
         let effects = self.state.call_answered(number, result, 5);
         self.play(effects)
     }
@@ -213,7 +242,7 @@ fn a_question_goes_through_its_steps_to_the_answer() {
     assert_eq!(effects, [Effect::Think { may_call: true }]);
     let effects = played.routed(call("now", json!({"timezone": "Asia/Tokyo"}), true));
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { tool, .. }] if tool == "now"),
+        matches!(effects.as_slice(), [Effect::Call { number }] if played.tool(*number) == "now"),
         "{effects:?}"
     );
     assert_eq!(played.last().status, TurnStatus::Calling);
@@ -263,17 +292,13 @@ fn an_offered_form_comes_back_filled_in() {
 }
 
 #[test]
-fn the_number_of_turns_is_bounded() {
+fn no_turn_is_dropped_to_make_room() {
     let mut played = Played::new();
-    for number in 0..TURNS_MAX {
+    for number in 0..300 {
         played.say(&format!("question {number}"));
         played.routed(ending(TurnStatus::NothingFits, Vec::new()));
     }
-    let first = played.state.turns().next().unwrap().id;
-    assert_eq!(
-        played.state.said("one more", Vec::new(), at(0))[0],
-        Effect::Drop(first)
-    );
+    assert_eq!(played.crashed().state.turns().len(), 300);
 }
 
 #[test]
@@ -288,6 +313,12 @@ fn a_large_result_is_kept_as_what_the_answer_says() {
         played.last().calls[0].result.as_ref().unwrap()["_meta"]["troupe/result_bytes"],
         200_039
     );
+}
+
+fn script() -> PlannedCall {
+    let mut script = planned("run_script", json!({"code": "…"}), true);
+    script.route.server = "troupe".to_owned();
+    script
 }
 
 fn asking(tool: &str) -> PlannedCall {

@@ -55,10 +55,13 @@ fn a_model_has_to_answer_when_its_budget_is_spent() {
         replies += 1;
     }
     assert_eq!((effects, replies), (vec![Effect::Think { may_call: false }], 32));
+    played.thought(says("Nothing so far."));
+    let answer = &played.last().answer;
+    assert!(answer.contains("conversation.replies_max"), "{answer}");
 }
 
 #[test]
-fn a_model_that_repeats_a_call_has_to_answer() {
+fn a_repeated_call_is_refused_and_a_model_that_insists_has_to_answer() {
     let mut played = Played::new().with_model();
     played.say("is the job done?");
     let look = || wants("", vec![planned("look", json!({"job": 1}), true)]);
@@ -70,8 +73,14 @@ fn a_model_that_repeats_a_call_has_to_answer() {
         [Effect::Think { may_call: true }]
     );
     played.thought(look());
-    let effects = played.call_answered(2, "running");
-    assert_eq!(effects, [Effect::Think { may_call: false }]);
+    played.call_answered(2, "running");
+    assert_eq!(played.thought(look()), [Effect::Think { may_call: true }]);
+    let refusal = played.last().calls[3].problem.clone().unwrap();
+    assert!(refusal.detail.contains("troupe__wait"), "{refusal:?}");
+    let other = wants("", vec![planned("book", json!({}), true)]);
+    assert_eq!(played.crashed().with_model().thought(other), [Effect::Call { number: 4 }]);
+    played.thought(look());
+    assert_eq!(played.thought(look()), [Effect::Think { may_call: false }]);
     let said = "I look.".to_owned();
     played.thought(Response::Silent { said });
     let answer = &played.last().answer;
@@ -87,7 +96,30 @@ fn a_model_cannot_request_a_denied_call_again() {
     played.say("tell bob the time");
     played.thought(wants("", vec![asking("send")]));
     assert_eq!(played.last().status, TurnStatus::ApprovalNeeded);
-    assert_eq!(played.say("no"), [Effect::Think { may_call: false }]);
+    assert_eq!(played.say("no"), [Effect::Think { may_call: true }]);
+    let again = wants("", vec![asking("send"), planned("look", json!({}), true)]);
+    assert_eq!(played.thought(again), [Effect::Call { number: 1 }]);
+    assert_eq!(played.tool(1), "look");
+    assert!(played.last().calls[2].problem.is_some());
+}
+
+#[test]
+fn a_model_hears_of_a_change_that_timed_out_and_repeats_it_only_with_an_approval() {
+    let mut played = Played::new().with_model();
+    played.say("book it");
+    let book = || wants("", vec![PlannedCall { may_change: true, ..planned("book", json!({}), false) }]);
+    played.thought(book());
+    let late = CallFailure {
+        problem: Problem::new(Code::DeadlineExceeded, "too late"),
+        ..failure(true, true)
+    };
+    let effects = played.state.call_failed(0, late);
+    assert_eq!(played.play(effects), [Effect::Think { may_call: true }]);
+    let mut answering = played.crashed().with_model();
+    answering.thought(says("It is booked."));
+    assert!(answering.last().answer.contains("may have changed data"));
+    assert_eq!(played.thought(book()), []);
+    assert!(played.last().approval.as_ref().unwrap().calls[0].may_repeat);
 }
 
 #[test]

@@ -48,7 +48,8 @@ impl Builtin {
         let deadline = options.timeout.map_or(options.deadline, |timeout| {
             options.deadline.earlier(Deadline::within(timeout))
         });
-        let call = LocalCall::within(deadline);
+        let mut call = LocalCall::within(deadline);
+        call.script.clone_from(&options.script);
         tokio::select! {
             biased;
             reply = answer(&*self.server, method, params, options.principal.as_deref(), &call) => {

@@ -1,5 +1,7 @@
 //! Results that a model reads by range.
 
+pub(super) mod keeping;
+
 use troupe_protocol::access::Principal;
 use troupe_protocol::event::FlowStep;
 

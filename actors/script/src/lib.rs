@@ -1,0 +1,1 @@
+//! Runs JavaScript that calls tools, in a sandboxed process.
