@@ -27,7 +27,7 @@ WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs C
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 
 .PHONY: help run setup build dist test test-rust test-models test-browser test-planner test-clients test-packages test-upgrade faults fuzz
-.PHONY: test-catalog test-kubernetes
+.PHONY: test-long test-catalog test-kubernetes
 .PHONY: web web-check bench bench-requests bench-index bench-catalog bench-setup bench-cluster bench-replicas bench-company bench-documents bench-browser lint deny fmt clean-cache
 
 help: ## list the targets
@@ -56,10 +56,16 @@ test: setup test-rust test-models test-browser ## set up and run the tests: unit
 # All is built at once, as later steps need it: what is built for one crate alone has other features and begins anew.
 test-rust: ## unit and end-to-end tests; needs setup once
 	$(CARGO) build --workspace --bins --tests
-	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --quick
 
 test-models: ## how well the real models find tools, hear, speak and read; needs setup once
 	tests/models/run
+
+test-long: setup ## the long and exhaustive tests that make test leaves out; not in CI
+	$(CARGO) build --workspace --bins --tests
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/run --long
+	tests/models/run --long
+	TROUPE_BIN="$(DEBUG_BIN)" tests/in_memory tests/browser/run --long
 
 test-planner: ## a real llama-server, and the language model in the node; needs cmake, libclang and tests/setup planner once; minutes to compile
 	@models="$(CURDIR)/tests/.cache/models"; \

@@ -4,7 +4,11 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, visit } from "./support/browser.js";
+import { WITH_LONG_TESTS } from "./support/long.js";
 import { TroupeNode, servers } from "./support/node.js";
+
+/** A page of each section. The other routes are long tests. */
+const QUICK_ROUTES = ["chat-welcome", "chat-answer", "registry-servers", "console-overview", "access-users", "not-found"];
 
 let node;
 let browser;
@@ -69,9 +73,10 @@ after(async () => {
   await node?.stop();
 });
 
-test("every route, in both themes, on a desktop and on a phone", async (t) => {
+test("the routes, in both themes, on a desktop and on a phone", async (t) => {
   const page = await loggedIn(browser, node);
   for (const [name, route] of Object.entries(routes)) {
+    if (!WITH_LONG_TESTS && !QUICK_ROUTES.includes(name)) continue;
     await t.test(name, async () => {
       await visit(page, route);
       await assertAccessibleOnAllScreens(page, name);

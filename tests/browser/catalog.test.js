@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, visit } from "./support/browser.js";
+import { longTest } from "./support/long.js";
 import { CACHE, freePort, TroupeNode, whyAbsent } from "./support/node.js";
 
 const SERVERS = join(CACHE, "../servers");
@@ -34,7 +35,7 @@ describe("built-in catalogue", { skip: whyAbsent("sandbox") }, () => {
     await node?.stop();
   });
 
-  test("clicks lead from an empty node to a called tool of a real server", async () => {
+  longTest("clicks lead from an empty node to a called tool of a real server", async () => {
     const page = await loggedIn(browser, node);
     const dialog = page.getByRole("dialog");
     const { recipe } = await node.get(`/api/v1/catalog-entries/${encodeURIComponent(MEMORY)}`);
@@ -133,7 +134,7 @@ describe("catalogue", { skip: whyAbsent("sandbox") }, () => {
     assertNoComplaints(page, "installing");
   });
 
-  test("an upgrade shows its changes first, and can be undone", async () => {
+  longTest("an upgrade shows its changes first, and can be undone", async () => {
     const page = await loggedIn(browser, node);
     await publish({ servers: [entry("greeter", "2.0.0")] });
     await visit(page, "/registry/catalog");
@@ -152,7 +153,7 @@ describe("catalogue", { skip: whyAbsent("sandbox") }, () => {
     assertNoComplaints(page, "upgrading");
   });
 
-  test("a user requests an entry, and an administrator fills in its form", async () => {
+  longTest("a user requests an entry, and an administrator fills in its form", async () => {
     const page = await loggedIn(browser, node);
     const { key } = await node.send("POST", "/api/v1/keys", { name: "sales", role: "user" });
     const user = await loggedIn(browser, node, {}, key);

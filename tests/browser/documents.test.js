@@ -4,6 +4,7 @@ import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { longTest } from "./support/long.js";
 import { PICTURES, TroupeNode, assertEventually, whyAbsent } from "./support/node.js";
 
 const HANDBOOK = `# Lighthouse handbook
@@ -133,7 +134,7 @@ test("a shared document shows its owner, and others cannot delete it", async () 
   assertNoComplaints(page, "shared documents");
 });
 
-test("the page of a picture shows similar pictures", { skip: whyAbsent("vision") }, async () => {
+longTest("the page of a picture shows similar pictures", { skip: whyAbsent("vision") }, async () => {
   const seeing = await TroupeNode.startWithModels();
   try {
     const page = await loggedIn(browser, seeing);

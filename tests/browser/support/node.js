@@ -30,12 +30,14 @@ export const servers = {
 
 /** Calls `look` until it returns a truthy value. The timeout error names the awaited condition. */
 export async function eventually(what, withinMs, look) {
-  const end = Date.now() + withinMs;
+  const started = Date.now();
+  const end = started + withinMs;
   for (;;) {
     const found = await look();
     if (found) return found;
     if (Date.now() > end) throw new Error(`${what}: not within ${withinMs} ms`);
-    await pause(20);
+    // The pause grows with the time waited, so that waiting leaves the processor to others.
+    await pause(Math.min(20 + (Date.now() - started) / 16, 100));
   }
 }
 
