@@ -4,6 +4,7 @@ import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { PHONE, assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
+import { longTest } from "./support/long.js";
 import { CACHE, TroupeNode, eventually } from "./support/node.js";
 
 /** A browser would round it. */
@@ -268,7 +269,7 @@ test("a changed tool is compared and accepted", async () => {
   assertNoComplaints(page, "accepting a changed tool");
 });
 
-test("the pages with approvals and guards fit on every screen", async () => {
+longTest("the pages with approvals and guards fit on every screen", async () => {
   const page = await loggedIn(browser, node);
   for (const [name, route] of Object.entries({ "approvals-decided": "/approvals", "guards-listed": "/access/guards" })) {
     await visit(page, route);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, before, test } from "node:test";
 import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoComplaints, launch, loggedIn, open, screenshot, visit } from "./support/browser.js";
+import { longTest } from "./support/long.js";
 import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
 const PAGES = { users: "", groups: "/groups", keys: "/keys", rules: "/rules", limits: "/limits", calls: "/calls", audit: "/audit" };
@@ -306,7 +307,7 @@ test("call records are searched, opened and exported", async () => {
   assertNoComplaints(page, "searching call records");
 });
 
-test("the filled pages fit on every screen", async () => {
+longTest("the filled pages fit on every screen", async () => {
   const page = await loggedIn(browser, node);
   for (const [name, path] of Object.entries(PAGES)) {
     await visit(page, `/access${path}`);

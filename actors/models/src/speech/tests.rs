@@ -1,5 +1,5 @@
 #![allow(clippy::unwrap_used)]
-//! With the real models and real speech. `make test-models` runs those that need them: `TROUPE_MODELS` names the folder, and
+//! With the real models and real speech. `tests/models/run` runs those that need them: `TROUPE_MODELS` names the folder, and
 //! the recordings are beside it.
 
 mod languages;

@@ -1,5 +1,5 @@
 #![allow(clippy::unwrap_used)]
-//! With the real models and pictures as people have them: a letter, a window, photographs. `make test-models` runs those that need
+//! With the real models and pictures as people have them: a letter, a window, photographs. `tests/models/run` runs those that need
 //! models; `TROUPE_MODELS` names their folder, and the photographs are beside it.
 
 use std::io::Cursor;
