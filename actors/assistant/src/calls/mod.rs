@@ -101,7 +101,14 @@ impl ToolCaller for UpstreamsHandle {
         principal: &'a Principal,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
-        self.call_with(server, tool, arguments, principal, deadline, CallExtras::default())
+        self.call_with(
+            server,
+            tool,
+            arguments,
+            principal,
+            deadline,
+            CallExtras::default(),
+        )
     }
 
     fn call_with<'a>(

@@ -225,7 +225,12 @@ pub(super) struct Assignment {
 }
 
 impl Assignment {
-    pub fn new(turn_id: TurnId, correlation_id: CorrelationId, details: &MessageDetails, principal: Principal) -> Self {
+    pub fn new(
+        turn_id: TurnId,
+        correlation_id: CorrelationId,
+        details: &MessageDetails,
+        principal: Principal,
+    ) -> Self {
         Self {
             turn_id,
             correlation_id,

@@ -32,8 +32,14 @@ impl ConversationsHandle {
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<AskAnswer, ConversationError> {
-        self.ask_about(text, MessageDetails::default(), conversation_id, principal, deadline)
-            .await
+        self.ask_about(
+            text,
+            MessageDetails::default(),
+            conversation_id,
+            principal,
+            deadline,
+        )
+        .await
     }
 
     /// Asks a question with these details and waits for the answer. Without a conversation, it opens one that expires a day

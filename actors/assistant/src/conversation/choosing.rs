@@ -63,7 +63,8 @@ impl ConversationsHandle {
         if tools.len() > ALLOWED_TOOLS_MAX || !tools.iter().all(is_valid) {
             return Err(ConversationError::InvalidAllowedTools);
         }
-        self.choose(id, |summary| summary.allowed_tools.clone_from(&tools)).await
+        self.choose(id, |summary| summary.allowed_tools.clone_from(&tools))
+            .await
     }
 
     /// The name of the language model that a conversation has chosen.

@@ -97,7 +97,13 @@ impl Coded for ConversationError {
             Self::TurnInProgress(_) => Code::TurnInProgress,
             Self::ApprovalNotPending(_) => Code::ApprovalNotPending,
             Self::Full(_) => Code::ConversationFull,
-            Self::InvalidText { .. } | Self::TurnNotFound(_) | Self::Model(_) | Self::UnknownRejectedCall { .. } | Self::RejectedWithoutNumber | Self::InvalidAllowedTools | Self::UnknownTimeZone(_) => Code::InvalidField,
+            Self::InvalidText { .. }
+            | Self::TurnNotFound(_)
+            | Self::Model(_)
+            | Self::UnknownRejectedCall { .. }
+            | Self::RejectedWithoutNumber
+            | Self::InvalidAllowedTools
+            | Self::UnknownTimeZone(_) => Code::InvalidField,
             Self::VirtualServerNotFound(_) => Code::VirtualServerNotFound,
             Self::TooManySaved { .. } => Code::TooManyConversations,
             Self::TooManyAtWork => Code::TooManyRequests,

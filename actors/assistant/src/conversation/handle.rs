@@ -113,7 +113,8 @@ impl ConversationsHandle {
         input: UserInput,
         principal: &Principal,
     ) -> Result<TurnId, ConversationError> {
-        self.say_with(id, input, MessageDetails::default(), principal).await
+        self.say_with(id, input, MessageDetails::default(), principal)
+            .await
     }
 
     /// As [`say`](Self::say), with attachments, a client, or turns that the message replaces. The conversation chooses tools and model.
@@ -128,7 +129,8 @@ impl ConversationsHandle {
         principal: &Principal,
     ) -> Result<TurnId, ConversationError> {
         self.check_owner(id, principal).await?;
-        self.say_detailed(id, input, self.with_choices(id, details), principal).await
+        self.say_detailed(id, input, self.with_choices(id, details), principal)
+            .await
     }
 
     /// Adds the tools and the model that a conversation uses.
@@ -156,9 +158,15 @@ impl ConversationsHandle {
     ) -> Result<TurnId, ConversationError> {
         self.check_owner(id, principal).await?;
         check_length("text", input.text.trim(), TEXT_BYTES_MAX)?;
-        let time_zone = details.client.as_ref().and_then(|client| client.time_zone.as_deref());
+        let time_zone = details
+            .client
+            .as_ref()
+            .and_then(|client| client.time_zone.as_deref());
         if let Some(name) = time_zone.filter(|name| jiff::tz::TimeZone::get(name).is_err()) {
-            return Err(ConversationError::UnknownTimeZone(beginning(name, TITLE_BYTES_MAX)));
+            return Err(ConversationError::UnknownTimeZone(beginning(
+                name,
+                TITLE_BYTES_MAX,
+            )));
         }
         let instructions = details.instructions.take();
         details.instructions = instructions.map(|text| beginning(&text, INSTRUCTIONS_BYTES_MAX));
@@ -200,7 +208,11 @@ impl ConversationsHandle {
         let (correlation_id, principal) = (correlation_id(), AsJson(principal.clone()));
         let decided = if decision.number.is_some() && can_continue {
             let decision = AsJson(decision);
-            ConversationRequest::Continue { correlation_id, decision, principal }
+            ConversationRequest::Continue {
+                correlation_id,
+                decision,
+                principal,
+            }
         } else if decision.rejected.is_empty() {
             ConversationRequest::Decide {
                 turn_id: TurnId::from_ulid(Ulid::generate()),

@@ -37,7 +37,12 @@ impl ConversationsHandle {
             }),
         };
         let entries = history[too_old.map_or(0, |place| place + 1)..].iter().map(entry);
-        let left_out = too_old.map(|place| (Speaker::User, format!("[The first {} messages are left out.]", place + 1)));
+        let left_out = too_old.map(|place| {
+            (
+                Speaker::User,
+                format!("[The first {} messages are left out.]", place + 1),
+            )
+        });
         let entries = left_out.iter().map(entry).chain(entries);
         self.begin_with(id, Transcript::of(entries.collect())).await
     }
@@ -53,11 +58,7 @@ impl ConversationsHandle {
         if let Some(memo) = contents.get::<serde_json::Value>(&memo_of(from.conversation_id)) {
             contents.put(memo_of(to), &memo).await?;
         }
-        let transcript = Transcript::load(
-            contents,
-            from.conversation_id,
-            |turn| turn <= from.turn_id,
-        );
+        let transcript = Transcript::load(contents, from.conversation_id, |turn| turn <= from.turn_id);
         self.begin_with(to, transcript.copy()).await
     }
 

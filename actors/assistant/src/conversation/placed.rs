@@ -242,7 +242,11 @@ impl ConversationsHandle {
                 });
                 decided.await?.map(Answer::Said)
             }
-            ConversationRequest::Continue { correlation_id, decision, principal } => {
+            ConversationRequest::Continue {
+                correlation_id,
+                decision,
+                principal,
+            } => {
                 let decided = self.ask_actor(id, |reply| ConversationMessage::Decision {
                     correlation_id,
                     decision: decision.0,

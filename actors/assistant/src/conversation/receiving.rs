@@ -55,7 +55,13 @@ impl ConversationActor {
                 let turn = Assignment::new(turn_id, correlation_id, &details, *principal);
                 return self.begin_turn(turn, &text, details, reply, ctx).await;
             }
-            ConversationMessage::Decision { correlation_id, decision, details, principal, reply } => {
+            ConversationMessage::Decision {
+                correlation_id,
+                decision,
+                details,
+                principal,
+                reply,
+            } => {
                 let turn = Assignment::new(decision.turn_id, correlation_id, &details, *principal);
                 self.continue_turn(turn, &decision, reply, ctx).await;
             }
@@ -147,8 +153,17 @@ impl ConversationActor {
     }
 
     /// Continues the paused turn with the person's decision.
-    async fn continue_turn(&mut self, turn: Assignment, decision: &ApprovalDecision, reply: Answer<TurnId>, ctx: &Context<Self>) {
-        let request = self.state.open_request().filter(|request| Some(request.number) == decision.number);
+    async fn continue_turn(
+        &mut self,
+        turn: Assignment,
+        decision: &ApprovalDecision,
+        reply: Answer<TurnId>,
+        ctx: &Context<Self>,
+    ) {
+        let request = self
+            .state
+            .open_request()
+            .filter(|request| Some(request.number) == decision.number);
         let Some(request) = request.filter(|_| self.state.waits_for_approval(turn.turn_id)) else {
             // The first answer to a repeated request may have been lost.
             reply.send(match self.state.is_decided_by(turn.correlation_id) {
@@ -163,10 +178,13 @@ impl ConversationActor {
             return;
         }
         let choice = match decision.approved {
-            true => ApprovalChoice::Approve { rejected: &decision.rejected },
+            true => ApprovalChoice::Approve {
+                rejected: &decision.rejected,
+            },
             false => ApprovalChoice::Reject,
         };
-        self.state.lead_by_model(self.shared.services.router.language_models().is_any());
+        self.state
+            .lead_by_model(self.shared.services.router.language_models().is_any());
         self.asker = Some((reply, turn.turn_id));
         self.take(turn, said, ctx);
         let effects = self.state.continued(choice, now());
@@ -217,7 +235,12 @@ impl ConversationActor {
                 };
                 self.perform(effects, ctx).await;
             }
-            ConversationMessage::ScriptWaits { turn_id, number, planned, stage } if self.is_current(turn_id) => {
+            ConversationMessage::ScriptWaits {
+                turn_id,
+                number,
+                planned,
+                stage,
+            } if self.is_current(turn_id) => {
                 if let Some(current) = &mut self.current {
                     current.may_hold = false;
                 }

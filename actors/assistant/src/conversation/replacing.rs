@@ -22,7 +22,11 @@ pub(super) struct Replaced {
 }
 
 /// Stores with the question which turn it replaces, and its client.
-pub(super) fn noted(mut effects: Vec<Effect>, replaced: Option<TurnId>, from: Option<&ChatClientInfo>) -> Vec<Effect> {
+pub(super) fn noted(
+    mut effects: Vec<Effect>,
+    replaced: Option<TurnId>,
+    from: Option<&ChatClientInfo>,
+) -> Vec<Effect> {
     for effect in &mut effects {
         if let Effect::Write(FlowStep::UserQueryReceived { replaces, client, .. }) = effect {
             *client = from.cloned();
@@ -45,7 +49,8 @@ impl ConversationActor {
         let steps = self.shared.trees.steps(self.id)?;
         let services = &self.shared.services;
         let has_model = services.router.language_models().is_any();
-        let state = ConversationState::before_replacing(steps, first).within(services.settings.limits, has_model);
+        let state =
+            ConversationState::before_replacing(steps, first).within(services.settings.limits, has_model);
         let before = std::mem::replace(&mut self.state, state);
         let turns = before.turns().map(|turn| turn.id);
         let turns = turns.filter(|id| !self.has_turn(*id)).collect();
@@ -85,7 +90,7 @@ mod tests {
             step: FlowStep::UserQueryReceived {
                 text: text.to_owned(),
                 replaces: replaces.map(|turn| TurnId::from_ulid(Ulid(turn))),
-client: None,
+                client: None,
             },
         }
     }

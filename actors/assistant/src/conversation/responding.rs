@@ -64,7 +64,10 @@ impl ConversationActor {
         let (id, shared) = (self.id, Arc::clone(&self.shared));
         let (scope, principal) = (current.scope.clone(), current.principal.clone());
         // Only a language model can take the changes of replaced turns into account.
-        let turns = self.state.turns().filter(|turn| self.state.thinks() || !turn.is_replaced);
+        let turns = self
+            .state
+            .turns()
+            .filter(|turn| self.state.thinks() || !turn.is_replaced);
         let turns: Arc<[Turn]> = turns.cloned().collect();
         let model = self
             .state
@@ -209,7 +212,9 @@ pub(super) async fn check(
 ) {
     for call in planned {
         let tool = tools.tool(&call.route.server, &call.route.tool);
-        call.is_asked_each_time = tool.as_ref().is_some_and(|tool| tools.policy.asks_each_time(tool));
+        call.is_asked_each_time = tool
+            .as_ref()
+            .is_some_and(|tool| tools.policy.asks_each_time(tool));
         call.approval = match tool.map_or(Approval::Ask, |tool| tools.policy.of(&tool)) {
             Approval::Ask if is_approved => Approval::Auto,
             approval => approval,

@@ -169,7 +169,7 @@ fn new_id() -> ConversationId {
 fn new_record(principal: &Principal, passing: Option<EphemeralConversation>) -> ConversationRecord {
     let now = Timestamp::from(jiff::Timestamp::now());
     let summary = ConversationSummary {
-allowed_tools: Vec::new(),
+        allowed_tools: Vec::new(),
         id: new_id(),
         title: String::new(),
         pinned: false,

@@ -98,7 +98,13 @@ impl ConversationContext {
     }
 
     /// As [`tools`](Self::tools), with what the person has allowed for this conversation.
-    pub async fn tools_in(&self, id: ConversationId, scope: &Scope, principal: &Principal, deadline: Deadline) -> TurnTools {
+    pub async fn tools_in(
+        &self,
+        id: ConversationId,
+        scope: &Scope,
+        principal: &Principal,
+        deadline: Deadline,
+    ) -> TurnTools {
         let mut tools = self.tools(scope, principal, deadline).await;
         if let Some(record) = self.record(id) {
             tools.policy.allowed_tools = record.summary.allowed_tools;

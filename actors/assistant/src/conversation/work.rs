@@ -75,7 +75,10 @@ impl ConversationActor {
     }
 
     pub(super) fn call(&mut self, number: u32, ctx: &Context<Self>) {
-        let call = self.state.last_turn().and_then(|turn| turn.calls.get(number as usize));
+        let call = self
+            .state
+            .last_turn()
+            .and_then(|turn| turn.calls.get(number as usize));
         let script = call.filter(|call| is_script(&call.server, &call.tool));
         let script = script.map(|_| self.script_so_far(number));
         let (Some(current), Some(call)) = (self.current.as_mut(), call.cloned()) else {
@@ -94,7 +97,10 @@ impl ConversationActor {
             // A full mailbox misses no more than a number on the screen.
             let _ = mailbox.tell(message);
         };
-        let id = ResultId { turn: turn_id, call: number };
+        let id = ResultId {
+            turn: turn_id,
+            call: number,
+        };
         let keeping = Keeping {
             contents: self.shared.trees.contents.clone(),
             conversation: self.id,
@@ -142,7 +148,12 @@ impl CallWork {
         let duration_ms = began.elapsed().as_millis() as u64;
         let (outcome, kept) = match called {
             Ok(Called::ScriptWaits(planned, stage)) => {
-                return ConversationMessage::ScriptWaits { turn_id, number, planned, stage };
+                return ConversationMessage::ScriptWaits {
+                    turn_id,
+                    number,
+                    planned,
+                    stage,
+                };
             }
             Ok(Called::Result(result)) => {
                 let files = Vec::new();
@@ -151,7 +162,13 @@ impl CallWork {
             }
             Err(failure) => (Err(*failure), None),
         };
-        ConversationMessage::CallEnded { turn_id, number, outcome, kept, duration_ms }
+        ConversationMessage::CallEnded {
+            turn_id,
+            number,
+            outcome,
+            kept,
+            duration_ms,
+        }
     }
 
     async fn call(&self, extras: CallExtras) -> Result<Value, Box<CallFailure>> {
@@ -160,11 +177,23 @@ impl CallWork {
         let (router, caller) = self.shared.within(&self.scope);
         // Settings and access rules may have changed since the call was planned.
         let approval = self.shared.approval_within(&self.scope);
-        let known = router.with_accounts_of(principal).await.tool(&call.server, &call.tool, principal);
-        if let Some(failure) = known.and_then(|tool| approval.refuses_start(&tool, &arguments, principal, call.started_at)) {
+        let known = router
+            .with_accounts_of(principal)
+            .await
+            .tool(&call.server, &call.tool, principal);
+        if let Some(failure) =
+            known.and_then(|tool| approval.refuses_start(&tool, &arguments, principal, call.started_at))
+        {
             return Err(Box::new(failure));
         }
-        let called = caller.call_with(&call.server, &call.tool, arguments, principal, self.deadline, extras);
+        let called = caller.call_with(
+            &call.server,
+            &call.tool,
+            arguments,
+            principal,
+            self.deadline,
+            extras,
+        );
         called.await.map_err(Box::new)
     }
 
@@ -176,9 +205,22 @@ impl CallWork {
             true => self.stages(&script.turns)?,
             false => Vec::new(),
         };
-        let whole = |(number, call)| with_whole_result(contents, conversation, ResultId { call: number, ..self.id }, call);
+        let whole = |(number, call)| {
+            with_whole_result(
+                contents,
+                conversation,
+                ResultId {
+                    call: number,
+                    ..self.id
+                },
+                call,
+            )
+        };
         let made: Vec<ToolCall> = script.made.into_iter().map(whole).collect();
-        let tools = self.shared.tools_in(conversation, &self.scope, &self.principal, self.deadline).await;
+        let tools = self
+            .shared
+            .tools_in(conversation, &self.scope, &self.principal, self.deadline)
+            .await;
         let host = Arc::new(StageHost::new(tools, stages, &made));
         let extras = CallExtras {
             script: Some(host.clone()),
@@ -189,7 +231,15 @@ impl CallWork {
         let Some((stage, mut planned)) = host.suspension()? else {
             return Ok(Called::Result(result));
         };
-        check(&mut planned, "", false, true, &*self.shared.services.phrasebook, host.tools()).await;
+        check(
+            &mut planned,
+            "",
+            false,
+            true,
+            &*self.shared.services.phrasebook,
+            host.tools(),
+        )
+        .await;
         let key = Contents::key(conversation, self.id.turn, ContentName::Stage(script.step));
         match contents.prepare(key, &stage).await {
             Ok(stage) => Ok(Called::ScriptWaits(planned, stage)),
@@ -216,14 +266,17 @@ impl CallWork {
                 return Ok(stages);
             }
         }
-        let detail = "the script cannot continue, because the results of its earlier calls are no longer stored";
+        let detail =
+            "the script cannot continue, because the results of its earlier calls are no longer stored";
         Err(Box::new(CallFailure::not_done(Code::CallCancelled, detail)))
     }
 }
 
 /// How long a call only waits.
 pub(super) fn wait_of(call: &ToolCall) -> Duration {
-    let seconds = call.arguments["seconds"].as_u64().filter(|_| call.server == SERVER_NAME && call.tool == WAIT);
+    let seconds = call.arguments["seconds"]
+        .as_u64()
+        .filter(|_| call.server == SERVER_NAME && call.tool == WAIT);
     Duration::from_secs(seconds.unwrap_or(0).min(WAIT_SECONDS_MAX))
 }
 

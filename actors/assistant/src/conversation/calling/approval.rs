@@ -75,7 +75,10 @@ impl ApprovalPolicy {
 
     /// Whether calls of this tool are made, need an approval, or are denied.
     pub fn of(&self, tool: &ToolDocument) -> Approval {
-        let is_allowed = || self.allowed_tools.contains(&format!("{}/{}", tool.server, tool.name));
+        let is_allowed = || {
+            self.allowed_tools
+                .contains(&format!("{}/{}", tool.server, tool.name))
+        };
         match self.set_for(tool) {
             Approval::Deny => Approval::Deny,
             _ if self.asks_each_time(tool) => Approval::Ask,

@@ -165,7 +165,14 @@ impl ToolCaller for CallerThrough {
         principal: &'a Principal,
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
-        self.call_with(server, tool, arguments, principal, deadline, CallExtras::default())
+        self.call_with(
+            server,
+            tool,
+            arguments,
+            principal,
+            deadline,
+            CallExtras::default(),
+        )
     }
 
     fn call_with<'a>(

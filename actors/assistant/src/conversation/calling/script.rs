@@ -119,9 +119,13 @@ impl StageHost {
         };
         let faults = schema::faults(&tool.input_schema.read(), &call.arguments);
         match self.tools.policy.of(&tool) {
-            _ if is_script(&tool.server, &tool.name) => Plan::Refused("a script cannot run a script".to_owned()),
+            _ if is_script(&tool.server, &tool.name) => {
+                Plan::Refused("a script cannot run a script".to_owned())
+            }
             Approval::Deny => Plan::Refused(format!("{FORBIDDEN} ({})", Code::CallForbidden)),
-            _ if !faults.is_empty() => Plan::Refused(format!("{} ({})", faults.join("; "), Code::ArgumentsInvalid)),
+            _ if !faults.is_empty() => {
+                Plan::Refused(format!("{} ({})", faults.join("; "), Code::ArgumentsInvalid))
+            }
             Approval::Auto if !may_change_something(&tool) => Plan::Read(tool),
             _ if bytes_of(call) > ARGUMENTS_BYTES_MAX => Plan::Refused(format!(
                 "the arguments of a call that may change something may have {ARGUMENTS_BYTES_MAX} bytes; make smaller calls"
@@ -137,13 +141,26 @@ impl StageHost {
             Plan::Refused(reason) => Err(reason),
             Plan::Change(_) => Err("the call now requires an approval; make it again".to_owned()),
             Plan::Read(tool) => {
-                let TurnTools { caller, principal, deadline, .. } = &self.tools;
+                let TurnTools {
+                    caller,
+                    principal,
+                    deadline,
+                    ..
+                } = &self.tools;
                 let called = caller.call(&tool.server, &tool.name, call.arguments, principal, *deadline);
-                called.await.map_err(|failure| format!("{} ({})", failure.problem.detail, failure.problem.code))
+                called
+                    .await
+                    .map_err(|failure| format!("{} ({})", failure.problem.detail, failure.problem.code))
             }
         };
         let may_have_changed = false;
-        (checksum, ScriptOutcome { result, may_have_changed })
+        (
+            checksum,
+            ScriptOutcome {
+                result,
+                may_have_changed,
+            },
+        )
     }
 
     /// Ends the stage with the first of these calls that may change something.
@@ -157,7 +174,10 @@ impl StageHost {
             if bytes > CHANGES_BYTES_MAX && !progress.planned.is_empty() {
                 break;
             }
-            let (arguments, why) = (Value::Object(call.arguments.clone()), "A script made this call.".to_owned());
+            let (arguments, why) = (
+                Value::Object(call.arguments.clone()),
+                "A script made this call.".to_owned(),
+            );
             let route = Route::call(&tool.server, &tool.name, arguments, why);
             progress.planned.push(PlannedCall::new(route, &tool));
             progress.stage.wanted.push(call);
@@ -213,7 +233,8 @@ fn outcomes_of(wanted: &[ScriptCall], made: &[ToolCall]) -> Vec<(u32, ScriptOutc
     let mut outcomes = Vec::new();
     for call in wanted {
         let place = last.iter().position(|made| {
-            function_name(&made.server, &made.tool) == call.name && made.arguments.as_object() == Some(&call.arguments)
+            function_name(&made.server, &made.tool) == call.name
+                && made.arguments.as_object() == Some(&call.arguments)
         });
         let made = place.map(|place| last.remove(place));
         let result = match made.map(|made| (&made.result, &made.problem)) {
@@ -222,7 +243,13 @@ fn outcomes_of(wanted: &[ScriptCall], made: &[ToolCall]) -> Vec<(u32, ScriptOutc
             _ => Err("the call was not made".to_owned()),
         };
         let may_have_changed = made.is_some_and(|made| made.may_change);
-        outcomes.push((checksum(call), ScriptOutcome { result, may_have_changed }));
+        outcomes.push((
+            checksum(call),
+            ScriptOutcome {
+                result,
+                may_have_changed,
+            },
+        ));
     }
     outcomes
 }

@@ -22,7 +22,9 @@ const REPLY_CHARS_MAX: usize = 200;
 #[derive(Debug, Clone, Copy)]
 pub enum Decision<'a> {
     /// All calls are approved, except those at these positions.
-    Approve { rejected: &'a [u32] },
+    Approve {
+        rejected: &'a [u32],
+    },
     Reject,
 }
 
@@ -176,7 +178,10 @@ impl ConversationState {
     pub(super) fn propose(&self, planned: &[PlannedCall], in_script: bool, at: Timestamp) -> Vec<Effect> {
         let (mut allowed, mut refused) = (Vec::new(), Vec::new());
         for call in planned {
-            let mut proposed = ProposedCall { in_script, ..call.proposed() };
+            let mut proposed = ProposedCall {
+                in_script,
+                ..call.proposed()
+            };
             if let Some(problem) = self.refusal(&proposed, call.approval, allowed.len()) {
                 refused.push((proposed, problem));
                 continue;
@@ -190,7 +195,10 @@ impl ConversationState {
         }
         // A script gets the outcomes of its calls from one turn.
         if in_script && !refused.is_empty() {
-            let problem = Problem::new(Code::CallCancelled, "the call was not started, because another call was refused");
+            let problem = Problem::new(
+                Code::CallCancelled,
+                "the call was not started, because another call was refused",
+            );
             refused.extend(allowed.into_iter().map(|call| (call, problem.clone())));
             return self.make_and_refuse(Vec::new(), refused);
         }
@@ -231,7 +239,12 @@ impl ConversationState {
     }
 
     /// A message has approved or rejected the calls. Its turn takes over what the paused turn has not finished.
-    pub(super) fn decided_by_message(&self, waiting: &Waiting, is_approved: bool, at: Timestamp) -> Vec<Effect> {
+    pub(super) fn decided_by_message(
+        &self,
+        waiting: &Waiting,
+        is_approved: bool,
+        at: Timestamp,
+    ) -> Vec<Effect> {
         let route = |route: &Route| Effect::Write(FlowStep::RouteChosen { route: route.clone() });
         let mut effects: Vec<Effect> = waiting.routes.iter().map(route).collect();
         effects.extend(start(waiting.unfinished.clone()));
@@ -261,7 +274,9 @@ impl ConversationState {
 fn start(calls: Vec<ProposedCall>) -> Vec<Effect> {
     // A read after a change must see that change. A call for which an operator requires an approval counts as a change.
     let may_change = |call: &ProposedCall| call.may_change || call.needs_approval;
-    let is_ordered = calls.iter().any(|call| may_change(call) || is_script(&call.server, &call.tool));
+    let is_ordered = calls
+        .iter()
+        .any(|call| may_change(call) || is_script(&call.server, &call.tool));
     let started = calls.into_iter().enumerate().map(|(place, call)| {
         Effect::Write(FlowStep::McpCallStarted {
             may_change: Some(may_change(&call)),

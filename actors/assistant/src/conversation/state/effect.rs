@@ -61,7 +61,9 @@ pub(super) struct Outcome {
 
 impl Outcome {
     pub fn has_code(&self, code: Code) -> bool {
-        self.problem.as_ref().is_some_and(|problem| problem.code == code.to_string())
+        self.problem
+            .as_ref()
+            .is_some_and(|problem| problem.code == code.to_string())
     }
 
     pub fn of_result(result: &Value) -> Self {

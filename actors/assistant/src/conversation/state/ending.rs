@@ -62,7 +62,9 @@ impl ConversationState {
         let ended = running.calls.iter().zip(&turn.calls);
         let ended = ended.filter(|(running, _)| !(has_results && running.is_mistake));
         // A script reports its own calls.
-        let ended = ended.filter(|(running, _)| !running.in_script || running.outcome.as_ref().is_some_and(|outcome| outcome.is_unsure));
+        let ended = ended.filter(|(running, _)| {
+            !running.in_script || running.outcome.as_ref().is_some_and(|outcome| outcome.is_unsure)
+        });
         let outcomes: Vec<_> = ended
             .filter_map(|(running, call)| Some((running.outcome.as_ref()?, call)))
             .collect();

@@ -78,9 +78,18 @@ impl ConversationState {
             step,
             ..
         } = event;
-        if let FlowStep::UserQueryReceived { text, replaces, client } = step {
+        if let FlowStep::UserQueryReceived {
+            text,
+            replaces,
+            client,
+        } = step
+        {
             let turn = new_turn(turn_id, correlation_id, at, text);
-            self.turns.push_back(Turn { replaces, client, ..turn });
+            self.turns.push_back(Turn {
+                replaces,
+                client,
+                ..turn
+            });
             return;
         }
         let Some(turn) = self.turns.back_mut().filter(|turn| turn.id == turn_id) else {
@@ -94,7 +103,12 @@ impl ConversationState {
         match step {
             FlowStep::DocumentsAttached { attachments } => turn.attachments = attachments,
             FlowStep::RouteChosen { route } => add_route(turn, route),
-            FlowStep::ModelReplied { text, tokens, usage, notes } => {
+            FlowStep::ModelReplied {
+                text,
+                tokens,
+                usage,
+                notes,
+            } => {
                 if let Some(usage) = usage {
                     turn.usage.get_or_insert_default().add(&usage);
                 }
@@ -109,12 +123,21 @@ impl ConversationState {
             FlowStep::ApprovalRequested { calls, expires_at } => {
                 if let Some(running) = running {
                     let (number, said) = (running.approvals, running.said.clone());
-                    turn.approval = Some(ApprovalRequest { calls, expires_at, number, said });
+                    turn.approval = Some(ApprovalRequest {
+                        calls,
+                        expires_at,
+                        number,
+                        said,
+                    });
                     running.approvals += 1;
                 }
             }
             FlowStep::ApprovalDecided => {
-                turn.answer = turn.approval.take().map(|request| request.said).unwrap_or_default();
+                turn.answer = turn
+                    .approval
+                    .take()
+                    .map(|request| request.said)
+                    .unwrap_or_default();
                 turn.status = TurnStatus::Calling;
                 turn.duration_ms = None;
                 self.decided_by = Some(correlation_id);
@@ -136,9 +159,14 @@ impl ConversationState {
                 turn.problem = problem;
                 turn.duration_ms = Some(at.unix_ms().saturating_sub(turn.at.unix_ms()).max(0) as u64);
                 turn.approval.take_if(|_| status != TurnStatus::ApprovalNeeded);
-                self.waiting = self.running.take().and_then(|paused| Waiting::after(turn, paused));
+                self.waiting = self
+                    .running
+                    .take()
+                    .and_then(|paused| Waiting::after(turn, paused));
             }
-            FlowStep::GlazyrContextRequested { .. } | FlowStep::ContextReady(_) | FlowStep::ContextFailed { .. } => {
+            FlowStep::GlazyrContextRequested { .. }
+            | FlowStep::ContextReady(_)
+            | FlowStep::ContextFailed { .. } => {
                 apply_to_sight(step, turn, running);
             }
             FlowStep::UserQueryReceived { .. } => {}
@@ -180,7 +208,10 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
                 running.calls.push(RunningCall::refused(&call, &problem));
             }
             let script = running_script(turn).filter(|_| call.in_script);
-            turn.calls.push(ToolCall { script, ..refused_call(call, problem) });
+            turn.calls.push(ToolCall {
+                script,
+                ..refused_call(call, problem)
+            });
         }
         FlowStep::McpCallStarted {
             server,
@@ -196,14 +227,14 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             turn.status = TurnStatus::Calling;
             turn.calls.push(ToolCall {
                 started_at: Some(at),
-may_change,
-script,
+                may_change,
+                script,
                 ..new_call(server, tool, arguments, question)
             });
             if let Some(running) = running {
                 running.calls.push(RunningCall {
                     in_turn,
-in_script,
+                    in_script,
                     ..RunningCall::new(safe_to_repeat)
                 });
             }
@@ -212,8 +243,8 @@ in_script,
             call: number,
             result,
             duration_ms,
-files,
-table,
+            files,
+            table,
         } => {
             let outcome = Outcome::of_result(&result);
             if let Some(confidence) = results::confidence(&result) {
@@ -241,9 +272,12 @@ table,
                 call.progress = None;
                 call.problem = Some(problem.clone());
                 // The outcome of a call that is safe to repeat is never reported as unknown.
-                let state = running.as_ref().and_then(|running| running.calls.get(number as usize));
+                let state = running
+                    .as_ref()
+                    .and_then(|running| running.calls.get(number as usize));
                 let was_started = problem.code != Code::CallCancelled.to_string();
-                call.may_change &= may_have_had_effects || (was_started && state.is_some_and(|state| state.safe_to_repeat));
+                call.may_change &=
+                    may_have_had_effects || (was_started && state.is_some_and(|state| state.safe_to_repeat));
                 if let Some(running) = running {
                     running.end(number, Outcome::of_failure(call, problem, may_have_had_effects));
                 }
@@ -340,8 +374,8 @@ fn new_turn(id: TurnId, correlation_id: CorrelationId, at: Timestamp, question: 
         at,
         question,
         replaces: None,
-is_replaced: false,
-client: None,
+        is_replaced: false,
+        client: None,
         attachments: Vec::new(),
         answer: String::new(),
         status: TurnStatus::Routing,
@@ -369,11 +403,11 @@ fn new_call(server: String, tool: String, arguments: Value, question: Option<Str
         duration_ms: None,
         question,
         problem: None,
-may_change: false,
-script: None,
-files: Vec::new(),
-table: None,
-form: None,
+        may_change: false,
+        script: None,
+        files: Vec::new(),
+        table: None,
+        form: None,
     }
 }
 

@@ -14,22 +14,34 @@ impl ConversationState {
     /// The calls of the running turn with their states. The turn may not have the last outcome yet; the state has it.
     fn calls(&self) -> impl DoubleEndedIterator<Item = (&ToolCall, &RunningCall)> {
         let running = self.turns.back().zip(self.running.as_ref());
-        running.into_iter().flat_map(|(turn, running)| turn.calls.iter().zip(&running.calls))
+        running
+            .into_iter()
+            .flat_map(|(turn, running)| turn.calls.iter().zip(&running.calls))
     }
 
     /// The calls that count for the limit. Scripts have a limit of their own.
     fn calls_counted(&self) -> usize {
-        let calls = self.running.iter().flat_map(|running| &running.calls[running.calls_before..]);
+        let calls = self
+            .running
+            .iter()
+            .flat_map(|running| &running.calls[running.calls_before..]);
         calls.filter(|call| !call.in_script).count()
     }
 
     /// Why a call is not made. `beside` counts the calls that are made with it.
     pub(super) fn refusal(&self, call: &ProposedCall, approval: Approval, beside: usize) -> Option<Problem> {
         let denied = Code::CallDenied.to_string();
-        let is_denied = |made: &ToolCall| made.problem.as_ref().is_some_and(|problem| problem.code == denied);
+        let is_denied = |made: &ToolCall| {
+            made.problem
+                .as_ref()
+                .is_some_and(|problem| problem.code == denied)
+        };
         if approval == Approval::Deny {
             Some(Problem::new(Code::CallForbidden, FORBIDDEN))
-        } else if self.calls().any(|(made, _)| is_same(made, call) && is_denied(made)) {
+        } else if self
+            .calls()
+            .any(|(made, _)| is_same(made, call) && is_denied(made))
+        {
             Some(Problem::new(Code::CallDenied, "the call was rejected before"))
         } else if call.in_script {
             None
@@ -56,21 +68,32 @@ impl ConversationState {
     /// differently, so after a replaced turn the tool alone decides.
     pub(super) fn may_repeat_change(&self, call: &ProposedCall) -> bool {
         let before = self.turns.iter().rev().skip(1);
-        let for_request = before.take_while(|turn| turn.is_replaced || turn.status == TurnStatus::ApprovalNeeded);
-        let mut replaced = for_request.filter(|turn| turn.is_replaced).flat_map(|turn| &turn.calls);
+        let for_request =
+            before.take_while(|turn| turn.is_replaced || turn.status == TurnStatus::ApprovalNeeded);
+        let mut replaced = for_request
+            .filter(|turn| turn.is_replaced)
+            .flat_map(|turn| &turn.calls);
         let is_unsure = |state: &RunningCall| state.outcome.as_ref().is_some_and(|outcome| outcome.is_unsure);
         (call.may_change || call.needs_approval)
             && (replaced.any(|made| made.may_change && made.server == call.server && made.tool == call.tool)
-                || self.calls().any(|(made, state)| is_same(made, call) && is_unsure(state)))
+                || self
+                    .calls()
+                    .any(|(made, state)| is_same(made, call) && is_unsure(state)))
     }
 
     /// Why the language model may call no further tool in this turn.
     pub fn limit_reached(&self) -> Option<String> {
         let (running, limits) = (self.running.as_ref()?, &self.limits);
         if running.replies + 1 >= limits.replies_max {
-            Some(format!("the limit of {} replies per question is reached (conversation.replies_max)", limits.replies_max))
+            Some(format!(
+                "the limit of {} replies per question is reached (conversation.replies_max)",
+                limits.replies_max
+            ))
         } else if running.tokens >= limits.tokens_max {
-            Some(format!("the limit of {} tokens per question is reached (conversation.tokens_max)", limits.tokens_max))
+            Some(format!(
+                "the limit of {} tokens per question is reached (conversation.tokens_max)",
+                limits.tokens_max
+            ))
         } else if self.calls_counted() >= limits.calls_max {
             Some(self.calls_limit())
         } else if self.insists() {
@@ -81,14 +104,21 @@ impl ConversationState {
     }
 
     fn calls_limit(&self) -> String {
-        format!("the limit of {} calls per question is reached (conversation.calls_max)", self.limits.calls_max)
+        format!(
+            "the limit of {} calls per question is reached (conversation.calls_max)",
+            self.limits.calls_max
+        )
     }
 
     /// Whether the model requests a refused call again and again. Small models do.
     fn insists(&self) -> bool {
         let direct = self.calls().rev().filter(|(_, state)| !state.in_script);
-        let refused = direct.take(REPEATS_MAX).filter(|(call, _)| call.started_at.is_none());
-        let last: Vec<_> = refused.map(|(call, _)| (&call.server, &call.tool, &call.arguments)).collect();
+        let refused = direct
+            .take(REPEATS_MAX)
+            .filter(|(call, _)| call.started_at.is_none());
+        let last: Vec<_> = refused
+            .map(|(call, _)| (&call.server, &call.tool, &call.arguments))
+            .collect();
         last.len() == REPEATS_MAX && last.windows(2).all(|pair| pair[0] == pair[1])
     }
 }

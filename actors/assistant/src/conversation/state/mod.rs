@@ -44,8 +44,8 @@ use crate::calls::CallFailure;
 use crate::responder::PlannedCall;
 use crate::tools::form::Submission;
 use crate::tools::results;
-use approval::Waiting;
 pub use approval::Decision as ApprovalChoice;
+use approval::Waiting;
 pub use effect::Effect;
 use effect::Outcome;
 pub(super) use fold::standing;
@@ -249,8 +249,12 @@ impl ConversationState {
 
     /// The person's time zone: the last one that a client has named, or the node's.
     pub fn time_zone(turns: &[Turn]) -> jiff::tz::TimeZone {
-        let name = turns.iter().rev().find_map(|turn| turn.client.as_ref()?.time_zone.as_deref());
-        name.and_then(|name| jiff::tz::TimeZone::get(name).ok()).unwrap_or_else(jiff::tz::TimeZone::system)
+        let name = turns
+            .iter()
+            .rev()
+            .find_map(|turn| turn.client.as_ref()?.time_zone.as_deref());
+        name.and_then(|name| jiff::tz::TimeZone::get(name).ok())
+            .unwrap_or_else(jiff::tz::TimeZone::system)
     }
 
     /// A person sends a message. Only when no turn is running.
@@ -328,7 +332,11 @@ impl ConversationState {
 
     /// A script waits for these calls. It runs again once they have ended.
     pub fn script_waits(&mut self, number: u32, planned: &[PlannedCall], at: Timestamp) -> Vec<Effect> {
-        let Some(script) = self.running.as_mut().and_then(|running| running.calls.get_mut(number as usize)) else {
+        let Some(script) = self
+            .running
+            .as_mut()
+            .and_then(|running| running.calls.get_mut(number as usize))
+        else {
             return Vec::new();
         };
         script.is_begun = false;
@@ -362,7 +370,9 @@ impl ConversationState {
             return effects;
         };
         // A model can check what came of a call that timed out. If the server or the node has died, the person decides.
-        let mut outcomes = running.calls[running.calls_before..].iter().flat_map(|call| &call.outcome);
+        let mut outcomes = running.calls[running.calls_before..]
+            .iter()
+            .flat_map(|call| &call.outcome);
         let is_lost = outcomes.any(|outcome| outcome.is_unsure && outcome.has_code(Code::UpstreamDied));
         effects.push(match !is_lost && (self.thinks() || !running.has_failures()) {
             true => self.think(),
@@ -376,7 +386,10 @@ impl ConversationState {
         let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
             return Vec::new();
         };
-        let script_waits = running.calls.iter().any(|call| call.in_script && call.outcome.is_none());
+        let script_waits = running
+            .calls
+            .iter()
+            .any(|call| call.in_script && call.outcome.is_none());
         let mut effects = Vec::new();
         for (number, call) in (0..).zip(&turn.calls) {
             let went_well = running.went_well_before(number);
@@ -398,7 +411,12 @@ impl ConversationState {
             });
         }
         // The script's last calls were just cancelled, so no further outcome will continue it.
-        if script_waits && running.calls.iter().all(|call| !call.in_script || call.outcome.is_some()) {
+        if script_waits
+            && running
+                .calls
+                .iter()
+                .all(|call| !call.in_script || call.outcome.is_some())
+        {
             effects.push(Effect::GoOn);
         }
         effects

@@ -44,16 +44,16 @@ impl Running {
                 safe_to_repeat: true,
                 question: None,
                 in_turn: false,
-may_change: Some(false),
-in_script: false,
+                may_change: Some(false),
+                in_script: false,
             });
             let duration_ms = read.duration_ms;
             steps.push(FlowStep::McpResponseReady {
                 call: number,
                 result,
                 duration_ms,
-files: Vec::new(),
-table: None,
+                files: Vec::new(),
+                table: None,
             });
         }
         steps.extend(route.map(|route| FlowStep::RouteChosen { route }));

@@ -52,19 +52,28 @@ fn proposed(call: &ProposedCall) -> String {
 
 /// A Markdown code span that no backtick of the text can end.
 fn code(text: &str) -> String {
-    let longest = text.split(|letter| letter != '`').map(str::len).max().unwrap_or(0);
+    let longest = text
+        .split(|letter| letter != '`')
+        .map(str::len)
+        .max()
+        .unwrap_or(0);
     let mark = "`".repeat(longest + 1);
     format!("{mark}{text}{mark}")
 }
 
 /// The note on a turn in which the language model had to answer.
 pub fn of_limit(limit: &str) -> String {
-    format!("I could call no further tools, because {limit}. The answer may be incomplete; send a message to continue")
+    format!(
+        "I could call no further tools, because {limit}. The answer may be incomplete; send a message to continue"
+    )
 }
 
 /// The note on a call that may have changed something, and brought no result.
 pub fn of_unknown_outcome(server: &str, tool: &str) -> String {
-    format!("a call to {server}/{} brought no result, but may have changed data", escape_markdown(tool))
+    format!(
+        "a call to {server}/{} brought no result, but may have changed data",
+        escape_markdown(tool)
+    )
 }
 
 /// The note on a call that replaces the text of a file.

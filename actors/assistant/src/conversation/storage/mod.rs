@@ -404,7 +404,7 @@ mod tests {
             turns: 0,
             virtual_server: None,
             model: None,
-allowed_tools: Vec::new(),
+            allowed_tools: Vec::new(),
         };
         let owner = Owner::of(&Principal::anonymous());
         let record = ConversationRecord {

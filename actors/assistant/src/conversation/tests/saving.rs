@@ -173,7 +173,7 @@ async fn a_summary_that_was_not_written_is_repaired_at_start() {
         event(FlowStep::UserQueryReceived {
             text: QUESTION.to_owned(),
             replaces: None,
-client: None,
+            client: None,
         }),
         event(FlowStep::AnswerReady {
             status: TurnStatus::Answered,

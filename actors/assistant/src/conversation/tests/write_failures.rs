@@ -116,7 +116,7 @@ async fn an_expired_turn_ends_without_calls() {
         step: FlowStep::UserQueryReceived {
             text: QUESTION.to_owned(),
             replaces: None,
-client: None,
+            client: None,
         },
     };
     let begun = Unfinished {

@@ -225,8 +225,15 @@ impl<'a> Pairing<'a> {
         let script = call.script.and_then(|script| turn.calls.get(script as usize));
         if call.may_change && script.is_some_and(|script| script.result.is_none()) {
             let arguments = beginning(&call.arguments.to_string(), CHANGE_BYTES_MAX);
-            let doubt = if call.failed || call.result.is_none() { " (may have failed)" } else { "" };
-            self.unreported.push(format!("{} {arguments}{doubt}", function_name(&call.server, &call.tool)));
+            let doubt = if call.failed || call.result.is_none() {
+                " (may have failed)"
+            } else {
+                ""
+            };
+            self.unreported.push(format!(
+                "{} {arguments}{doubt}",
+                function_name(&call.server, &call.tool)
+            ));
         }
     }
 
@@ -290,7 +297,9 @@ impl<'a> Pairing<'a> {
         }
         if !self.unreported.is_empty() {
             let changes = std::mem::take(&mut self.unreported).join("\n");
-            self.transcript.add_note(&format!("The script did not finish, but it has made these changes:\n{changes}"));
+            self.transcript.add_note(&format!(
+                "The script did not finish, but it has made these changes:\n{changes}"
+            ));
         }
     }
 }

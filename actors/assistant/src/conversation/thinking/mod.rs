@@ -61,7 +61,8 @@ const SUMMARIES_MAX: usize = 16;
 const UNFINISHED: &str = " …\n\n(The answer is incomplete: the language model took too long.)";
 const AT_TOKEN_LIMIT: &str = " …\n\n(The answer is incomplete: the language model reached its token limit.)";
 const FILTERED: &str = " …\n\n(The answer is incomplete: the provider's content filter stopped it.)";
-const SUMMARISED: &str = "this conversation exceeds the context of the language model, which now reads a summary of its beginning";
+const SUMMARISED: &str =
+    "this conversation exceeds the context of the language model, which now reads a summary of its beginning";
 
 /// What a language model needs to go on with a turn.
 pub(super) struct Thinking {
@@ -108,11 +109,17 @@ impl Attempt<'_> {
     /// Notes what the person has written, and the model does not get in full.
     fn note_cuts(&mut self, briefing: &Briefing) {
         let bytes_max = self.budget.message_bytes();
-        if matches!(self.transcript.entries.last(), Some(Entry::Person(message)) if message.text.len() > bytes_max) {
-            self.notes.push(format!("the language model read only the first {bytes_max} bytes of your message"));
+        if matches!(self.transcript.entries.last(), Some(Entry::Person(message)) if message.text.len() > bytes_max)
+        {
+            self.notes.push(format!(
+                "the language model read only the first {bytes_max} bytes of your message"
+            ));
         }
         if self.transcript.tools.is_empty() && briefing.cuts_instructions(self.budget) {
-            self.notes.push("the language model read only the beginning of its instructions, because they are too long".to_owned());
+            self.notes.push(
+                "the language model read only the beginning of its instructions, because they are too long"
+                    .to_owned(),
+            );
         }
     }
 }
@@ -170,7 +177,7 @@ impl Thinking {
                     tools: &tools,
                     transcript: stored.clone(),
                     candidates: Vec::new(),
-notes: Vec::new(),
+                    notes: Vec::new(),
                 };
                 match self.step(&mut attempt, &briefing, may_call).await {
                     Ok(response) => {
@@ -226,7 +233,8 @@ notes: Vec::new(),
         briefing: &Briefing,
         may_call: bool,
     ) -> Result<Response, Failure> {
-        self.catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget).await;
+        self.catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
+            .await;
         if let Some(limit) = &self.limit {
             attempt.transcript.add_note(&format!(
                 "You can call no further tools, because {limit}. Answer now: say what is done and what is not."
@@ -336,7 +344,9 @@ notes: Vec::new(),
         }
         tools.require(&mut attempt.transcript.tools, &needed, budget);
         if is_first {
-            let mut useful = self.best_tools(self.question(), TOOLS_SUGGESTED_MAX, attempt).await;
+            let mut useful = self
+                .best_tools(self.question(), TOOLS_SUGGESTED_MAX, attempt)
+                .await;
             useful.extend(GENERAL.map(str::to_owned));
             tools.suggest(&mut attempt.transcript.tools, &useful, budget);
         }

@@ -53,7 +53,8 @@ impl Briefing {
     pub fn cuts_instructions(&self, budget: Budget) -> bool {
         let lengths = || self.instructions.iter().map(String::len);
         // A program's instructions are longer than their limit only by the mark of the cut.
-        lengths().sum::<usize>() > budget.instructions_bytes() || lengths().any(|bytes| bytes > INSTRUCTIONS_BYTES_MAX)
+        lengths().sum::<usize>() > budget.instructions_bytes()
+            || lengths().any(|bytes| bytes > INSTRUCTIONS_BYTES_MAX)
     }
 
     /// The instructions of a server that have no room in the text. The model gets them with the first result of that server.

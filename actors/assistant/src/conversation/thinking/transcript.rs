@@ -374,9 +374,7 @@ mod tests {
                 .unwrap();
         }
         assert_eq!(
-            Transcript::load(&contents, id, |id| id <= turn(2))
-                .entries
-                .len(),
+            Transcript::load(&contents, id, |id| id <= turn(2)).entries.len(),
             6
         );
         let page = Transcript::load(&contents, id, |_| true).copy().into_page();

@@ -207,7 +207,11 @@ mod tests {
         /// Asks, has a tool called, and is answered.
         fn ask(&mut self, text: &str, tool: &str, result: Value) -> Vec<(String, Outcome)> {
             let text = text.to_owned();
-            let mut seen = self.step(FlowStep::UserQueryReceived { text, replaces: None, client: None });
+            let mut seen = self.step(FlowStep::UserQueryReceived {
+                text,
+                replaces: None,
+                client: None,
+            });
             seen.extend(self.step(FlowStep::McpCallStarted {
                 server: "s".to_owned(),
                 tool: tool.to_owned(),
@@ -215,15 +219,15 @@ mod tests {
                 safe_to_repeat: true,
                 question: None,
                 in_turn: false,
-may_change: None,
-in_script: false,
+                may_change: None,
+                in_script: false,
             }));
             seen.extend(self.step(FlowStep::McpResponseReady {
                 call: 0,
                 result,
                 duration_ms: 1,
-files: Vec::new(),
-table: None,
+                files: Vec::new(),
+                table: None,
             }));
             seen
         }
@@ -295,17 +299,16 @@ table: None,
     fn a_refused_call_counts_for_nobody_and_has_its_number() {
         let mut talk = Conversation::new();
         let text = "tidy up".to_owned();
-        talk.step(FlowStep::UserQueryReceived { text, replaces: None, client: None });
+        talk.step(FlowStep::UserQueryReceived {
+            text,
+            replaces: None,
+            client: None,
+        });
         talk.step(FlowStep::McpCallRefused {
             call: ProposedCall {
-                ..ProposedCall::default()
                 server: "s".to_owned(),
                 tool: "wipe".to_owned(),
-                arguments: json!({}),
-                question: None,
-                safe_to_repeat: false,
-                needs_approval: false,
-                may_change: false,
+                ..ProposedCall::default()
             },
             problem: Problem::new(Code::CallForbidden, "no"),
         });
@@ -317,16 +320,16 @@ table: None,
                 safe_to_repeat: true,
                 question: None,
                 in_turn: false,
-may_change: None,
-in_script: false,
+                may_change: None,
+                in_script: false,
             });
         }
         let answered = talk.step(FlowStep::McpResponseReady {
             call: 1,
             result: json!({}),
             duration_ms: 1,
-files: Vec::new(),
-table: None,
+            files: Vec::new(),
+            table: None,
         });
         assert_eq!(answered, [outcome_of("list", Outcome::Succeeded)]);
     }
@@ -348,7 +351,11 @@ table: None,
             });
             let text = "No.".to_owned();
             assert_eq!(
-                talk.step(FlowStep::UserQueryReceived { text, replaces: None, client: None }),
+                talk.step(FlowStep::UserQueryReceived {
+                    text,
+                    replaces: None,
+                    client: None
+                }),
                 []
             );
         }
@@ -365,21 +372,25 @@ table: None,
             safe_to_repeat: true,
             question: None,
             in_turn: false,
-may_change: None,
-in_script: false,
+            may_change: None,
+            in_script: false,
         });
         assert_eq!(started, []);
         let answered = talk.step(FlowStep::McpResponseReady {
             call: 1,
             result: json!({}),
             duration_ms: 1,
-files: Vec::new(),
-table: None,
+            files: Vec::new(),
+            table: None,
         });
         assert_eq!(answered, [outcome_of("oslo", Outcome::Succeeded)]);
         let text = "no, that is wrong".to_owned();
         assert_eq!(
-            talk.step(FlowStep::UserQueryReceived { text, replaces: None, client: None }),
+            talk.step(FlowStep::UserQueryReceived {
+                text,
+                replaces: None,
+                client: None
+            }),
             []
         );
     }

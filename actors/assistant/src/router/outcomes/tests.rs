@@ -32,8 +32,8 @@ fn answered() -> Vec<FlowStep> {
         safe_to_repeat: true,
         question: None,
         in_turn: false,
-may_change: None,
-in_script: false,
+        may_change: None,
+        in_script: false,
     };
     let result = json!({"content": []});
     vec![
@@ -42,8 +42,8 @@ in_script: false,
             call: 0,
             result,
             duration_ms: 1,
-files: Vec::new(),
-table: None,
+            files: Vec::new(),
+            table: None,
         },
     ]
 }

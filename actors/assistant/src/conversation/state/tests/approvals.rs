@@ -17,7 +17,9 @@ fn paused(calls: Vec<PlannedCall>) -> Played {
 }
 
 fn done() -> Response {
-    Response::Answered { said: "Done.".to_owned() }
+    Response::Answered {
+        said: "Done.".to_owned(),
+    }
 }
 
 #[test]
@@ -28,10 +30,16 @@ fn a_decision_continues_the_same_turn_for_each_call() {
         assert_eq!((request.number, request.said.as_str()), (0, "I will."));
         let effects = played.decide(ApprovalChoice::Approve { rejected: &[1] });
         assert_eq!(effects, [Effect::Call { number: 0 }]);
-        assert_eq!((played.last().answer.as_str(), &played.last().approval), ("I will.", &None));
+        assert_eq!(
+            (played.last().answer.as_str(), &played.last().approval),
+            ("I will.", &None)
+        );
         assert_eq!(played.answered("sent"), [Effect::Call { number: 1 }]);
         assert_eq!(played.call_answered(1, "printed"), THINK);
-        assert_eq!([0, 1, 2].map(|number| played.tool(number)), ["send", "print", "fax"]);
+        assert_eq!(
+            [0, 1, 2].map(|number| played.tool(number)),
+            ["send", "print", "fax"]
+        );
         assert_eq!(played.crashed().state.steps_written(), played.written.len());
         played.thought(calls_of(vec![asking("call")]));
         assert_eq!(played.state.open_request().unwrap().number, 1);
@@ -59,7 +67,10 @@ fn a_regenerated_yes_approves_nothing_and_its_change_stays() {
         assert_eq!(played.say_instead("yes", Some(played.turn_id)), THINK);
         played.thought(done());
         let state = played.crashed().state;
-        let turns: Vec<_> = state.turns().map(|turn| (turn.is_replaced, turn.calls.len())).collect();
+        let turns: Vec<_> = state
+            .turns()
+            .map(|turn| (turn.is_replaced, turn.calls.len()))
+            .collect();
         assert_eq!(turns, [(false, 0), (true, 1), (false, 0)]);
     }
 }
@@ -84,14 +95,21 @@ fn a_script_continues_after_its_calls_with_a_decision_or_a_message() {
         let mut played = paused(vec![script(), planned("look", json!({}), true)]);
         assert_eq!(played.script_waits(0, &[asking("send"), asking("fax")]), []);
         let mut played = played.crashed().with_model();
-        let effects = if is_message { played.say("yes") } else { played.decide(APPROVE) };
+        let effects = if is_message {
+            played.say("yes")
+        } else {
+            played.decide(APPROVE)
+        };
         assert_eq!(effects, [Effect::Call { number: 2 }]);
         // The second call is cancelled, and the script learns of both.
         let effects = played.state.call_failed(2, failure(false, false));
         assert_eq!(played.play(effects), [Effect::Call { number: 0 }]);
         let scripts: Vec<_> = played.last().calls.iter().map(|call| call.script).collect();
         assert_eq!(scripts, [None, None, Some(0), Some(0)]);
-        assert_eq!(played.crashed().with_model().play_resumed(), [Effect::Call { number: 0 }]);
+        assert_eq!(
+            played.crashed().with_model().play_resumed(),
+            [Effect::Call { number: 0 }]
+        );
         assert_eq!(played.answered("none sent"), [Effect::Call { number: 1 }]);
         assert_eq!(played.call_answered(1, "seen"), THINK);
     }

@@ -123,7 +123,8 @@ impl Played {
         if let Some(first) = first {
             let state = ConversationState::before_replacing(self.written.clone(), first);
             self.state = state.within(self.state.limits, self.state.has_model);
-            self.written.retain(|step| self.state.turns().any(|turn| turn.id == step.turn_id));
+            self.written
+                .retain(|step| self.state.turns().any(|turn| turn.id == step.turn_id));
         }
         self.turn_id = TurnId::from_ulid(Ulid(self.turn_id.as_ulid().0 + 1));
         let effects = self.state.said(text, Vec::new(), at(self.now_ms));
@@ -192,7 +193,10 @@ impl Played {
 
     fn call_answered(&mut self, number: u32, text: &str) -> Vec<Effect> {
         let result = json!({"content": [{"type": "text", "text": text}]});
-        let result = CallResult { result, ..CallResult::default() };
+        let result = CallResult {
+            result,
+            ..CallResult::default()
+        };
         let effects = self.state.call_answered(number, result, 5);
         self.play(effects)
     }

@@ -9,10 +9,18 @@ use super::*;
 
 #[derive(Debug, Clone)]
 enum Action {
-    Request { in_script: bool },
+    Request {
+        in_script: bool,
+    },
     /// Sends the message of a turn again, or an edited one.
-    Replace { turn: usize, edit: Option<&'static str> },
-    Decide { is_approved: bool, is_message: bool },
+    Replace {
+        turn: usize,
+        edit: Option<&'static str>,
+    },
+    Decide {
+        is_approved: bool,
+        is_message: bool,
+    },
     AllowTool,
     /// The next piece of work ends.
     Work,
@@ -53,7 +61,9 @@ impl World {
             match effect {
                 Effect::Abort => self.work.clear(),
                 Effect::Call { number } if self.played.tool(number) == "send" => {
-                    let mail = self.played.last().calls[number as usize].arguments["mail"].as_u64().unwrap();
+                    let mail = self.played.last().calls[number as usize].arguments["mail"]
+                        .as_u64()
+                        .unwrap();
                     *self.sent.entry(mail).or_default() += 1;
                     self.work.push(effect);
                 }
@@ -69,7 +79,11 @@ impl World {
         let is_new = turn.calls.iter().all(|call| call.tool != "send");
         is_new.then(|| PlannedCall {
             may_change: true,
-            approval: if self.is_tool_allowed { Approval::Auto } else { Approval::Ask },
+            approval: if self.is_tool_allowed {
+                Approval::Auto
+            } else {
+                Approval::Ask
+            },
             ..planned("send", json!({ "mail": mail }), false)
         })
     }
@@ -79,11 +93,15 @@ impl World {
         let has_calls = !self.played.last().calls.is_empty();
         match (self.work.remove(0), mail) {
             (Effect::Judge, _) => self.played.thought(Response::Judged(None)),
-            (Effect::Call { number }, Some(mail)) if self.played.tool(number) == "run_script" => self.played.script_waits(number, &[mail]),
+            (Effect::Call { number }, Some(mail)) if self.played.tool(number) == "run_script" => {
+                self.played.script_waits(number, &[mail])
+            }
             (Effect::Call { number }, _) => self.played.call_answered(number, "done"),
             (_, Some(_)) if self.in_script && !has_calls => self.played.thought(calls_of(vec![script()])),
             (_, Some(mail)) => self.played.thought(calls_of(vec![mail])),
-            (_, None) => self.played.thought(Response::Answered { said: "Done.".to_owned() }),
+            (_, None) => self.played.thought(Response::Answered {
+                said: "Done.".to_owned(),
+            }),
         }
     }
 
@@ -128,7 +146,10 @@ impl World {
                 self.played.say(&format!("mail {}", self.requests))
             }
             Action::Replace { turn, edit } if is_idle => self.replace(turn, edit),
-            Action::Decide { is_approved, is_message } if self.played.state.open_request().is_some() => {
+            Action::Decide {
+                is_approved,
+                is_message,
+            } if self.played.state.open_request().is_some() => {
                 if is_approved {
                     self.agree();
                 }

@@ -78,7 +78,10 @@ fn a_repeated_call_is_refused_and_a_model_that_insists_has_to_answer() {
     let refusal = played.last().calls[3].problem.clone().unwrap();
     assert!(refusal.detail.contains("troupe__wait"), "{refusal:?}");
     let other = wants("", vec![planned("book", json!({}), true)]);
-    assert_eq!(played.crashed().with_model().thought(other), [Effect::Call { number: 4 }]);
+    assert_eq!(
+        played.crashed().with_model().thought(other),
+        [Effect::Call { number: 4 }]
+    );
     played.thought(look());
     assert_eq!(played.thought(look()), [Effect::Think { may_call: false }]);
     let said = "I look.".to_owned();
@@ -107,7 +110,15 @@ fn a_model_cannot_request_a_denied_call_again() {
 fn a_model_hears_of_a_change_that_timed_out_and_repeats_it_only_with_an_approval() {
     let mut played = Played::new().with_model();
     played.say("book it");
-    let book = || wants("", vec![PlannedCall { may_change: true, ..planned("book", json!({}), false) }]);
+    let book = || {
+        wants(
+            "",
+            vec![PlannedCall {
+                may_change: true,
+                ..planned("book", json!({}), false)
+            }],
+        )
+    };
     played.thought(book());
     let late = CallFailure {
         problem: Problem::new(Code::DeadlineExceeded, "too late"),
