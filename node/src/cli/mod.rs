@@ -28,7 +28,7 @@ mod up;
 use std::{path::PathBuf, process::ExitCode};
 
 use clap::{CommandFactory, Parser, Subcommand, error::ErrorKind};
-use troupe_assistant::builtin::calculator;
+use troupe_assistant::builtin::{calculator, script};
 use troupe_assistant::documents::parser_process;
 use troupe_client::access::{self, approval, audit, guard, key, limit, user};
 use troupe_client::assistant::{ask, document, language_model, screen};
@@ -191,6 +191,9 @@ enum Command {
     /// Calculate an expression from standard input; the node starts this command for each calculation.
     #[command(name = calculator::COMMAND, hide = true)]
     Calculate,
+    /// Run a script from standard input; the node starts this command for each script.
+    #[command(name = script::COMMAND, hide = true)]
+    RunScript,
     /// Serve MCP as an example server; the nodes of `troupe up --demo` start this command.
     #[command(name = demo::server::COMMAND, hide = true)]
     DemoServer {
@@ -249,6 +252,10 @@ pub fn run() -> ExitCode {
         Some(Command::Calculate) => {
             troupe_sandbox::restrict_to_streams();
             return calculator::serve_process();
+        }
+        Some(Command::RunScript) => {
+            troupe_sandbox::restrict_to_streams();
+            return script::serve_process();
         }
         Some(Command::DemoServer { name }) => in_runtime(demo::server::run(&name)),
         Some(Command::EndOrphans { run }) => {
@@ -340,6 +347,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
         | Command::Bench(_)
         | Command::ReadDocument { .. }
         | Command::Calculate
+        | Command::RunScript
         | Command::DemoServer { .. }
         | Command::EndOrphans { .. } => Ok(ExitCode::SUCCESS),
     };

@@ -176,7 +176,7 @@ async fn a_question_is_answered_by_the_built_in_server() {
     );
     let shown = bed.get("/api/v1/servers/troupe").await.json();
     let tools = bed.get("/api/v1/tools?server=troupe").await.json();
-    assert_eq!(shown["tools_count"], 14, "{shown}");
+    assert_eq!(shown["tools_count"], 18, "{shown}");
     assert_eq!(shown["tools_count"], tools["total"], "{tools}");
 }
 

@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Instant};
 
 use serde_json::{Value, json};
 use troupe_assistant::builtin::calculator::Calculator;
+use troupe_assistant::builtin::script::Scripts;
 use troupe_assistant::builtin::{Builtin, BuiltinServices, SERVER_NAME, document};
 use troupe_assistant::conversation::{ConversationsHandle, ToolboxServices};
 use troupe_assistant::documents::DocumentsHandle;
@@ -97,6 +98,7 @@ pub fn register(
         conversations: Arc::new(conversations.downgrade()),
         screens: Arc::new(screens.downgrade()),
         calculator: calculator.clone(),
+        scripts: Scripts::new(std::env::current_exe().unwrap_or_default()),
         status: status(system.clone(), registry.clone(), router.clone(), upstreams),
         instructions: instructions(registry.clone(), upstreams),
     };

@@ -21,6 +21,10 @@ pub const SEPARATOR: &str = "__";
 
 /// The tool of the built-in server that calls any other tool.
 pub const CALL_TOOL: &str = "call_tool";
+/// The tool of the built-in server that runs a script.
+pub const RUN_SCRIPT: &str = "run_script";
+/// The tool of the built-in server that waits.
+pub const WAIT: &str = "wait";
 
 /// The URI scheme under which the resources of all servers are exposed.
 pub const RESOURCE_SCHEME: &str = "troupe://";

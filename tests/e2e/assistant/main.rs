@@ -17,5 +17,6 @@ mod providers;
 mod qdrant;
 mod screen;
 mod screen_rate;
+mod scripts;
 mod speech;
 mod turns;

@@ -4,7 +4,7 @@
 //! shifts or dates, and a recursive function overflows the stack, so only the operating system can enforce the limits.
 
 use std::io::{self, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Output, Stdio};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -90,21 +90,27 @@ impl Calculator {
     }
 
     async fn run(&self, expression: &str) -> io::Result<Output> {
-        let mut child = Command::new(&self.program)
-            .arg(COMMAND)
-            .env_clear()
-            .env(RESERVE.0, RESERVE.1)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .kill_on_drop(true)
-            .spawn()?;
+        let mut child = hidden_command(&self.program, COMMAND).spawn()?;
         // Not as an argument, which other users of the machine can see.
         if let Some(mut input) = child.stdin.take() {
             input.write_all(expression.as_bytes()).await?;
         }
         child.wait_with_output().await
     }
+}
+
+/// A hidden command of the program, without the node's environment. Its process ends when it is dropped.
+pub(super) fn hidden_command(program: &Path, name: &str) -> Command {
+    let mut command = Command::new(program);
+    command
+        .arg(name)
+        .env_clear()
+        .env(RESERVE.0, RESERVE.1)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .kill_on_drop(true);
+    command
 }
 
 /// Runs the command [`COMMAND`]: reads an expression from standard input, and prints its result.

@@ -5,13 +5,17 @@
 //! - `clock`: the time; [`calculator`]: numbers and units
 //! - `documents`: the tools that find documents; `reading`: those that read documents, tables and results
 //! - `screen`: the caller's screen; `chats`: the caller's earlier chats
+//! - [`script`]: scripts and waits; `results`: earlier results by name; `files`: new files, and resources of servers
 
 pub mod calculator;
 mod chats;
 mod clock;
 mod documents;
+mod files;
 mod reading;
+mod results;
 mod screen;
+pub mod script;
 pub mod server;
 
 pub use crate::tools::builtin::{self as tools, SERVER_NAME, document};

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use troupe_calls::translation::instructions::ServerInstructions;
 use troupe_connections::upstream::UpstreamsHandle;
 use troupe_models::vision::Vision;
-use troupe_outbound::{BuiltinError, BuiltinServer};
+use troupe_outbound::{BuiltinError, BuiltinServer, LocalCall};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::mcp::arguments::DROP_ADVICE;
@@ -22,8 +22,9 @@ use troupe_registry::{Health, RegistryHandle};
 use troupe_runtime::Deadline;
 
 use super::calculator::Calculator;
+use super::script::{self, Scripts};
 use super::tools::{self, DESCRIPTION, SERVER_NAME};
-use super::{chats, clock, documents, reading, screen};
+use super::{chats, clock, documents, files, reading, screen};
 use crate::chat::Picture;
 use crate::conversation::ConversationsHandle;
 use crate::documents::DocumentsHandle;
@@ -64,6 +65,7 @@ pub struct BuiltinServices {
     pub conversations: WeakService<ConversationsHandle>,
     pub screens: WeakService<GlazyrHandle>,
     pub calculator: Calculator,
+    pub scripts: Scripts,
     /// The node's status as the API shows it.
     pub status: Arc<dyn Fn() -> Value + Send + Sync>,
     /// The instructions of servers that clients have not read in full.
@@ -199,9 +201,10 @@ impl Builtin {
         tool: &str,
         arguments: Value,
         principal: &Principal,
-        deadline: Deadline,
+        call: &LocalCall,
     ) -> Result<Value, BuiltinError> {
-        let documents = &self.services.documents;
+        check(tool, &arguments)?;
+        let (documents, deadline) = (&self.services.documents, call.deadline);
         match tool {
             "list_servers" => self.list_servers(arguments, principal).await,
             "find_tools" => self.find_tools(arguments, principal, deadline).await,
@@ -217,12 +220,20 @@ impl Builtin {
                 let super::calculator::Calculate { expression } = read(arguments)?;
                 Ok(self.services.calculator.calculate(&expression).await)
             }
-            "query_tables" => Ok(reading::tables(documents, read(arguments)?, principal, deadline).await),
+            "query_tables" => {
+                Ok(reading::tables(&self.services, read(arguments)?, principal, deadline).await)
+            }
             "read_document" => Ok(reading::document(documents, read(arguments)?, principal, deadline).await),
             "look_at_picture" => Ok(reading::picture(documents, read(arguments)?, principal, deadline).await),
             "read_result" => Ok(reading::result(&self.services, read(arguments)?, principal, deadline).await),
             "look_at_screen" => Ok(screen::look(&self.services, principal, deadline).await),
             "search_chats" => Ok(chats::search(&self.services, read(arguments)?, principal).await),
+            "create_file" => Ok(files::create(read(arguments)?)),
+            "read_resource" => {
+                Ok(files::resource(&self.services, read(arguments)?, principal, deadline).await)
+            }
+            "run_script" => Ok(script::run(&self.services, read(arguments)?, principal, call).await),
+            "wait" => Ok(script::wait(read(arguments)?, deadline).await),
             // Also `call_tool`: the gateway unwraps it.
             unknown => Err(BuiltinError::ToolNotFound(unknown.to_owned())),
         }
@@ -256,9 +267,19 @@ impl BuiltinServer for Builtin {
         deadline: Deadline,
     ) -> BoxFuture<'a, Result<Value, BuiltinError>> {
         Box::pin(async move {
-            check(tool, &arguments)?;
-            self.run(tool, arguments, principal, deadline).await
+            let call = LocalCall::within(deadline);
+            self.run(tool, arguments, principal, &call).await
         })
+    }
+
+    fn call_with_progress<'a>(
+        &'a self,
+        tool: &'a str,
+        arguments: Value,
+        principal: &'a Principal,
+        call: &'a LocalCall,
+    ) -> BoxFuture<'a, Result<Value, BuiltinError>> {
+        Box::pin(self.run(tool, arguments, principal, call))
     }
 }
 
@@ -358,7 +379,7 @@ mod tests {
         let indexed = tools::document().tools;
         assert!(!crate::tools::general::tools().is_empty());
         for tool in crate::tools::general::tools() {
-            assert!(tool.hints.read_only, "{}", tool.name);
+            assert_eq!(tool.hints.read_only, tool.name != "run_script", "{}", tool.name);
             assert!(
                 indexed.iter().all(|other| other.name != tool.name),
                 "{}",

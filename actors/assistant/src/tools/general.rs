@@ -6,6 +6,7 @@
 use std::sync::{Arc, LazyLock};
 
 use serde_json::{Value, json};
+pub(crate) use troupe_protocol::mcp::names::{RUN_SCRIPT, WAIT};
 
 use super::builtin::tool_document;
 use crate::tools::document::ToolDocument;
@@ -16,9 +17,6 @@ const READ_CHARS_MAX: usize = 100_000;
 /// Turns that are found when no limit is named.
 pub(crate) const TURNS_DEFAULT: usize = 5;
 
-/// The tool that runs a script, and the one that waits.
-pub(crate) const RUN_SCRIPT: &str = "run_script";
-pub(crate) const WAIT: &str = "wait";
 /// Longest wait of one call.
 pub(crate) const WAIT_SECONDS_MAX: u64 = 600;
 
@@ -43,23 +41,29 @@ pub(crate) fn is_script(server: &str, tool: &str) -> bool {
 }
 
 pub(super) fn descriptions() -> Vec<Value> {
-    let tool = |name: &str, title: &str, description: &str, properties: Value, required: &[&str]| {
-        let mut schema = json!({ "type": "object", "properties": properties, "additionalProperties": false });
-        if !required.is_empty() {
-            schema["required"] = json!(required);
-        }
-        let annotations = json!({
-            "readOnlyHint": true, "destructiveHint": false, "idempotentHint": true, "openWorldHint": false
-        });
-        json!({ "name": name, "title": title, "description": description, "inputSchema": schema, "annotations": annotations })
-    };
+    [for_reading(), for_jobs()].concat()
+}
+
+/// A tool that only reads.
+fn tool_of(name: &str, title: &str, description: &str, properties: Value, required: &[&str]) -> Value {
+    let mut schema = json!({ "type": "object", "properties": properties, "additionalProperties": false });
+    if !required.is_empty() {
+        schema["required"] = json!(required);
+    }
+    let annotations = json!({
+        "readOnlyHint": true, "destructiveHint": false, "idempotentHint": true, "openWorldHint": false
+    });
+    json!({ "name": name, "title": title, "description": description, "inputSchema": schema, "annotations": annotations })
+}
+
+fn for_reading() -> Vec<Value> {
     let document =
         json!({"type": "string", "minLength": 1, "maxLength": 255, "description": "File name or ID"});
     let offset = json!({"type": "integer", "minimum": 0, "description": "Characters to skip"});
     let length =
         json!({"type": "integer", "minimum": 1, "maximum": READ_CHARS_MAX, "default": READ_CHARS_DEFAULT});
     vec![
-        tool(
+        tool_of(
             "calculate",
             "Calculate",
             "Calculate exactly, with units. Examples: 1299.50 * 1.19; 15% of 80; 80 * (1 - 15%); 2/3 to 2 dp; 5 ft + 3 inches to cm; \
@@ -67,7 +71,7 @@ pub(super) fn descriptions() -> Vec<Value> {
             json!({ "expression": {"type": "string", "minLength": 1, "maxLength": 4000} }),
             &["expression"],
         ),
-        tool(
+        tool_of(
             "query_tables",
             "Query tables",
             "Run one SQLite SELECT over all rows of the tables in the user's documents (CSV, sheets, others): sums, counts, \
@@ -79,7 +83,7 @@ pub(super) fn descriptions() -> Vec<Value> {
             }),
             &[],
         ),
-        tool(
+        tool_of(
             "read_document",
             "Read a document",
             "Read the text of an uploaded or attached document in order, part by part.",
@@ -89,7 +93,7 @@ pub(super) fn descriptions() -> Vec<Value> {
             }),
             &["document"],
         ),
-        tool(
+        tool_of(
             "read_result",
             "Read a large result",
             "Read more of a tool result that was shortened.",
@@ -99,21 +103,21 @@ pub(super) fn descriptions() -> Vec<Value> {
             }),
             &["result"],
         ),
-        tool(
+        tool_of(
             "look_at_picture",
             "Look at an image",
             "See an uploaded or attached image, and the text in it.",
             json!({ "document": document }),
             &["document"],
         ),
-        tool(
+        tool_of(
             "look_at_screen",
             "Look at the screen",
             "See what is on the user's screen now: the open page or window, or the screenshot that the user shared.",
             json!({}),
             &[],
         ),
-        tool(
+        tool_of(
             "search_chats",
             "Search chats",
             "Search the user's earlier chats by keywords. Returns questions and answers with their dates.",
@@ -122,6 +126,54 @@ pub(super) fn descriptions() -> Vec<Value> {
                 "limit": {"type": "integer", "minimum": 1, "maximum": 20, "default": TURNS_DEFAULT},
             }),
             &["query"],
+        ),
+    ]
+}
+
+fn for_jobs() -> Vec<Value> {
+    let mut script = tool_of(
+        RUN_SCRIPT,
+        "Run a script",
+        "Run JavaScript that calls tools. Use it for many calls, or to filter or pass on large data; make a few calls directly. \
+         You get only what it returns or prints. await call(\"SERVER__TOOL\", args) gives the result's JSON or text, or throws; \
+         with a third argument {whole: true}, its content blocks. await result(\"r_…\") gives an earlier result. \
+         file(name, text) or file(name, data, {base64: true}) gives the user a file. Calls in one Promise.all need one approval. \
+         No network, imports or timers.",
+        json!({ "code": {"type": "string", "minLength": 1, "maxLength": 50000, "description": "Body of an async function"} }),
+        &["code"],
+    );
+    // A client must expect of a script what it expects of any tool.
+    script["annotations"] = json!({
+        "readOnlyHint": false, "destructiveHint": true, "idempotentHint": false, "openWorldHint": true
+    });
+    vec![
+        script,
+        tool_of(
+            WAIT,
+            "Wait",
+            "Wait before you check again on something that is still running.",
+            json!({ "seconds": {"type": "integer", "minimum": 1, "maximum": WAIT_SECONDS_MAX} }),
+            &["seconds"],
+        ),
+        tool_of(
+            "create_file",
+            "Create a file",
+            "Give the user a text file to download, such as CSV, Markdown or SVG.",
+            json!({
+                "name": {"type": "string", "minLength": 1, "maxLength": 255, "description": "With extension"},
+                "text": {"type": "string"},
+            }),
+            &["name", "text"],
+        ),
+        tool_of(
+            "read_resource",
+            "Read a resource",
+            "Read a resource of a server, such as one that a result links to.",
+            json!({
+                "server": {"type": "string", "minLength": 1, "maxLength": 255},
+                "uri": {"type": "string", "minLength": 1, "maxLength": 8192},
+            }),
+            &["server", "uri"],
         ),
     ]
 }

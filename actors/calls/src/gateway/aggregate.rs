@@ -169,15 +169,19 @@ impl Gateway {
         }
         let began = Instant::now();
         let upstream = self.connect_for(server, &request).await?;
+        let in_script = request.in_script.clone();
+        if let Some(call) = &in_script {
+            Box::pin(self.admit_in_script(call, &upstream, &request)).await?;
+        }
         let (client_era, method) = (request.client.era, request.method.clone());
         let may_begin = || tasks::may_tell_of_tasks(&method, &request.client, request.params.as_deref());
         let may_tell_of_task = method.starts_with("tasks/") || may_begin();
         let info = upstream.info();
         let to_client = request.notifications.clone();
-        let (server_era, reply) = match to_client.filter(|_| tasks::exposed::server_has(&info)) {
+        let exchanged = match to_client.filter(|_| tasks::exposed::server_has(&info)) {
             None => {
                 self.exchange_in_either_era(server, upstream, request, time_max, began)
-                    .await?
+                    .await
             }
             Some(to_client) => {
                 let (notifications, from_server) = mpsc::channel(NOTIFICATIONS_WAITING_MAX);
@@ -188,9 +192,13 @@ impl Gateway {
                 // Of no type of its own: types of futures in futures can be too deep for the compiler.
                 let exchange: BoxFuture<'_, _> =
                     Box::pin(self.exchange_in_either_era(server, upstream, request, time_max, began));
-                tasks::exposed::telling(server, &to_client, from_server, exchange).await?
+                tasks::exposed::telling(server, &to_client, from_server, exchange).await
             }
         };
+        if let Some(call) = in_script {
+            call.note_end(&exchanged);
+        }
+        let (server_era, reply) = exchanged?;
         let answer = translate(server, server_era, client_era, &method, reply)?;
         let result = match answer {
             Answer::Result(result) => result,

@@ -76,6 +76,9 @@ impl Gateway {
     ) -> Result<Answer, Refusal> {
         // Mcp-Param headers follow the schema of `call_tool`, which asks for none.
         request.param_headers = None;
+        if let Some(call) = &request.in_script {
+            call.note_wrapped();
+        }
         // Rules about a virtual server can deny `call_tool` itself, or require an approval. Only the gate's verdict counts:
         // the built-in server does not run this tool.
         if request.client.principal.via.is_some() {
@@ -103,7 +106,8 @@ impl Gateway {
             (request.client, request.params) =
                 tasks::without_tasks(request.client, method::TOOLS_CALL, request.params);
         }
-        let exposed = |uri: &str| is_aggregate.then(|| names::exposed_uri(server.as_str(), uri));
+        let is_exposed = is_aggregate && !server.is_builtin();
+        let exposed = |uri: &str| is_exposed.then(|| names::exposed_uri(server.as_str(), uri));
         Box::pin(self.forward(&server, request, None, None, exposed)).await
     }
 
@@ -141,7 +145,7 @@ impl Gateway {
                 "tool {tool} does not exist; search for tools with find_tools"
             )));
         }
-        if server.is_builtin() {
+        if server.is_builtin() && tool != names::RUN_SCRIPT {
             return Err(invalid(
                 "call_tool cannot call tools of the server troupe; call these tools directly",
             ));
@@ -193,10 +197,13 @@ impl Gateway {
 
 /// Whether this request to this server is a call of `call_tool`.
 pub(super) fn is_wrapped(server: &ServerName, request: &ClientRequest) -> bool {
+    calls_builtin(server, request, names::CALL_TOOL)
+}
+
+/// Whether this request to this server is a call of this built-in tool.
+pub(super) fn calls_builtin(server: &ServerName, request: &ClientRequest, tool: &str) -> bool {
     let name = || edit::string_member(request.params.as_deref()?, "name");
-    server.is_builtin()
-        && request.method == method::TOOLS_CALL
-        && name().is_some_and(|name| name == names::CALL_TOOL)
+    server.is_builtin() && request.method == method::TOOLS_CALL && name().is_some_and(|name| name == tool)
 }
 
 /// Removes the arguments that the caller's client adds to every tool call.
@@ -216,14 +223,19 @@ pub(super) fn drop_arguments(request: &mut ClientRequest) {
     }
 }
 
-/// A JSON-RPC error object as the result of a tool that failed.
-pub(super) fn tool_error(client: Era, error: &str, advice: &str) -> String {
+/// The message and the code of a JSON-RPC error object.
+pub(super) fn error_text(error: &str) -> String {
     let error: Value = serde_json::from_str(error).unwrap_or_default();
     let message = error["message"].as_str().unwrap_or("the call failed");
     let code = error["data"]["code"]
         .as_str()
         .map_or_else(|| error["code"].to_string(), str::to_owned);
-    let text = format!("{message} ({code}){advice}");
+    format!("{message} ({code})")
+}
+
+/// A JSON-RPC error object as the result of a tool that failed.
+pub(super) fn tool_error(client: Era, error: &str, advice: &str) -> String {
+    let text = error_text(error) + advice;
     let mut result = json!({ "content": [{ "type": "text", "text": text }], "isError": true });
     if client == Era::Modern {
         result["resultType"] = "complete".into();

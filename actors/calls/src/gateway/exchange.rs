@@ -19,6 +19,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use troupe_connections::upstream::{
     CallOptions, CallTimeout, CallerId, OnBehalfOf, Owner, Question, QuestionsTo, UpstreamHandle,
 };
+use troupe_outbound::ScriptHost;
 use troupe_policy::CallSource;
 use troupe_protocol::jsonrpc::{RawMessage, RawReply, edit};
 use troupe_protocol::mcp::{Era, LogLevel, Profile, meta, method, wants_input};
@@ -57,6 +58,8 @@ pub(crate) struct Exchange<'a> {
     pub log_level: Option<LogLevel>,
     /// When the client's request arrived.
     pub began: Instant,
+    /// Makes the calls of the script that the request runs.
+    pub script: Option<&'a Arc<dyn ScriptHost>>,
 }
 
 impl Exchange<'_> {
@@ -68,6 +71,7 @@ impl Exchange<'_> {
             log_level: self.log_level,
             began: Some(self.began),
             caller: Some(self.caller),
+            script: self.script.cloned(),
             ..options_within(self.timeout, self.client, notifications)
         }
     }
@@ -96,6 +100,7 @@ impl Gateway {
         if request.method == method::TOOLS_CALL && self.owns_schemas(server) {
             Box::pin(self.read_texts(&upstream, &mut request.params)).await;
         }
+        let script = self.script_host(server, &request);
         let ClientRequest {
             endpoint,
             client,
@@ -104,6 +109,7 @@ impl Gateway {
             notifications,
             session,
             param_headers,
+            in_script: _,
         } = request;
         if let Some(given) = param_headers {
             let checked = upstream.check_params(params.as_deref(), &given, self.deadline(server));
@@ -166,6 +172,7 @@ impl Gateway {
             },
             log_level: session.as_deref().and_then(Session::wanted_log_level),
             began,
+            script: script.as_ref(),
         };
         exchange.task_tool = self.check_task(&exchange, params.as_deref())?;
         let is_of_one_era = client.era == server_era;

@@ -6,7 +6,7 @@
 //! # Layout
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
 //! - [`newer_era`]: requests that a shared process can serve only in the newer era
-//! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong
+//! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong; [`script`]: the calls of `run_script`
 //! - [`offers`]: what a virtual server offers now
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
 //! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
@@ -31,6 +31,7 @@ mod permitted;
 pub mod refusal;
 mod repeat;
 mod resolve;
+mod script;
 mod skills;
 pub mod subscriptions;
 mod tasks;
@@ -70,6 +71,7 @@ use exchange::source_of;
 use last_lists::LastLists;
 use listings::LateLists;
 use refusal::Refusal;
+pub use script::CallInScript;
 use tasks::TaskTable;
 
 /// The member of a retry's parameters that names the call to continue (2026-07-28, basic/patterns/mrtr).
@@ -117,6 +119,8 @@ pub struct ClientRequest {
     pub session: Option<Arc<Session>>,
     /// What a modern client says in headers of the arguments of a tool; nothing if there is nothing to be compared.
     pub param_headers: Option<ParamHeaders>,
+    /// Set if a script of the client makes the request.
+    pub in_script: Option<Arc<CallInScript>>,
 }
 
 /// Answers clients. Cheap to clone.

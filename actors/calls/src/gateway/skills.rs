@@ -198,6 +198,7 @@ impl Gateway {
             notifications: None,
             session: request.session.clone(),
             param_headers: None,
+            in_script: None,
         };
         let (mut skills, mut params) = (Vec::new(), json!({}));
         let first = page_request(&params);

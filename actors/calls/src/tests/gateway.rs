@@ -268,6 +268,7 @@ impl Bed {
             notifications: None,
             session: None,
             param_headers: None,
+            in_script: None,
         };
         match self.gateway.answer(request).await {
             Answer::Result(result) => Answered {

@@ -4,6 +4,9 @@ use futures::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+/// Limit on the results that one script reads. A host makes no further call once it holds more.
+pub const SCRIPT_RESULTS_BYTES_MAX: usize = 32 << 20;
+
 /// A call that a script has asked for.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ScriptCall {

@@ -228,6 +228,7 @@ pub(super) fn client_request(
         notifications,
         session: Some(Arc::clone(session)),
         param_headers: None,
+        in_script: None,
     }
 }
 

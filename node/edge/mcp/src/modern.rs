@@ -122,6 +122,7 @@ async fn call(
         notifications,
         session: None,
         param_headers: (message.method() == method::TOOLS_CALL).then(|| era::param_headers(headers)),
+        in_script: None,
     };
     let gateway = context.state.gateway.clone();
     let body = context.body.clone();

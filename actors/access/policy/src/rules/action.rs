@@ -2,7 +2,9 @@
 
 use serde_json::value::RawValue;
 use troupe_protocol::access::{AccessRule, RuleEffect, ToolAnnotation, ToolAnnotations, Via};
+use troupe_protocol::mcp::names::RUN_SCRIPT;
 use troupe_protocol::pattern::{matches_any, names_tool};
+use troupe_protocol::server::name::BUILTIN_SERVER;
 
 use super::caller::KeyFacts;
 use super::decision::Reason;
@@ -45,6 +47,19 @@ impl<'a> Action<'a> {
         self
     }
 
+    /// The action as rules and scopes judge it at this server. A script itself only reads: each of its calls is judged by itself.
+    pub(super) fn judged_at(mut self, server: &str) -> Self {
+        if let Self::Tool {
+            name, annotations, ..
+        } = &mut self
+            && server == BUILTIN_SERVER
+            && *name == RUN_SCRIPT
+        {
+            *annotations = ToolAnnotations::READ;
+        }
+        self
+    }
+
     /// Whether the action is about an item of the virtual server, and not a call that such an item makes.
     pub(super) fn is_offered(&self, via: &Via, server: &str) -> bool {
         match self {
@@ -73,7 +88,7 @@ pub(super) fn covers(rule: &AccessRule, server: &str, action: &Action<'_>) -> bo
         let mut wanted = definition.annotations.iter();
         definition.annotations.is_empty() || wanted.any(|annotation| annotations.has(*annotation))
     };
-    match action {
+    match &action.judged_at(server) {
         Action::Tool {
             name, annotations, ..
         } => {
@@ -112,7 +127,7 @@ pub(super) fn beyond_scope(
         (is_in_servers(via) || matches_any(&scope.virtual_servers, via.name.as_str()))
             && names.any(|name| includes_tool(&scope.tools, via.name.as_str(), name))
     };
-    let (is_named, is_read_only) = match action {
+    let (is_named, is_read_only) = match &action.judged_at(server) {
         Action::Tool {
             name, annotations, ..
         } => {

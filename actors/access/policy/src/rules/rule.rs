@@ -176,7 +176,7 @@ impl CompiledRule {
         };
         let names = tool.into_iter().flat_map(move |tool| via.names_of(server, tool));
         let seen = names
-            .map(move |name| action.renamed(name))
+            .map(move |name| action.judged_at(server).renamed(name))
             .chain(tool.is_none().then_some(action));
         // One tool can be offered twice with different fixed values, so its own name does not allow it.
         let by_own_name =

@@ -234,6 +234,7 @@ impl Gateway {
                     notifications: None,
                     session: request.session.clone(),
                     param_headers: None,
+                    in_script: None,
                 };
                 Box::pin(async move {
                     let seen = self.forward(&server, look, None, None, |_| None);
@@ -283,6 +284,7 @@ mod tests {
             notifications: None,
             session: None,
             param_headers: None,
+            in_script: None,
         }
     }
 

@@ -98,6 +98,7 @@ fn call_of(tool: &str, principal: Principal) -> ClientRequest {
         notifications: None,
         session: None,
         param_headers: None,
+        in_script: None,
     }
 }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::value::RawValue;
-use troupe_protocol::mcp::method;
+use troupe_protocol::mcp::{method, names};
 use troupe_protocol::server::ServerName;
 
 use super::handle::UpstreamsHandle;
@@ -37,13 +37,15 @@ impl UpstreamsHandle {
         };
         let own = self.connection_pool.servers.call_timeout(server, &tool);
         let timeout = self.call_timeout_of(own);
-        match method {
-            // The server answers when the task has ended, and reports progress for the call that started it.
-            method::TASKS_RESULT => CallTimeout {
+        // These built-in tools are silent while they wait. Each call of a script has its own timeout.
+        let waits = server.is_builtin() && matches!(tool().as_deref(), Some(names::RUN_SCRIPT | names::WAIT));
+        // The server answers when the task has ended, and reports progress for the call that started it.
+        match waits || method == method::TASKS_RESULT {
+            true => CallTimeout {
                 idle: timeout.total,
                 ..timeout
             },
-            _ => timeout,
+            false => timeout,
         }
     }
 

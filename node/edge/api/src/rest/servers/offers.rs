@@ -121,13 +121,13 @@ async fn call_tool(
     ApiJson(request): ApiJson<CallToolRequest>,
 ) -> ApiResult<Json<CallToolResponse>> {
     let params = json!({ "name": tool, "arguments": request.arguments });
-    if name == BUILTIN_SERVER && tool == names::CALL_TOOL {
+    if name == BUILTIN_SERVER && [names::CALL_TOOL, names::RUN_SCRIPT].contains(&tool.as_str()) {
         return through_gateway(&state, &caller, &params).await;
     }
     request_of(&state, &caller, &name, method::TOOLS_CALL, &params).await
 }
 
-/// Calls `call_tool`, which only the gateway unwraps.
+/// Calls `call_tool` or `run_script`, whose calls only the gateway makes.
 async fn through_gateway(
     state: &ApiState,
     caller: &Caller,
@@ -146,6 +146,7 @@ async fn through_gateway(
         notifications: None,
         session: None,
         param_headers: None,
+        in_script: None,
     };
     match Box::pin(state.gateway.answer(request)).await {
         Answer::Result(result) => Ok(Json(CallToolResponse {

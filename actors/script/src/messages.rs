@@ -1,0 +1,54 @@
+//! What the process and the node send each other, each as one line of JSON.
+//!
+//! The node sends a [`Start`], and then one list of [`Answer`]s for each [`Message::Wants`].
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use troupe_outbound::{ScriptCall, ScriptStart};
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Start {
+    /// The body of an async function.
+    pub code: String,
+    pub start: ScriptStart,
+}
+
+/// The value for which a script waits, or the message of the error that it gets instead.
+pub type Answer = Result<Value, String>;
+
+/// From the process. The first of `Returned`, `Failed`, `OutOfTime` and `OutOfMemory` ends the script.
+#[derive(Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Message {
+    Print(String),
+    File(File),
+    Wants(Vec<Want>),
+    /// `None` for `undefined`.
+    Returned(Option<String>),
+    Failed(String),
+    OutOfTime,
+    OutOfMemory,
+}
+
+#[derive(Debug, PartialEq, Deserialize)]
+pub struct File {
+    pub name: String,
+    pub content: String,
+    pub is_base64: bool,
+}
+
+/// Something for which a script waits.
+#[derive(Debug, PartialEq, Deserialize)]
+pub struct Want {
+    pub source: Source,
+    /// Whether the script wants the `CallToolResult` instead of its value.
+    pub is_whole: bool,
+}
+
+#[derive(Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Source {
+    Call(ScriptCall),
+    /// The name of an earlier result.
+    Result(String),
+}
