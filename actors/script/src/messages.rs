@@ -39,15 +39,8 @@ pub struct File {
 
 /// Something for which a script waits.
 #[derive(Debug, PartialEq, Deserialize)]
-pub struct Want {
-    pub source: Source,
-    /// Whether the script wants the `CallToolResult` instead of its value.
-    pub is_whole: bool,
-}
-
-#[derive(Debug, PartialEq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Source {
+pub enum Want {
     Call(ScriptCall),
     /// The name of an earlier result.
     Result(String),

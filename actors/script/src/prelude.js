@@ -57,20 +57,20 @@
   }
 
   let pending = [];
-  function want(name, source, options) {
+  function want(name, wanted) {
     if (typeof name !== "string") throw new TypeError("the name of a tool or result must be a string");
     // Created here, so that it has the line of the call.
     const error = new Error();
-    const text = `{"source":${stringify(source, argument)},"is_whole":${Boolean(options?.whole)}}`;
+    const text = stringify(wanted, argument);
     return new Promise((resolve, reject) => pending.push({ name, text, error, resolve, reject }));
   }
-  globalThis.call = (name, given = {}, options) => {
+  globalThis.call = (name, given = {}) => {
     if (typeof given !== "object" || given === null || Array.isArray(given)) {
       throw new TypeError("the arguments of a call must be an object");
     }
-    return want(name, { call: { name, arguments: given } }, options);
+    return want(name, { call: { name, arguments: given } });
   };
-  globalThis.result = (name, options) => want(name, { result: name }, options);
+  globalThis.result = (name) => want(name, { result: name });
   globalThis.file = (name, content, options) => {
     if (typeof name !== "string" || !/^[^/\\\p{Cc}]{1,100}$/u.test(name)) {
       throw new TypeError("the name of a file must have 1 to 100 characters, and no folder");

@@ -8,7 +8,7 @@ use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptOutcome};
 use troupe_protocol::text::shortened;
 
 use crate::error::{CALLS_MAX, FILES_BYTES_MAX, FILES_MAX, RETURNED_BYTES_MAX, ScriptError};
-use crate::messages::{Answer, File, Source, Want};
+use crate::messages::{Answer, File, Want};
 
 const PRINTED_BYTES_MAX: usize = 256 << 10;
 const ERROR_CHARS_MAX: usize = 4_000;
@@ -96,7 +96,7 @@ impl Report {
         }
         let mut calls = Vec::new();
         for want in wants {
-            if let Source::Call(call) = &want.source {
+            if let Want::Call(call) = want {
                 let arguments = shortened(&json!(call.arguments).to_string(), LISTED_CHARS_MAX);
                 let name = shortened(&call.name, LISTED_CHARS_MAX);
                 self.running.push(format!("{name} {arguments}"));

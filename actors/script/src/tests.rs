@@ -9,7 +9,7 @@ use troupe_outbound::{ScriptOutcome, ScriptStart};
 
 use crate::ScriptError;
 use crate::engine::{Sender, serve};
-use crate::messages::{Answer, File, Message, Source, Start, Want};
+use crate::messages::{Answer, File, Message, Start, Want};
 use crate::report::Report;
 
 /// The messages of a script up to its end. Every call returns its arguments, except that the tool `denied` fails.
@@ -43,10 +43,10 @@ fn run_within(code: &str, work_max: Duration) -> Vec<Message> {
 }
 
 fn answer(want: &Want) -> Answer {
-    match &want.source {
-        Source::Call(call) if call.name == "denied" => Err("not allowed".to_owned()),
-        Source::Call(call) => Ok(json!(call.arguments)),
-        Source::Result(_) => Ok(json!({ "id": u64::MAX })),
+    match want {
+        Want::Call(call) if call.name == "denied" => Err("not allowed".to_owned()),
+        Want::Call(call) => Ok(json!(call.arguments)),
+        Want::Result(_) => Ok(json!({ "id": u64::MAX })),
     }
 }
 

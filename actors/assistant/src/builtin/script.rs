@@ -24,7 +24,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::mcp::names;
 use troupe_runtime::Deadline;
 use troupe_script::engine::{self, Sender};
-use troupe_script::messages::{Answer, Message, Source, Start, Want};
+use troupe_script::messages::{Answer, Message, Start, Want};
 use troupe_script::report::Report;
 use troupe_script::{MEMORY_BYTES_MAX, MESSAGE_BYTES_MAX, ScriptError, WORK_SECONDS_MAX};
 
@@ -183,18 +183,16 @@ impl Run<'_> {
         }
         self.report.end_calls(&outcomes);
         let (mut outcomes, mut answers) = (outcomes.into_iter(), Vec::new());
-        for Want { source, is_whole } in wants {
-            let mut answer = match source {
-                Source::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
-                Source::Result(name) => self.earlier(&name).await,
+        for want in wants {
+            let mut answer = match want {
+                Want::Call(_) => outcomes.next().ok_or(ScriptError::Suspended)?.result,
+                Want::Result(name) => self.earlier(&name).await,
             };
             // A script must not compute with the beginning of a result.
             if let Some(link) = answer.as_ref().ok().and_then(link_of_guard) {
                 answer = self.earlier(&link).await;
             }
-            if !is_whole {
-                answer = answer.map(|result| value_of(&result));
-            }
+            let answer = answer.map(|result| value_of(&result));
             answers.push(self.report.encode(&answer)?);
         }
         Ok(format!("[{}]\n", answers.join(",")))

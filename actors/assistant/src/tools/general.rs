@@ -136,7 +136,7 @@ fn for_jobs() -> Vec<Value> {
         "Run a script",
         "Run JavaScript that calls tools. Use it for many calls, or to filter or pass on large data; make a few calls directly. \
          You get only what it returns or prints. await call(\"SERVER__TOOL\", args) gives the result's JSON or text, or throws; \
-         with a third argument {whole: true}, its content blocks. await result(\"r_…\") gives an earlier result. \
+         with images, a list of blocks that have data. await result(\"r_…\") gives an earlier result. \
          file(name, text) or file(name, data, {base64: true}) gives the user a file. Calls in one Promise.all need one approval. \
          No network, imports or timers.",
         json!({ "code": {"type": "string", "minLength": 1, "maxLength": 50000, "description": "Body of an async function"} }),
