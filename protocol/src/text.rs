@@ -30,6 +30,12 @@ pub fn shortened_between_words(text: &str, chars_max: usize) -> String {
     format!("{}…", kept[..last_space.unwrap_or(end)].trim_end())
 }
 
+/// A text for a cell of a CSV file. A spreadsheet would run a cell that starts like a formula.
+pub fn spreadsheet_text(text: &str) -> String {
+    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']);
+    format!("{}{text}", if is_formula { "'" } else { "" })
+}
+
 /// A number and its noun: "1 row", "2 rows".
 pub fn counted(count: usize, noun: &str) -> String {
     let ending = if count == 1 { "" } else { "s" };

@@ -7,9 +7,12 @@ use serde_json::{Value, json};
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 
-use super::server::{BuiltinServices, failure, refused, said, shown, stopping, structured};
-use crate::documents::{DocumentError, DocumentsHandle, Excerpt, Length, Start};
+use super::results;
+use super::server::{BuiltinServices, failure, refused, said, shown, structured};
+use crate::conversation::is_result_name;
+use crate::documents::{DocumentError, DocumentsHandle, Excerpt, Length, QueryError, ResultTables, Start};
 use crate::tools::general::READ_CHARS_DEFAULT;
+use crate::tools::results::TEXT_IS_COMPLETE;
 use troupe_runtime::Deadline;
 
 #[derive(Deserialize)]
@@ -42,39 +45,90 @@ pub struct LookAtPicture {
 }
 
 pub async fn tables(
-    documents: &DocumentsHandle,
+    services: &BuiltinServices,
     arguments: QueryTables,
     principal: &Principal,
     deadline: Deadline,
 ) -> Value {
-    let answer = async {
-        let ids = documents.find_all(&arguments.documents, principal).await?;
-        let Some(sql) = arguments.sql.filter(|sql| !sql.trim().is_empty()) else {
-            let listed = documents.list_tables(&ids, principal, deadline).await?;
-            let none = "No table was found. read_document shows the text of a document.";
-            let mut result = said(listed.text.as_deref().unwrap_or(none));
-            // As structured content, a language model would get the list twice.
-            result["_meta"] =
-                json!({ "troupe/listing": { "tables": listed.tables, "truncated": listed.is_cut } });
-            return Ok(result);
-        };
-        let (result, sources) = documents.query(&sql, &ids, principal, deadline).await?;
-        let mut text = result.as_markdown();
-        let _ = match (result.rows.len(), result.is_cut) {
-            (rows, true) => write!(
-                text,
-                "\nOnly the first {rows} rows fit. Aggregate, select fewer columns, or go on with LIMIT and OFFSET."
-            ),
-            (0, false) => write!(text, "\nNo row matches."),
-            _ => Ok(()),
-        };
-        for source in &sources {
-            let _ = write!(text, "\n{source}");
-        }
-        let content = json!({ "columns": result.columns, "rows": result.rows, "truncated": result.is_cut, "sources": sources });
-        Ok::<_, DocumentError>(structured(Value::String(text), content))
+    let (named, files): (Vec<String>, Vec<String>) = arguments
+        .documents
+        .into_iter()
+        .partition(|name| is_result_name(name));
+    let sql = arguments.sql.filter(|sql| !sql.trim().is_empty());
+    let names = sql.as_deref().map_or(named, results::names_in);
+    let (results, unknown) = match results::tables(services, names, principal, deadline).await {
+        Ok(found) => found,
+        Err(failed) => return failed,
     };
-    answer.await.unwrap_or_else(|error| failure(&error))
+    let documents = &services.documents;
+    let answer = match (sql, &unknown) {
+        (Some(sql), _) => query(documents, &sql, &files, results, principal, deadline).await,
+        (None, Some(failed)) => return failed.clone(),
+        (None, None) => list(documents, &files, results, principal, deadline).await,
+    };
+    match (answer, unknown) {
+        (Ok(result), _) => result,
+        (Err(DocumentError::Query(QueryError::Invalid(reason))), Some(failed))
+            if reason.starts_with("no such table: r_") =>
+        {
+            failed
+        }
+        (Err(error), _) => failure(&error),
+    }
+}
+
+async fn list(
+    documents: &DocumentsHandle,
+    files: &[String],
+    results: Vec<ResultTables>,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<Value, DocumentError> {
+    let mut text = String::new();
+    if !results.is_empty() {
+        text = documents.describe_results(results).await?;
+        if files.is_empty() {
+            return Ok(said(text.trim_end()));
+        }
+    }
+    let ids = documents.find_all(files, principal).await?;
+    let listed = documents.list_tables(&ids, principal, deadline).await?;
+    let none = "No table was found. read_document shows the text of a document.";
+    let mut result = said(&(text + listed.text.as_deref().unwrap_or(none)));
+    // As structured content, a language model would get the list twice.
+    result["_meta"] = json!({ "troupe/listing": { "tables": listed.tables, "truncated": listed.is_cut } });
+    Ok(result)
+}
+
+async fn query(
+    documents: &DocumentsHandle,
+    sql: &str,
+    files: &[String],
+    results: Vec<ResultTables>,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<Value, DocumentError> {
+    let ids = documents.find_all(files, principal).await?;
+    let reads_truncated = results.iter().any(|result| result.is_truncated);
+    let (rows, sources) = documents.query(sql, &ids, results, principal, deadline).await?;
+    let mut text = rows.as_markdown();
+    let _ = match (rows.rows.len(), rows.is_cut) {
+        (count, true) => write!(
+            text,
+            "\nOnly the first {count} rows fit. Aggregate, select fewer columns, or go on with LIMIT and OFFSET."
+        ),
+        (0, false) => write!(text, "\nNo row matches."),
+        _ => Ok(()),
+    };
+    for source in &sources {
+        let _ = write!(text, "\n{source}");
+    }
+    let truncated = rows.is_cut || reads_truncated;
+    let content =
+        json!({ "columns": rows.columns, "rows": rows.rows, "truncated": truncated, "sources": sources });
+    let mut result = structured(Value::String(text), content);
+    result["_meta"] = json!({ TEXT_IS_COMPLETE: true });
+    Ok(result)
 }
 
 pub async fn document(
@@ -123,27 +177,13 @@ pub async fn result(
     principal: &Principal,
     deadline: Deadline,
 ) -> Value {
-    let Some((upstreams, conversations)) = (services.upstreams)().zip((services.conversations)()) else {
-        return stopping();
+    let kept = match results::kept(services, &arguments.result, principal, deadline).await {
+        Ok(kept) => kept,
+        Err(failed) => return failed,
     };
-    let id = arguments.result.trim().to_owned();
-    let of_guard = upstreams.kept_result(&id, principal, deadline).await;
-    let (principal, length) = (principal.clone(), arguments.length.unwrap_or(READ_CHARS_DEFAULT));
+    let length = arguments.length.unwrap_or(READ_CHARS_DEFAULT);
     let read = move || {
-        let whole = match of_guard.map_or_else(
-            || conversations.kept_result(&id, &principal),
-            |text| Ok(Some(text)),
-        ) {
-            Ok(Some(whole)) => whole,
-            Ok(None) => {
-                let reason = format!(
-                    "result {id:?} does not exist, has expired or belongs to another caller; repeat the call"
-                );
-                return refused(Code::NotFound, reason);
-            }
-            Err(error) => return failure(&error),
-        };
-        let excerpt = Excerpt::of(&whole, arguments.offset, length);
+        let excerpt = Excerpt::of(&kept.into_text(), arguments.offset, length);
         let text = format!("[{}]\n{}", excerpt.position("read_result"), excerpt.text);
         // Guards leave a result with structured content as it is; another link would lead nowhere.
         structured(Value::String(text), json!(excerpt))

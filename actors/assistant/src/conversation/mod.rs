@@ -62,6 +62,8 @@ pub use ephemeral::{NewTurn, TurnStream};
 pub use error::ConversationError;
 pub use handle::{ConversationServices, ConversationsHandle};
 pub use messages::{ConversationMessage, MessageDetails};
+pub use results::keeping::KeptResult;
+pub use results::{ResultError, is_result_name};
 pub use searching::FoundTurn;
 pub use settings::ConversationSettings;
 pub use shared::EventReceiver;

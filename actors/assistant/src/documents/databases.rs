@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
-use troupe_reading::sql::database::Database;
+use troupe_reading::sql::database::{Database, Layout};
 use troupe_reading::sql::query::QueryError;
 use troupe_store::BlobId;
 
@@ -48,6 +48,17 @@ impl Databases {
         while kept.len() > DATABASES_MAX || (kept.len() > 1 && bytes(&kept) > BYTES_MAX) {
             kept.remove(0);
         }
+    }
+
+    /// The tables of a text that is no document. Blocks.
+    pub fn of_text(&self, text: &str, layout: Layout) -> Result<Arc<Database>, QueryError> {
+        let id = BlobId::of(format!("{layout:?}\n{text}").as_bytes());
+        if let Some(database) = self.get(&id) {
+            return Ok(database);
+        }
+        let database = Arc::new(Database::with_layout(text, layout)?);
+        self.put(id, Arc::clone(&database));
+        Ok(database)
     }
 
     /// Forgets the tables of documents that were removed.

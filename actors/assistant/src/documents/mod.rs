@@ -10,6 +10,7 @@
 //! - [`parser_process`]: the process in which [`troupe_reading`] turns a file into text
 //! - [`passages`]: text → passages; [`index`]: finding them; `rerank`: those that answer go first; [`quoting`]: the statement that answers
 //! - `databases`: the tables of texts in SQLite; `querying`: SQL over them; `table_list`: tables as structured content
+//! - `result_tables`: the tables of tool results
 //! - `content`: text, pictures and attachments for a language model; `excerpt`: a range of a text; `lookup`: documents by name
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the blobs, and their way between nodes
@@ -37,6 +38,7 @@ mod querying;
 pub mod quoting;
 mod record;
 mod rerank;
+mod result_tables;
 mod stand_in;
 mod table_list;
 mod upload;
@@ -62,6 +64,7 @@ pub use finding::{Search, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
 pub use querying::TableSource;
+pub use result_tables::{CsvFile, ResultTables};
 pub use troupe_reading::sql::names::quoted as quoted_sql_name;
 pub use troupe_reading::sql::query::{QueryError, Rows};
 pub use upload::NewDocument;

@@ -8,15 +8,15 @@ use serde::Serialize;
 use serde_json::Value;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::DocumentId;
-use troupe_protocol::text::{counted, shortened};
+use troupe_protocol::text::shortened;
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
 use super::record::Stage;
+use super::result_tables::ResultTables;
 use super::table_list::Listing;
 use super::view::Entry;
 use troupe_reading::Kind;
-use troupe_reading::sql::columns::ColumnType;
 use troupe_reading::sql::database::Database;
 use troupe_reading::sql::names;
 use troupe_reading::sql::names::quoted;
@@ -29,7 +29,7 @@ const DOCUMENTS_MAX: usize = 64;
 /// Size of the files that are loaded to list the tables of all documents. Further documents are only named.
 const LISTED_FILES_BYTES_MAX: u64 = 32 * 1024 * 1024;
 /// Length of the descriptions in a list of tables.
-const LIST_BYTES_MAX: usize = 20_000;
+pub(super) const LIST_BYTES_MAX: usize = 20_000;
 /// Names that a list or an error gives.
 const NAMES_MAX: usize = 100;
 /// Rows that a description shows, and the length of their cells.
@@ -42,8 +42,10 @@ const ID_CHARS: usize = 6;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct TableSource {
     pub table: String,
-    pub document_id: DocumentId,
-    /// The name of the document.
+    /// Nothing for the result of a tool.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub document_id: Option<DocumentId>,
+    /// The name of the document or the result.
     pub name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sheet: Option<String>,
@@ -110,7 +112,8 @@ fn listed(names: impl Iterator<Item = String>) -> String {
 }
 
 impl DocumentsHandle {
-    /// Runs a statement over the tables that it names: those of these documents, or of any that the principal may read.
+    /// Runs a statement over the tables that it names: those of these results, and of these documents or any that the principal may
+    /// read.
     ///
     /// # Errors
     /// When the statement is refused or invalid, or a document cannot be read.
@@ -118,6 +121,7 @@ impl DocumentsHandle {
         &self,
         sql: &str,
         documents: &[DocumentId],
+        results: Vec<ResultTables>,
         principal: &Principal,
         deadline: Deadline,
     ) -> Result<(Rows, Vec<TableSource>), DocumentError> {
@@ -129,6 +133,8 @@ impl DocumentsHandle {
         let files = named(entries);
         let words = names::words(sql);
         let mut wanted: HashSet<&str> = words.iter().map(|word| names::file_in(word)).collect();
+        // An exported result may come back as a document with its name.
+        wanted.retain(|name| results.iter().all(|result| result.name != *name));
         // A name with an ID stays valid when the document that had the plain name is removed.
         let by_id = files.iter().map(|(_, entry)| (with_id(entry), Arc::clone(entry)));
         let needed = files.iter().cloned().chain(by_id);
@@ -140,7 +146,7 @@ impl DocumentsHandle {
             );
             return Err(QueryError::Invalid(reason).into());
         }
-        let mut loaded = Vec::new();
+        let mut loaded: Vec<_> = results.into_iter().flat_map(|result| result.tables).collect();
         for file in &needed {
             let mut tables = self.tables_of(file, principal, deadline).await?;
             let has_its_name = |(_, entry): &&File| names::of_file(&entry.record.name) == file.0;
@@ -290,7 +296,7 @@ impl DocumentsHandle {
             let table = &database.tables[number];
             let source = TableSource {
                 table: name.clone(),
-                document_id: entry.record.id,
+                document_id: Some(entry.record.id),
                 name: entry.record.name.clone(),
                 sheet: sheets[number].map(str::to_owned),
                 page: entry.page_at(table.at),
@@ -312,21 +318,8 @@ impl DocumentsHandle {
 }
 
 /// A table with its columns and, if they fit into so many bytes, its first rows. Blocks.
-fn described(bound: Bound, source: &TableSource, bytes_max: usize) -> Result<String, QueryError> {
-    let column = |(name, column): &(String, ColumnType)| {
-        let remark = match column {
-            ColumnType::Date => " (ISO date)".to_owned(),
-            ColumnType::Number { unit, .. } if !unit.is_empty() => format!(" (in {unit})"),
-            _ => String::new(),
-        };
-        format!("{} {}{remark}", quoted(name), column.in_sql())
-    };
-    let columns: Vec<String> = bound.table().columns.iter().map(column).collect();
-    let columns = shortened(&columns.join(", "), LIST_BYTES_MAX);
-    let text = format!(
-        "{source}\n{}. Columns: {columns}\n",
-        counted(bound.table().rows, "row")
-    );
+pub(super) fn described(bound: Bound, source: &TableSource, bytes_max: usize) -> Result<String, QueryError> {
+    let text = format!("{source}\n{}\n", bound.table().in_words());
     let sql = format!("SELECT * FROM {} LIMIT {ROWS_SHOWN}", quoted(&bound.name));
     // A table with a very long cell is listed, too.
     let mut first = query::run(&sql, &[bound], QUERY_WITHIN).unwrap_or_default();

@@ -4,11 +4,10 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use troupe_reading::sql::columns::ColumnType;
-use troupe_reading::sql::database::{Database, Table};
+use troupe_reading::sql::database::{Database, Layout, Table};
 use troupe_reading::sql::names;
 use troupe_reading::sql::query::{self, Bound, QUERY_WITHIN, QueryError};
 use troupe_reading::{Kind, as_markdown};
-use troupe_store::BlobId;
 
 use super::error::DocumentError;
 use super::handle::DocumentsHandle;
@@ -51,6 +50,17 @@ fn described(table: &Table, mut source: Value) -> Value {
     source
 }
 
+/// The tables of a text without sheets, under the names that begin with this one.
+pub(super) fn bound_as(name: &str, database: &Arc<Database>) -> Vec<Bound> {
+    let names = names::of_tables(name, &vec![None; database.tables.len()]);
+    let bound = |(number, name)| Bound {
+        name,
+        database: Arc::clone(database),
+        number,
+    };
+    names.into_iter().enumerate().map(bound).collect()
+}
+
 impl DocumentsHandle {
     pub(super) async fn add_to_listing(
         &self,
@@ -90,19 +100,8 @@ impl DocumentsHandle {
         let job = move || {
             let text = as_markdown(csv.trim_start_matches('\u{feff}'));
             let text = text.map_err(|error| QueryError::Invalid(error.to_string()))?;
-            let id = BlobId::of(text.as_bytes());
-            let database = match shared.databases.get(&id) {
-                Some(database) => database,
-                None => Arc::new(Database::of(&text)?),
-            };
-            shared.databases.put(id, Arc::clone(&database));
-            let names = names::of_tables(&names::of_file(&name), &vec![None; database.tables.len()]);
-            let bound = |(number, name)| Bound {
-                name,
-                database: Arc::clone(&database),
-                number,
-            };
-            let tables: Vec<Bound> = names.into_iter().enumerate().map(bound).collect();
+            let database = shared.databases.of_text(&text, Layout::Document)?;
+            let tables = bound_as(&names::of_file(&name), &database);
             let Some(sql) = sql else {
                 let listed =
                     |bound: &Bound| described(bound.table(), json!({ "table": bound.name, "name": name }));

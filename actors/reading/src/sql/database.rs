@@ -28,6 +28,18 @@ const ROWS_QUOTED_MAX: usize = 3;
 const ROW_CHARS_MAX: usize = 100;
 /// Memory of SQLite in this process, for all databases and queries together.
 pub const HEAP_BYTES_MAX: usize = 512 * 1024 * 1024;
+/// Length of the columns in a description.
+const COLUMNS_CHARS_MAX: usize = 20_000;
+
+/// For whom a table was written.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Layout {
+    /// For people: it may have totals, groups that are named once, and markup.
+    #[default]
+    Document,
+    /// For programs: every row counts, and every cell is a value.
+    Records,
+}
 
 pub struct Database {
     /// The address under which connections of this process attach it.
@@ -75,6 +87,11 @@ pub struct Fractions {
 impl Database {
     /// Reads the tables of a Markdown text. Blocks.
     pub fn of(text: &str) -> rusqlite::Result<Self> {
+        Self::with_layout(text, Layout::Document)
+    }
+
+    /// As [`of`](Self::of), for tables with this layout.
+    pub fn with_layout(text: &str, layout: Layout) -> rusqlite::Result<Self> {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let uri = format!("file:/tables-{}?vfs=memdb", NEXT.fetch_add(1, Ordering::Relaxed));
         let connection = Connection::open(&uri)?;
@@ -83,7 +100,7 @@ impl Database {
         ))?;
         let mut tables = Vec::new();
         for (number, written) in written(text).iter().take(TABLES_MAX).enumerate() {
-            tables.push(load(written, text, &connection, number)?);
+            tables.push(load(written, text, layout, &connection, number)?);
         }
         connection.execute_batch("COMMIT; PRAGMA shrink_memory")?;
         let size = "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size";
@@ -114,11 +131,12 @@ fn create<'c>(table: &Table, connection: &'c Connection, number: usize) -> rusql
 fn load(
     written: &Written<'_>,
     text: &str,
+    layout: Layout,
     connection: &Connection,
     number: usize,
 ) -> rusqlite::Result<Table> {
     let header = values_of(cells(written.header));
-    let survey = Survey::of(written.rows(text), &header);
+    let survey = Survey::of(written.rows(text, layout), &header, layout);
     let notation = survey.notation();
     let types = survey.columns();
     let mut table = Table::new(&header, &survey, &types);
@@ -134,7 +152,7 @@ fn load(
     let (mut values, mut totals) = (Vec::new(), Vec::new());
     let (mut doubtful_totals, mut doubtful_rows) = (Vec::new(), Vec::new());
     let mut unnamed = 0;
-    for mut row in written.rows(text) {
+    for mut row in written.rows(text, layout) {
         let mut stored = row.values(notation.sign).into_owned();
         let is_total = survey.totals.left_out.contains(&row.at);
         if is_total && totals.len() < ROWS_QUOTED_MAX {
@@ -179,7 +197,8 @@ fn load(
         let has_names = types
             .first()
             .is_some_and(|column| column.kind == ColumnType::Text);
-        unnamed += usize::from(has_names && row.cells.first().is_some_and(|cell| cell.is_empty()));
+        let is_unnamed = has_names && row.cells.first().is_some_and(|cell| cell.is_empty());
+        unnamed += usize::from(is_unnamed && layout == Layout::Document);
     }
     for (rows, doubt) in [
         (doubtful_totals, "Left out as a probable total of other rows"),
@@ -217,6 +236,21 @@ fn load(
 }
 
 impl Table {
+    /// The number of rows, and the columns with their types.
+    pub fn in_words(&self) -> String {
+        let column = |(name, column): &(String, ColumnType)| {
+            let remark = match column {
+                ColumnType::Date => " (ISO date)".to_owned(),
+                ColumnType::Number { unit, .. } if !unit.is_empty() => format!(" (in {unit})"),
+                _ => String::new(),
+            };
+            format!("{} {}{remark}", quoted(name), column.in_sql())
+        };
+        let columns: Vec<String> = self.columns.iter().map(column).collect();
+        let columns = shortened(&columns.join(", "), COLUMNS_CHARS_MAX);
+        format!("{}. Columns: {columns}", counted(self.rows, "row"))
+    }
+
     fn add_doubt(&mut self, doubt: String) {
         if !self.doubts.contains(&doubt) {
             self.notes.push(doubt.clone());

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use rusqlite::config::DbConfig;
 use rusqlite::fallible_iterator::FallibleIterator;
-use rusqlite::functions::FunctionFlags;
 use rusqlite::hooks::{AuthAction, AuthContext, Authorization};
 use rusqlite::limits::Limit;
 use rusqlite::types::ValueRef;
@@ -14,6 +13,7 @@ use rusqlite::{Batch, Connection, ErrorCode};
 use serde_json::Value;
 
 use super::database::{Database, HEAP_BYTES_MAX, Table};
+use super::functions::add_functions;
 use super::names::quoted;
 use crate::tables::markdown::{push_row, push_rule};
 
@@ -189,43 +189,6 @@ fn bind(connection: &Connection, tables: &[Bound]) -> rusqlite::Result<()> {
     Ok(())
 }
 
-/// Adds usual functions that this build of SQLite lacks, or has for ASCII only.
-fn add_functions(connection: &Connection) -> rusqlite::Result<()> {
-    let flags = FunctionFlags::SQLITE_UTF8 | FunctionFlags::SQLITE_DETERMINISTIC;
-    let of_numbers = [
-        ("sqrt", f64::sqrt as fn(f64) -> f64),
-        ("floor", f64::floor),
-        ("ceil", f64::ceil),
-        ("ln", f64::ln),
-        ("exp", f64::exp),
-    ];
-    for (name, function) in of_numbers {
-        connection.create_scalar_function(name, 1, flags, move |call| {
-            Ok(call.get::<Option<f64>>(0)?.map(function))
-        })?;
-    }
-    for name in ["pow", "power"] {
-        connection.create_scalar_function(name, 2, flags, |call| {
-            let (base, exponent) = (call.get::<Option<f64>>(0)?, call.get::<Option<f64>>(1)?);
-            Ok(base.zip(exponent).map(|(base, exponent)| base.powf(exponent)))
-        })?;
-    }
-    let of_texts = [
-        ("lower", str::to_lowercase as fn(&str) -> String),
-        ("upper", str::to_uppercase),
-    ];
-    for (name, function) in of_texts {
-        connection.create_scalar_function(name, 1, flags, move |call| {
-            use rusqlite::types::Value as Sql;
-            Ok(match call.get::<Sql>(0)? {
-                Sql::Text(text) => Sql::Text(function(&text)),
-                other => other,
-            })
-        })?;
-    }
-    Ok(())
-}
-
 fn restrict(connection: &mut Connection, until: Instant) -> rusqlite::Result<()> {
     connection.execute_batch("PRAGMA query_only = ON")?;
     // Otherwise a misspelled "column" is a text, and the sum of it is 0.
@@ -388,6 +351,16 @@ mod tests {
                    (SELECT count(*) FROM json_each('[1, 2]')) FROM fees WHERE _row = 2; -- done";
         let expected = json!([["MALMÖ", 9.0, 3.0, "2024-03-11", 2]]);
         assert_eq!(rows(sql, &[bound("fees", FEES)]), expected);
+    }
+
+    #[test]
+    fn medians_and_logarithms_work() {
+        let sql =
+            "SELECT median(Fee), median(NULL), log10(1000), log2(8), mod(7.5, 2), trunc(-1.5) FROM fees";
+        assert_eq!(
+            rows(sql, &[bound("fees", FEES)]),
+            json!([[10.875, null, 3.0, 3.0, 1.5, -1.0]])
+        );
     }
 
     #[test]

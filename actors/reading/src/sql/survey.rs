@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use rusqlite::types::Value;
 
 use super::columns::{Column, ColumnType, Tally};
+use super::database::Layout;
 use crate::tables::groups;
 use crate::tables::notation::Notation;
 use crate::tables::rows::{Row, sampled};
@@ -19,6 +20,7 @@ const TYPED_ROWS_MAX: usize = 500;
 
 #[derive(Default)]
 pub struct Survey {
+    layout: Layout,
     notation: Option<Notation>,
     names: Vec<String>,
     /// Of the rows that are no totals.
@@ -31,8 +33,9 @@ pub struct Survey {
 }
 
 impl Survey {
-    pub fn of<'a>(rows: impl Iterator<Item = Row<'a>>, header: &[Cow<'_, str>]) -> Self {
+    pub fn of<'a>(rows: impl Iterator<Item = Row<'a>>, header: &[Cow<'_, str>], layout: Layout) -> Self {
         let mut survey = Self {
+            layout,
             names: header
                 .iter()
                 .map(|name| name.trim_matches(['*', ' ']).replace('\0', ""))
@@ -100,11 +103,14 @@ impl Survey {
             let columns = types.iter().enumerate();
             columns.map(|(at, column)| entry(cells.get(at), column)).collect()
         };
-        self.totals
-            .add(rows, values.iter().map(entries).collect(), is_end);
+        let is_document = self.layout == Layout::Document;
+        if is_document {
+            self.totals
+                .add(rows, values.iter().map(entries).collect(), is_end);
+        }
 
         let is_total = |row: &Row<'_>| self.totals.left_out.contains(&row.at);
-        if is_first {
+        if is_first && is_document {
             // Years and the numbers of orders name groups, too, but no amounts do.
             let counts_up = |at: usize| {
                 let numbers = rows.iter().filter_map(|row| row.cell(at)?.parse::<u64>().ok());

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use super::database::Layout;
 use super::survey::COLUMNS_MAX;
 use crate::seen::RAISED_DIGITS;
 use crate::tables::blocks::{Block, blocks};
@@ -11,7 +12,7 @@ use crate::tables::figures::Figure;
 use crate::tables::markdown::cells;
 use crate::tables::notation::Notation;
 use crate::tables::raised_cents;
-use crate::tables::remarks::HIDDEN_SHEET;
+use crate::tables::remarks::{HIDDEN_SHEET, before_remarks};
 use crate::tables::rows::{Row, sampled};
 use crate::tables::values::DecimalSign;
 
@@ -67,9 +68,9 @@ pub fn written(text: &str) -> Vec<Written<'_>> {
 
 impl Written<'_> {
     /// Its rows; `at` is the number of each. Exports that were joined repeat their header.
-    pub fn rows<'t>(&self, text: &'t str) -> impl Iterator<Item = Row<'t>> {
+    pub fn rows<'t>(&self, text: &'t str, layout: Layout) -> impl Iterator<Item = Row<'t>> {
         let lines = self.parts.iter().flat_map(move |part| text[part.clone()].lines());
-        let lines = lines.filter(move |line| line.trim() != self.header);
+        let lines = lines.filter(move |line| layout == Layout::Records || line.trim() != self.header);
         let prices = self.prices(text);
         (1..).zip(lines).map(move |(at, line)| {
             let mut cells = cells(line);
@@ -78,11 +79,12 @@ impl Written<'_> {
                     *cell = Cow::Owned(price);
                 }
             }
-            Row {
-                at,
-                line,
-                cells: values_of(cells),
-            }
+            let plain = |cell: &Cow<'_, str>| Cow::Owned(before_remarks(cell).to_owned());
+            let cells = match layout {
+                Layout::Document => values_of(cells),
+                Layout::Records => cells.iter().map(plain).collect(),
+            };
+            Row { at, line, cells }
         })
     }
 

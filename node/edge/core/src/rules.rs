@@ -158,6 +158,8 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/ask", USER),
     rule("GET", "/api/v1/examples", USER),
     rule("GET", "/api/v1/language-models", USER),
+    rule("GET", "/api/v1/results/{name}/rows", USER),
+    rule("GET", "/api/v1/results/{name}/csv", USER),
     rule("GET", "/api/v1/conversations", USER),
     rule("POST", "/api/v1/conversations", USER),
     rule("GET", "/api/v1/conversations/{id}", USER),

@@ -63,9 +63,11 @@ async fn among_many_tools_the_model_finds_what_it_needs_and_keeps_it() {
     let requests = script.requests();
     assert_grow(&requests);
     assert_eq!(script.tool_calls(), ["gauge_299", "weigh_sample"]);
-    assert!(tool_names(&requests[0]).len() < 20 && tool_names(&requests[0])[0] == "find_tools");
+    assert!(tool_names(&requests[0]).len() < 22 && tool_names(&requests[0])[0] == "find_tools");
     assert!(tool_names(&requests[1]).contains(&"lab__weigh_sample"));
-    assert!(tool_names(&requests[4]).contains(&"lab__mail_report"));
+    // A later message adds no tool, so the provider's prompt cache holds.
+    assert_eq!(requests[4]["tools"], requests[3]["tools"]);
+    assert!(texts(&requests[0], "system")[0].contains("- lab: Tools: discard_sample, "));
     let results = texts(&requests[4], "tool");
     assert!(
         results[0].contains("lab__weigh_sample") && results[2].contains("lab__gauge_150"),

@@ -1,4 +1,4 @@
-//! Results and attachments reach the model unchanged.
+//! Results and attachments reach the model; large data reaches it as a name, a shape and a beginning.
 
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -6,7 +6,7 @@ use troupe_tests::chromium::{Chromium, Site};
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::{NodeOptions, eventually, parts};
 
-use super::script::{PIXEL, Script, Step, calls, rows, texts};
+use super::script::{PIXEL, Script, Step, calls, follow_up, rows, texts};
 
 fn has_picture(request: &Value, beginning: &str) -> bool {
     request["messages"]
@@ -14,14 +14,93 @@ fn has_picture(request: &Value, beginning: &str) -> bool {
         .contains(&format!(r#""url":"data:image/{beginning}"#))
 }
 
+fn name_of(answer: &Value, call: usize) -> &str {
+    answer["calls"][call]["table"]["name"].as_str().unwrap()
+}
+
 #[tokio::test]
-async fn results_arrive_unchanged_and_large_ones_are_read_by_range() {
+async fn results_are_tables_for_their_owner() {
+    let script = Script::start(200_000, 0).await;
+    let node = script.node().await;
+    crate::documents::read(
+        &node.api,
+        "weights.csv",
+        "sample,grams\n7,1.25\n1100,2.50\n".into(),
+    )
+    .await;
+    script.then([
+        calls("lab__list_samples", json!({ "n": 1_200 })),
+        Step::Says("Listed."),
+    ]);
+    let listed = node.ask("list the samples").await;
+    let name = name_of(&listed, 0);
+    assert_eq!(listed["calls"][0]["table"]["rows"], 1_200);
+
+    let sql = |sql: String| ("troupe__query_tables", json!({ "sql": sql }));
+    let queries = vec![
+        sql(format!(
+            "SELECT sum(grams) FROM {name} JOIN weights USING (sample)"
+        )),
+        sql(format!("SELECT weight FROM {name}")),
+        ("troupe__query_tables", json!({ "documents": [name] })),
+        sql(format!("SELECT sample FROM {name}")),
+        sql("SELECT * FROM r_000000_0".to_owned()),
+    ];
+    script.then([Step::Calls(queries), Step::Says("Summed.")]);
+    let summed = follow_up(&node, &listed, "What do they weigh?").await;
+    let cut = name_of(&summed, 3);
+    script.then([
+        Step::Calls(vec![sql(format!("SELECT count(*) FROM {cut}"))]),
+        Step::Says("Counted."),
+    ]);
+    follow_up(&node, &listed, "How many are there?").await;
+    let results = texts(&script.last_request(), "tool");
+    for (place, part) in [
+        (1, "| 3.75 |"),
+        (1, format!("from the tool result {name}").as_str()),
+        (2, r#""sample", "note""#),
+        (3, "1200 rows"),
+        (5, "does not exist"),
+        (6, "The result is truncated"),
+    ] {
+        assert!(results[place].contains(part), "{}", results[place]);
+    }
+    assert_eq!(results[1].matches("3.75").count(), 1, "{}", results[1]);
+
+    let path = |name: &str, form: &str| format!("/api/v1/results/{name}/{form}");
+    let first = node.api.get(&path(cut, "rows")).await.ok();
+    assert_eq!(
+        json!([first["columns"], first["rows"][999], first["truncated"]]),
+        json!([["sample"], [999], true])
+    );
+    let file = node.api.get(&path(name, "csv")).await;
+    assert!(
+        file.text.contains("sample,note\r\n0,\r\n") && file.text.lines().count() == 1_201,
+        "{file:?}"
+    );
+    let partial = node.api.get(&path(cut, "csv")).await;
+    assert!(
+        partial.headers["content-disposition"]
+            .to_str()
+            .unwrap()
+            .contains("-truncated.csv")
+    );
+    let key = json!({ "name": "eve", "role": "admin" });
+    let key = node.api.post("/api/v1/keys", &key).await.ok();
+    for form in ["rows", "csv"] {
+        let other = node.api.with_key(key["key"].as_str());
+        assert_eq!(other.get(&path(name, form)).await.status, 404);
+    }
+}
+
+#[tokio::test]
+async fn small_results_arrive_unchanged_and_large_ones_are_read_by_range() {
     let script = Script::start(200_000, 0).await;
     let node = script.node().await;
     let list = |count: u64| ("lab__list_samples", json!({ "n": count }));
     script.then([
         Step::Calls(vec![
-            list(120),
+            list(30),
             ("lab__photograph_sample", json!({ "n": 1 })),
             list(500),
         ]),
@@ -33,8 +112,17 @@ async fn results_arrive_unchanged_and_large_ones_are_read_by_range() {
     assert_eq!(answer["answer"], "Read.", "{}", answer["answer"]);
     let request = script.last_request();
     let results = texts(&request, "tool");
+    assert_eq!(
+        results[0],
+        format!("{}\n\n[result {}]", rows(30), name_of(&answer, 0))
+    );
     assert!(rows(500).len() > 48 * 1024, "more than a step holds");
-    assert!(results[0] == rows(120) && results[2] == rows(500));
+    let shape = r#"A table of 500 rows. Columns: "_row" INTEGER, "sample" INTEGER, "note" TEXT"#;
+    assert!(
+        results[2].contains(shape) && results[2].len() < 4_000,
+        "{}",
+        results[2]
+    );
     assert!(has_picture(&request, &format!("png;base64,{PIXEL}\"")));
 
     let (whole, (shown, note)) = (rows(3_000), results[3].rsplit_once("\n\n[").unwrap());

@@ -1,50 +1,112 @@
-//! Results that a model reads by range.
+//! Results by their names, among the conversations of their owner.
 
 pub(super) mod keeping;
 
+use serde_json::Value;
 use troupe_protocol::access::Principal;
+use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::event::FlowStep;
+use troupe_store::{StoreError, WriteError};
 
-use super::storage::contents::{ContentName, Contents};
+use super::ConversationsHandle;
 use super::storage::record::{ConversationKind, Owner};
-use super::thinking::{Reading, ResultId};
-use super::{ConversationError, ConversationsHandle};
+use super::thinking::{ResultId, ResultName};
+use keeping::KeptResult;
+
+#[derive(Debug, thiserror::Error)]
+pub enum ResultError {
+    #[error("result {0:?} does not exist, has expired or belongs to another caller; repeat the call")]
+    NotFound(String),
+    #[error(
+        "the call was made, but only the beginning of its result {0} is stored, so Troupe does not compute with it or export it. \
+         Request less data at a time"
+    )]
+    NotWhole(String),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+    #[error(transparent)]
+    Panic(#[from] tokio::task::JoinError),
+}
+
+impl Coded for ResultError {
+    fn code(&self) -> Code {
+        match self {
+            Self::NotFound(_) | Self::NotWhole(_) => Code::NotFound,
+            Self::Store(error) => error.code(),
+            Self::Write(error) => error.code(),
+            Self::Panic(_) => Code::Internal,
+        }
+    }
+}
+
+/// Whether a text has the form of a result's name.
+pub fn is_result_name(text: &str) -> bool {
+    text.starts_with("r_") && ResultName::read(text).is_some()
+}
 
 impl ConversationsHandle {
-    /// The whole text of a result in one of the principal's conversations, by the ID that the model was given.
+    /// What is stored of a result in one of the principal's conversations.
     ///
     /// # Errors
-    /// When the store cannot be read.
-    pub fn kept_result(&self, id: &str, principal: &Principal) -> Result<Option<String>, ConversationError> {
-        let Some(ResultId { turn, call: number }) = ResultId::read(id) else {
-            return Ok(None);
+    /// When there is no such result, or the store cannot be read.
+    pub async fn kept_result(&self, name: &str, principal: &Principal) -> Result<KeptResult, ResultError> {
+        let not_found = || ResultError::NotFound(name.to_owned());
+        let wanted = ResultName::read(name).ok_or_else(not_found)?;
+        let find = || {
+            let (handle, wanted, principal) = (self.clone(), wanted.clone(), principal.clone());
+            tokio::task::spawn_blocking(move || handle.find_result(&wanted, &principal))
         };
-        let mut own = Vec::new();
+        if let Some(kept) = find().await?? {
+            return Ok(kept);
+        }
+        // Another node may have written it a moment ago.
+        self.shared.trees.linearize().await?;
+        find().await??.ok_or_else(not_found)
+    }
+
+    /// As [`kept_result`](Self::kept_result), for the whole `CallToolResult`.
+    ///
+    /// # Errors
+    /// Also when only a part of the result is stored.
+    pub async fn whole_result(&self, name: &str, principal: &Principal) -> Result<Value, ResultError> {
+        self.kept_result(name, principal).await?.whole(name)
+    }
+
+    fn find_result(
+        &self,
+        name: &ResultName,
+        principal: &Principal,
+    ) -> Result<Option<KeptResult>, StoreError> {
+        let (trees, mut own) = (&self.shared.trees, Vec::new());
         for owner in Owner::all_of(principal) {
             for kind in ConversationKind::ALL {
-                for record in self.shared.trees.index.of_owner(&owner, kind) {
+                for record in trees.index.of_owner(&owner, kind) {
                     let summary = record?.summary;
                     own.push((summary.updated_at, summary.id));
                 }
             }
         }
         own.sort_unstable();
-        let trees = &self.shared.trees;
         // A branch of a conversation has copies of its steps, but not of its large results.
-        let mut of_step = None;
+        let mut part = None;
         for (_, conversation) in own.into_iter().rev() {
-            let key = Contents::key(conversation, turn, ContentName::Result(number));
-            if let Some(Reading { text, .. }) = trees.contents.get(&key) {
-                return Ok(Some(text));
-            }
+            let mut turns = trees.turns(conversation)?.into_iter();
+            let Some(turn) = turns.rfind(|turn| name.is_in(*turn)) else {
+                continue;
+            };
             for event in trees.steps_of_turn(conversation, turn)? {
                 if let FlowStep::McpResponseReady { call, result, .. } = event.step
-                    && call == number
+                    && call == name.call
                 {
-                    of_step = Some(Reading::of_step(&result).text);
+                    match KeptResult::load(&trees.contents, conversation, ResultId { turn, call }, result) {
+                        whole @ KeptResult::Whole(_) => return Ok(Some(whole)),
+                        beginning => part = Some(beginning),
+                    }
                 }
             }
         }
-        Ok(of_step)
+        Ok(part)
     }
 }

@@ -2,18 +2,21 @@
 //! model took part.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
+use tokio::task::spawn_blocking;
 use troupe_protocol::conversation::{ToolCall, Turn, TurnStatus};
 use troupe_protocol::error::Code;
 
 use super::Thinking;
 use super::budget::{Budget, beginning, fair_share};
-use super::offer::{READ_RESULT, Toolset, function_name};
+use super::offer::{Toolset, function_name};
+use super::presenting::{Label, Shape};
 use super::reading::{Reading, ResultId};
 use super::system_text::Briefing;
 use super::transcript::{Call, Entry, Position, Reply, Transcript};
+use crate::conversation::KeptResult;
 use crate::conversation::state::ConversationState;
-use crate::conversation::storage::contents::{ContentName, Contents};
 use crate::tools::general::is_script;
 
 /// No result is cut to less, however many there are.
@@ -31,7 +34,10 @@ const CHANGE_BYTES_MAX: usize = 300;
 struct Outcome {
     reading: Reading,
     is_error: bool,
-    id: Option<ResultId>,
+    /// Nothing if there is no result.
+    label: Option<Label>,
+    /// Whether only the beginning of the result is stored.
+    is_part: bool,
     /// Those of its server, if the model has not read them yet.
     instructions: Option<String>,
 }
@@ -41,26 +47,27 @@ struct Pairing<'a> {
     transcript: &'a mut Transcript,
     open: Vec<(Call, Option<Outcome>)>,
     budget: Budget,
-    /// The function that reads on in a result, if the person may call it.
-    reader: Option<&'a str>,
+    tools: &'a Toolset,
     /// The changes of a script whose result does not report them.
     unreported: Vec<String>,
 }
 
 impl Thinking {
+    /// Returns notes for the person.
     pub(super) async fn catch_up(
         &self,
         transcript: &mut Transcript,
         tools: &Toolset,
         briefing: &Briefing,
         budget: Budget,
-    ) {
+    ) -> Vec<String> {
+        let mut notes = Vec::new();
         let position = transcript.position;
         let first = position.map_or(0, |position| {
             let same = self.turns.iter().position(|turn| turn.id == position.turn);
             same.unwrap_or_else(|| self.turns.partition_point(|turn| turn.id < position.turn))
         });
-        let mut pairing = Pairing::new(transcript, budget, tools.get(READ_RESULT).map(|_| READ_RESULT));
+        let mut pairing = Pairing::new(transcript, budget, tools);
         let called = pairing
             .transcript
             .answered_calls()
@@ -83,7 +90,13 @@ impl Thinking {
                     turn: turn.id,
                     call: number,
                 };
-                let mut outcome = self.outcome(call, id);
+                let mut outcome = self.outcome(call, id, tools).await;
+                if outcome.is_part && !turn.status.is_final() {
+                    notes.push(format!(
+                        "only the beginning of a result of {}/{} was kept, because the results were too large to store",
+                        call.server, call.tool
+                    ));
+                }
                 if introduced.insert(call.server.as_str()) {
                     outcome.instructions = briefing.left_out(&call.server, budget).map(str::to_owned);
                 }
@@ -99,6 +112,8 @@ impl Thinking {
             });
         }
         pairing.close(false);
+        notes.dedup();
+        notes
     }
 
     /// The person's message with its attachments. The time is here, because the system text has to stay the same.
@@ -129,7 +144,7 @@ impl Thinking {
         Reading { text, pictures }
     }
 
-    fn outcome(&self, call: &ToolCall, id: ResultId) -> Outcome {
+    async fn outcome(&self, call: &ToolCall, id: ResultId, tools: &Toolset) -> Outcome {
         let Some(result) = &call.result else {
             return Outcome::said(
                 match &call.problem {
@@ -144,14 +159,34 @@ impl Thinking {
                 true,
             );
         };
-        let key = Contents::key(self.conversation, id.turn, ContentName::Result(id.call));
+        let (contents, conversation, of_step) = (self.contents.clone(), self.conversation, result.clone());
+        let kept = spawn_blocking(move || KeptResult::load(&contents, conversation, id, of_step)).await;
+        let kept = kept.unwrap_or_else(|_| KeptResult::Part(Reading::of_step(result).text));
+        let (is_part, mut shape) = (matches!(kept, KeptResult::Part(_)), None);
+        let reading = match kept {
+            KeptResult::Part(text) => Reading {
+                text,
+                pictures: Vec::new(),
+            },
+            KeptResult::Whole(result) => {
+                let result = Arc::new(result);
+                let reading = Reading::of(Arc::clone(&result)).await;
+                if Shape::may_replace(call, &reading.text, tools) {
+                    let bytes = reading.text.len();
+                    shape = spawn_blocking(move || Shape::of(&result, bytes))
+                        .await
+                        .ok()
+                        .flatten();
+                }
+                reading
+            }
+        };
+        let files = call.files.clone();
         Outcome {
-            reading: self
-                .contents
-                .get(&key)
-                .unwrap_or_else(|| Reading::of_step(result)),
+            reading,
             is_error: call.failed,
-            id: Some(id),
+            label: Some(Label { id, shape, files }),
+            is_part,
             instructions: None,
         }
     }
@@ -167,19 +202,27 @@ fn is_in_transcript(turn: &Turn, call: &ToolCall) -> bool {
 }
 
 impl Outcome {
+    fn wanted_bytes(&self) -> usize {
+        let text = &self.reading.text;
+        self.label
+            .as_ref()
+            .map_or(text.len(), |label| label.wanted_bytes(text))
+    }
+
     fn said(text: String, is_error: bool) -> Self {
         let pictures = Vec::new();
         Self {
             reading: Reading { text, pictures },
             is_error,
-            id: None,
+            label: None,
+            is_part: false,
             instructions: None,
         }
     }
 }
 
 impl<'a> Pairing<'a> {
-    fn new(transcript: &'a mut Transcript, budget: Budget, reader: Option<&'a str>) -> Self {
+    fn new(transcript: &'a mut Transcript, budget: Budget, tools: &'a Toolset) -> Self {
         let calls = match transcript.entries.last() {
             Some(Entry::Reply(reply)) => reply.calls.as_slice(),
             _ => &[],
@@ -194,7 +237,7 @@ impl<'a> Pairing<'a> {
             open: open.collect(),
             transcript,
             budget,
-            reader,
+            tools,
             unreported: Vec::new(),
         }
     }
@@ -276,18 +319,19 @@ impl<'a> Pairing<'a> {
         let lengths = self
             .open
             .iter()
-            .filter_map(|(_, outcome)| Some(outcome.as_ref()?.reading.text.len()));
+            .filter_map(|(_, outcome)| Some(outcome.as_ref()?.wanted_bytes()));
         let bytes_max = fair_share(lengths, self.budget.results_bytes()).max(RESULT_BYTES_MIN);
         let missing = if awaited_approval { NOT_APPROVED } else { NOT_MADE };
         for (_, outcome) in self.open.drain(..) {
             let Outcome {
                 mut reading,
                 is_error,
-                id,
+                label,
                 instructions,
+                ..
             } = outcome.unwrap_or_else(|| Outcome::said(missing.to_owned(), true));
-            if let Some(id) = id {
-                reading.cut(bytes_max, id, self.reader);
+            if let Some(label) = label {
+                label.apply(&mut reading.text, bytes_max, self.tools);
             }
             if let Some(instructions) = instructions {
                 let instructions = beginning(&instructions, self.budget.servers_bytes());

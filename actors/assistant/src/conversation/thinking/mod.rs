@@ -3,7 +3,7 @@
 //!
 //! # Layout
 //! - here: the request, the summary that makes it fit, and the fallback to another model
-//! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`: results for a model
+//! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`, `presenting`: results for a model
 //! - `system_text`, `offer`: the fixed start of each request; `budget`: the share of each part
 //! - `calls`: what the model requests; `answer_stream`: what it writes
 //! - [`services`]: what a model needs of the node
@@ -16,6 +16,7 @@ mod catching_up;
 mod consent;
 mod metering;
 mod offer;
+mod presenting;
 mod reading;
 pub mod services;
 mod system_text;
@@ -46,7 +47,7 @@ pub(super) use budget::beginning;
 pub(super) use calls::ARGUMENTS_BYTES_MAX;
 use offer::{FIND_TOOLS, FOR_ATTACHMENTS, GENERAL};
 pub(super) use offer::{Toolset, function_name};
-pub(super) use reading::{Reading, ResultId};
+pub(super) use reading::{Reading, ResultId, ResultName};
 use services::{Introduction, ModelServices};
 use system_text::Briefing;
 pub(super) use transcript::{Entry, Page, Reply, Transcript};

@@ -15,16 +15,14 @@ use crate::tools::document::ToolDocument;
 /// The function that finds more tools. It replaces the built-in tool of this name, which cannot add to the offer.
 pub const FIND_TOOLS: &str = "find_tools";
 pub const READ_RESULT: &str = "troupe__read_result";
-pub const FOR_ATTACHMENTS: [&str; 3] = [
-    "troupe__query_tables",
-    "troupe__read_document",
-    "troupe__search_documents",
-];
+pub const QUERY_TABLES: &str = "troupe__query_tables";
+pub const RUN_SCRIPT: &str = "troupe__run_script";
+pub const FOR_ATTACHMENTS: [&str; 3] = [QUERY_TABLES, "troupe__read_document", "troupe__search_documents"];
 /// Useful for any subject, so no search for a message would find them.
 pub const GENERAL: [&str; 12] = [
     READ_RESULT,
-    "troupe__query_tables",
-    "troupe__run_script",
+    QUERY_TABLES,
+    RUN_SCRIPT,
     "troupe__calculate",
     "troupe__search_documents",
     "troupe__read_document",
@@ -40,6 +38,10 @@ const FUNCTIONS_MAX: usize = 128;
 /// The JSON around each function.
 const FRAME_BYTES: usize = 70;
 const FIND_TOOLS_BYTES: usize = 330;
+/// Tools that stand for a server without a description.
+const EXAMPLES_MAX: usize = 6;
+/// Shorter words of a search say nothing about a tool.
+const WORD_BYTES_MIN: usize = 4;
 
 /// The name under which a model knows a tool. A call of an unknown function has no server.
 pub fn function_name(server: &str, tool: &str) -> String {
@@ -76,6 +78,32 @@ impl Toolset {
     pub fn names_at(&self, server: &str) -> Vec<String> {
         let tools = self.0.iter().filter(|(_, tool)| &*tool.server == server);
         tools.map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Some tools of a server, from all over its list.
+    pub fn examples_at(&self, server: &str) -> String {
+        let tools = self.0.values().filter(|tool| &*tool.server == server);
+        let names: Vec<&str> = tools.map(|tool| tool.name.as_str()).collect();
+        let step = names.len().div_ceil(EXAMPLES_MAX).max(1);
+        let examples: Vec<&str> = names.into_iter().step_by(step).collect();
+        examples.join(", ") + if step > 1 { ", …" } else { "" }
+    }
+
+    /// The general tool that is not offered and has most words of a search, at least half of them. The index lacks these tools.
+    pub fn general_for(&self, query: &str, offered: &[String]) -> Option<String> {
+        let query = query.to_lowercase();
+        let words = query.split(|letter: char| !letter.is_alphanumeric());
+        let words: Vec<&str> = words.filter(|word| word.len() >= WORD_BYTES_MIN).collect();
+        let count = |text: &str| words.iter().filter(|word| text.contains(**word)).count();
+        let mut matches = Vec::new();
+        for name in GENERAL.map(str::to_owned) {
+            if let Some(tool) = self.get(&name).filter(|_| !offered.contains(&name)) {
+                let found = count(&format!("{name} {}", tool.description.to_lowercase()));
+                matches.push((found, count(&name), name));
+            }
+        }
+        let (found, _, name) = matches.into_iter().max()?;
+        (found > 0 && 2 * found >= words.len()).then_some(name)
     }
 
     /// All names, if the tools fit into the budget.
@@ -183,6 +211,18 @@ mod tests {
 
     fn names(numbers: std::ops::Range<usize>) -> Vec<String> {
         numbers.map(|number| format!("s__t{number}")).collect()
+    }
+
+    #[test]
+    fn a_general_tool_that_is_not_offered_is_found() {
+        let tools = Toolset::of(crate::tools::general::tools().to_vec());
+        let found = |query| tools.general_for(query, &[READ_RESULT.to_owned()]);
+        assert_eq!(
+            found("search earlier chats").as_deref(),
+            Some("troupe__search_chats")
+        );
+        assert_eq!(found(QUERY_TABLES).as_deref(), Some(QUERY_TABLES));
+        assert_eq!((found("weigh a sample"), found("")), (None, None));
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! A tool's result as a language model reads it: its text and pictures, unchanged.
 
 use std::fmt;
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -8,18 +9,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use troupe_protocol::id::TurnId;
 
-use super::budget::beginning;
 use crate::chat::Picture;
 use crate::conversation::state::RESULT_BYTES_KEY;
+use crate::tools::results::TEXT_IS_COMPLETE;
+use crate::tools::results::data::{blocks, wrapped};
 
-/// Longest text of a result that is kept.
-const TEXT_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Pictures of one result.
 const PICTURES_MAX: usize = 8;
 /// Structured content with more values than this is not searched for in the text.
 const COMPARED_VALUES_MAX: usize = 1_000;
-/// The most that `read_result` returns at once.
-const RANGE_CHARS_MAX: usize = 100_000;
+/// Characters of a turn's ID in the name of a result.
+const TURN_CHARS: usize = 6;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reading {
@@ -28,44 +28,71 @@ pub struct Reading {
     pub pictures: Vec<Picture>,
 }
 
-/// Names a result for `read_result`.
+/// The result of a call. It is shown as its name, such as `r_k3x9ab_0`, which is valid in SQL.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ResultId {
     pub turn: TurnId,
     pub call: u32,
 }
 
-impl ResultId {
-    pub fn read(text: &str) -> Option<Self> {
-        let (turn, call) = text.trim().split_once('-')?;
-        Some(Self {
-            turn: turn.parse().ok()?,
-            call: call.parse().ok()?,
-        })
+impl fmt::Display for ResultId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let turn = self.turn.to_string().to_lowercase();
+        write!(f, "r_{}_{}", &turn[turn.len() - TURN_CHARS..], self.call)
     }
 }
 
-impl fmt::Display for ResultId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}", self.turn, self.call)
+/// What a name says about its result.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ResultName {
+    /// The end of the turn's ID, in upper case.
+    turn: String,
+    pub call: u32,
+}
+
+impl ResultName {
+    /// Reads a name, or `TURN-CALL` as in the transcripts of release 0.3.
+    pub fn read(text: &str) -> Option<Self> {
+        let text = text.trim().to_uppercase();
+        let (turn, call) = match text.strip_prefix("R_") {
+            Some(name) => name
+                .split_once('_')
+                .filter(|(turn, _)| turn.len() == TURN_CHARS)?,
+            None => text
+                .split_once('-')
+                .filter(|(turn, _)| turn.parse::<TurnId>().is_ok())?,
+        };
+        let call = call.parse().ok()?;
+        turn.chars()
+            .all(|letter| letter.is_ascii_alphanumeric())
+            .then(|| Self {
+                turn: turn.to_owned(),
+                call,
+            })
+    }
+
+    pub fn is_in(&self, turn: TurnId) -> bool {
+        turn.to_string().ends_with(&self.turn)
     }
 }
 
 impl Reading {
     /// A `CallToolResult` as it came from its server.
-    pub async fn of(result: &Value) -> Self {
+    pub async fn of(result: Arc<Value>) -> Self {
         let mut pictures = Vec::new();
-        let files: Vec<&str> = blocks(result).iter().filter_map(picture_file).collect();
+        let files: Vec<&str> = blocks(&result).iter().filter_map(picture_file).collect();
         for file in files.iter().take(PICTURES_MAX) {
             if let Ok(file) = STANDARD.decode(file) {
                 pictures.extend(Picture::of(file).await);
             }
         }
-        let text = text_of(result, files.len() - pictures.len());
+        let left_out = files.len() - pictures.len();
+        let text = tokio::task::spawn_blocking(move || text_of(&result, left_out)).await;
+        let text = text.unwrap_or_else(|_| "[The result cannot be read.]".to_owned());
         Self { text, pictures }
     }
 
-    /// A result as a step has it, if it was not kept whole.
+    /// A result without its pictures. The text says if a step has only an excerpt.
     pub fn of_step(result: &Value) -> Self {
         let mut text = text_of(result, blocks(result).iter().filter_map(picture_file).count());
         if let Some(bytes) = result["_meta"][RESULT_BYTES_KEY].as_u64() {
@@ -80,38 +107,6 @@ impl Reading {
     pub fn has_pictures(result: &Value) -> bool {
         blocks(result).iter().any(|block| picture_file(block).is_some())
     }
-
-    pub fn bytes(&self) -> usize {
-        self.text.len()
-            + self
-                .pictures
-                .iter()
-                .map(|picture| picture.data.len())
-                .sum::<usize>()
-    }
-
-    /// Cuts a long text, and says how to read on with this function. Returns whether it was long.
-    pub fn cut(&mut self, bytes_max: usize, id: ResultId, reader: Option<&str>) -> bool {
-        if self.text.len() <= bytes_max {
-            return false;
-        }
-        let all = self.text.chars().count();
-        self.text.truncate(self.text.floor_char_boundary(bytes_max));
-        let shown = self.text.chars().count();
-        self.text += &format!("\n\n[These are the first {shown} of {all} characters.");
-        if let Some(reader) = reader {
-            // The range has to fit again, with its own heading.
-            let length = (shown * 4 / 5).clamp(1, RANGE_CHARS_MAX);
-            self.text +=
-                &format!(r#" Read on with {reader} {{"result":"{id}","offset":{shown},"length":{length}}}."#);
-        }
-        self.text.push(']');
-        true
-    }
-}
-
-fn blocks(result: &Value) -> &[Value] {
-    result["content"].as_array().map_or(&[], Vec::as_slice)
 }
 
 /// The Base64 of a block that is a picture.
@@ -130,7 +125,9 @@ fn text_of(result: &Value, pictures_left_out: usize) -> String {
         .filter(|block| picture_file(block).is_none());
     let mut texts: Vec<String> = texts.map(text_of_block).collect();
     let structured = &result["structuredContent"];
-    if !structured.is_null() && !is_told(structured, &texts.join("\n")) {
+    let is_repeated = result["_meta"][TEXT_IS_COMPLETE] == true
+        || (!blocks(result).is_empty() && wrapped(result).is_some());
+    if !structured.is_null() && !is_repeated && !is_told(structured, &texts.join("\n")) {
         texts.push(structured.to_string());
     }
     if pictures_left_out > 0 {
@@ -138,7 +135,7 @@ fn text_of(result: &Value, pictures_left_out: usize) -> String {
             "[Pictures of this result that cannot be shown: {pictures_left_out}]"
         ));
     }
-    beginning(&texts.join("\n"), TEXT_BYTES_MAX)
+    texts.join("\n")
 }
 
 fn text_of_block(block: &Value) -> String {
@@ -217,18 +214,19 @@ mod tests {
         ]});
         let expected = "{\"type\":\"audio\",\"mimeType\":\"audio/wav\"}\nfile:///a.txt:\none\n\
             [Pictures of this result that cannot be shown: 1]";
-        assert_eq!(Reading::of(&result).await.text, expected);
+        assert_eq!(Reading::of(Arc::new(result)).await.text, expected);
     }
 
     #[test]
-    fn a_cut_counts_characters() {
-        let id = ResultId::read("01MADG79WQXVGB229PDVSYM3CG-2").unwrap();
-        let mut reading = Reading {
-            text: "ä".repeat(100),
-            pictures: Vec::new(),
-        };
-        assert!(reading.cut(21, id, Some("read")));
-        let note = r#"first 10 of 100 characters. Read on with read {"result":"01MADG79WQXVGB229PDVSYM3CG-2","offset":10,"length":8}.]"#;
-        assert!(reading.text.ends_with(note), "{}", reading.text);
+    fn names_and_earlier_ids_are_read() {
+        let turn: TurnId = "01MADG79WQXVGB229PDVSYM3CG".parse().unwrap();
+        assert_eq!(ResultId { turn, call: 2 }.to_string(), "r_sym3cg_2");
+        for text in ["r_sym3cg_2", " R_SYM3CG_2", "01MADG79WQXVGB229PDVSYM3CG-2"] {
+            let name = ResultName::read(text).unwrap();
+            assert!(name.is_in(turn) && name.call == 2, "{text}");
+        }
+        for text in ["r__2", "r_m3cg_2", "r_sym3cg", "CG-2"] {
+            assert_eq!(ResultName::read(text), None, "{text}");
+        }
     }
 }

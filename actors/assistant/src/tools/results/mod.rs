@@ -2,16 +2,23 @@
 //!
 //! # Layout
 //! - [`values`]: JSON; `python`: results of Python servers that are no JSON
+//! - [`data`]: a result as a value; [`table`]: its rows
 
+pub mod data;
 mod python;
+pub mod table;
 pub mod values;
 
 use serde_json::{Map, Value};
+
+pub use data::value_of;
 
 /// Member of a result's `_meta` with a short answer, for results that are too long to read.
 pub const SHORT_ANSWER: &str = "troupe/answer";
 /// Member of a result's `_meta` with the confidence in that answer, from 0 to 1.
 pub const CONFIDENCE: &str = "troupe/confidence";
+/// Member of a result's `_meta` that says that the text has all of the structured content, so a model needs only the text.
+pub const TEXT_IS_COMPLETE: &str = "troupe/text_is_complete";
 /// Longest answer, in bytes; the rest of the result is in the tool's card.
 const ANSWER_BYTES_MAX: usize = 32 * 1024;
 

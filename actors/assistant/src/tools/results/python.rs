@@ -2,15 +2,20 @@
 
 use serde_json::{Map, Number, Value};
 
-/// Longest text that is read, in bytes.
+/// Longest text that is read for an answer, in bytes.
 const TEXT_BYTES_MAX: usize = 256 * 1024;
 /// Deepest nesting.
 const DEPTH_MAX: usize = 8;
 
 /// The list or dictionary that the whole text is; nothing for other text.
 pub fn literal(text: &str) -> Option<Value> {
+    (text.trim().len() <= TEXT_BYTES_MAX).then(|| literal_of_any_size(text))?
+}
+
+/// As [`literal`], for threads that may block.
+pub fn literal_of_any_size(text: &str) -> Option<Value> {
     let text = text.trim();
-    if text.len() > TEXT_BYTES_MAX || !text.starts_with(['[', '{']) {
+    if !text.starts_with(['[', '{']) {
         return None;
     }
     let mut reader = Reader { rest: text };

@@ -16,7 +16,7 @@ fn totals_of(lines: &[String]) -> Totals {
         line,
         cells: cells(line),
     });
-    Survey::of(rows, &[]).totals
+    Survey::of(rows, &[], crate::sql::database::Layout::Document).totals
 }
 
 /// Rows between semicolons. Those to leave out begin with `!`, doubtful ones with `?`, and the grand total with `=`.

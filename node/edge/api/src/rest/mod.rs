@@ -16,6 +16,7 @@ pub mod log;
 mod models;
 pub mod openapi;
 mod records;
+mod results;
 mod screen;
 pub(crate) mod servers;
 pub mod setup;
@@ -44,6 +45,7 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(servers::virtual_servers::routes())
         .merge(servers::tools::routes())
         .merge(conversations::routes())
+        .merge(results::routes())
         .merge(documents::routes())
         .merge(access::limits::routes())
         .merge(access::approvals::routes())

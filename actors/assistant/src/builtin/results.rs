@@ -1,0 +1,95 @@
+//! Results by their names, for the tools that read them.
+
+use serde_json::Value;
+use troupe_policy::guards::is_kept;
+use troupe_protocol::access::Principal;
+use troupe_reading::sql::names;
+use troupe_runtime::Deadline;
+
+use super::server::{BuiltinServices, failure, stopping};
+use crate::conversation::{KeptResult, ResultError, is_result_name};
+use crate::documents::{DocumentError, QueryError, ResultTables};
+
+/// Results that one statement may name.
+const RESULTS_MAX: usize = 64;
+
+/// The whole `CallToolResult` with this name, ID or link of a guard; or the failed tool result.
+pub(super) async fn whole(
+    services: &BuiltinServices,
+    name: &str,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<Value, Value> {
+    let kept = kept(services, name, principal, deadline).await?;
+    kept.whole(name).map_err(|error| failure(&error))
+}
+
+/// As [`whole`], but a part of the result will do.
+pub(super) async fn kept(
+    services: &BuiltinServices,
+    name: &str,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<KeptResult, Value> {
+    let (upstreams, conversations) = (services.upstreams)()
+        .zip((services.conversations)())
+        .ok_or_else(stopping)?;
+    let mut link = name.trim().to_owned();
+    let kept = conversations.kept_result(&link, principal).await;
+    // A guard leaves the beginning of the text, and a link to the whole result.
+    if let Ok(KeptResult::Whole(result)) = &kept {
+        result["content"][1]["uri"]
+            .as_str()
+            .unwrap_or_default()
+            .clone_into(&mut link);
+    }
+    let linked = upstreams.kept_result(&link, principal, deadline).await;
+    if let Some(result) = linked.and_then(|text| serde_json::from_str(&text).ok()) {
+        return Ok(KeptResult::Whole(result));
+    }
+    match kept.map_err(|error| failure(&error))? {
+        expired if is_kept(&link) => Ok(KeptResult::Part(expired.into_text())),
+        kept => Ok(kept),
+    }
+}
+
+/// The names of results among the words of a statement.
+pub(super) fn names_in(sql: &str) -> Vec<String> {
+    let words = names::words(sql);
+    let mut found: Vec<String> = words.iter().map(|word| names::file_in(word).to_owned()).collect();
+    found.retain(|name| is_result_name(name));
+    found.sort_unstable();
+    found.dedup();
+    found
+}
+
+/// The tables of these results, and the failure for the first name that no result has. Such a name may be that of a column or a
+/// document.
+pub(super) async fn tables(
+    services: &BuiltinServices,
+    names: Vec<String>,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Result<(Vec<ResultTables>, Option<Value>), Value> {
+    if names.len() > RESULTS_MAX {
+        let reason = format!(
+            "the query names {} results; the limit is {RESULTS_MAX}",
+            names.len()
+        );
+        return Err(failure(&DocumentError::from(QueryError::Invalid(reason))));
+    }
+    let (mut tables, mut unknown) = (Vec::new(), None);
+    for name in names {
+        match whole(services, &name, principal, deadline).await {
+            Ok(result) => {
+                let loaded = services.documents.result_tables(name, result).await;
+                tables.push(loaded.map_err(|error| failure(&error))?);
+            }
+            Err(failed) if failed == failure(&ResultError::NotFound(name.clone())) => {
+                unknown = unknown.or(Some(failed))
+            }
+            Err(failed) => return Err(failed),
+        }
+    }
+    Ok((tables, unknown))
+}

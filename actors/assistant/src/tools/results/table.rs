@@ -1,0 +1,339 @@
+//! The rows of a result, as the Markdown in which documents keep their tables. Pure; large results take time.
+
+use std::collections::HashSet;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Map, Value};
+use troupe_protocol::text::{shortened, spreadsheet_text};
+use troupe_reading::sql::database::Layout;
+use troupe_reading::tables::blocks::{Block, blocks};
+use troupe_reading::tables::markdown::{cells, push_row, push_rule};
+use troupe_reading::tables::remarks::{Remark, before_remarks, disarm};
+use troupe_reading::{Kind, Part};
+
+use super::{data, is_error};
+
+/// Objects with different keys make far more cells than they have values.
+const CELLS_MAX: usize = 20_000_000;
+/// Records that show whether a text is CSV, and the titles that may precede them.
+const RECORDS_COMPARED: usize = 20;
+const TITLES_MAX: usize = 2;
+const NAME_BYTES_MAX: usize = 100;
+/// Length of the note with the fields beside the rows.
+const FIELDS_CHARS_MAX: usize = 600;
+const TRUNCATED: &str = "The result is truncated: it has only the first rows of its source.";
+const BOOLEANS: &str = "true and false are 1 and 0.";
+
+/// The tables of a result.
+#[derive(Debug, Default)]
+pub struct TableText {
+    pub markdown: String,
+    pub layout: Layout,
+    /// Whether the result says that its source has more rows.
+    pub is_truncated: bool,
+    /// What a reader of the rows must know.
+    pub notes: Vec<String>,
+}
+
+impl TableText {
+    /// `value` is the value of the result.
+    pub fn of(result: &Value, value: &Value) -> Option<Self> {
+        if is_error(result) {
+            return None;
+        }
+        let mut files: Vec<Vec<u8>> = data::blocks(result).iter().filter_map(csv_file).collect();
+        match value {
+            _ if files.len() == 1 => Self::of_csv(files.pop()?),
+            _ if !files.is_empty() || data::has_files(result) => None,
+            Value::Array(items) => Self::of_objects(items),
+            Value::Object(members) => Self::of_members(members),
+            Value::String(text) => Self::of_text(text),
+            _ => None,
+        }
+    }
+
+    /// The line with the names of the columns and the lines of the rows, if there is exactly one table.
+    pub fn only_table(&self) -> Option<(&str, &str)> {
+        let text = self.markdown.as_str();
+        let mut tables = Vec::new();
+        for block in blocks(text, 0..text.len(), true) {
+            if let Block::Table { names, rows, .. } = block {
+                tables.push((&text[names], &text[rows]));
+            }
+        }
+        tables.pop().filter(|_| tables.is_empty())
+    }
+
+    /// The only table with its cells as the result writes them. Excel reads UTF-8 only after a byte order mark.
+    pub fn as_csv(&self) -> Option<Vec<u8>> {
+        let (names, rows) = self.only_table()?;
+        let mut writer = csv::WriterBuilder::new()
+            .flexible(true)
+            .terminator(csv::Terminator::CRLF)
+            .from_writer("\u{feff}".as_bytes().to_vec());
+        for line in names.lines().chain(rows.lines()) {
+            let row = cells(line);
+            let row = row.iter().map(|cell| csv_cell(before_remarks(cell)));
+            writer.write_record(row).ok()?;
+        }
+        writer.into_inner().ok()
+    }
+
+    fn of_text(text: &str) -> Option<Self> {
+        if text.starts_with('{') {
+            let lines = text.lines().filter(|line| !line.trim().is_empty());
+            let items: Result<Vec<Value>, _> = lines.map(serde_json::from_str).collect();
+            return Self::of_objects(&items.ok()?);
+        }
+        if [b',', b'\t', b';']
+            .into_iter()
+            .any(|separator| is_csv(text, separator))
+        {
+            return Self::of_csv(text.as_bytes().to_vec());
+        }
+        text.contains("\n|").then(|| {
+            let mut markdown = text.to_owned();
+            disarm(&mut markdown);
+            Self {
+                markdown,
+                ..Self::default()
+            }
+        })
+    }
+
+    fn of_csv(file: Vec<u8>) -> Option<Self> {
+        let mut table = Self::default();
+        let read = troupe_reading::read(Kind::Csv, None, file, &mut |part| {
+            match part {
+                Part::Text(text) => table.markdown.push_str(&text),
+                Part::Remark(remark) => table.notes.push(remark),
+                _ => {}
+            }
+            Ok(())
+        });
+        read.ok().map(|()| table)
+    }
+
+    /// An object with `columns` and `rows`, or with one list of objects.
+    fn of_members(members: &Map<String, Value>) -> Option<Self> {
+        let list = |name: &str| members.get(name).and_then(Value::as_array);
+        let (mut table, used) = match (list("columns"), list("rows")) {
+            (Some(columns), Some(rows)) if rows.iter().all(Value::is_array) => {
+                let names = columns
+                    .iter()
+                    .map(|column| column.as_str().or(column["name"].as_str()));
+                let names: Vec<&str> = names.collect::<Option<_>>()?;
+                let rows = rows
+                    .iter()
+                    .filter_map(Value::as_array)
+                    .map(|row| row.iter().collect());
+                (Self::of_records(&names, rows), vec!["columns", "rows"])
+            }
+            _ => {
+                let mut lists = members.iter().filter(|(_, member)| member[0].is_object());
+                let (name, only) = lists.next().filter(|_| lists.next().is_none())?;
+                (Self::of_objects(only.as_array()?)?, vec![name.as_str()])
+            }
+        };
+        table.is_truncated = members.get("truncated") == Some(&Value::Bool(true));
+        if table.is_truncated {
+            table.notes.push(TRUNCATED.to_owned());
+        }
+        // Servers have many ways to say that there are further pages.
+        let others = members.iter().filter(|(name, _)| !used.contains(&name.as_str()));
+        let others: Vec<String> = others.map(|(name, member)| format!("{name}: {member}")).collect();
+        if !others.is_empty() {
+            let others = shortened(&others.join(", "), FIELDS_CHARS_MAX);
+            table
+                .notes
+                .push(format!("Beside the rows, the result has {others}."));
+        }
+        Some(table)
+    }
+
+    fn of_objects(items: &[Value]) -> Option<Self> {
+        let mut names: Vec<&str> = Vec::new();
+        let mut known = HashSet::new();
+        for item in items {
+            let keys = item.as_object()?.keys().map(String::as_str);
+            names.extend(keys.filter(|name| known.insert(*name)));
+        }
+        if names.is_empty() || names.len().saturating_mul(items.len()) > CELLS_MAX {
+            return None;
+        }
+        let rows = items
+            .iter()
+            .map(|item| names.iter().map(|name| &item[*name]).collect());
+        Some(Self::of_records(&names, rows))
+    }
+
+    fn of_records<'v>(names: &[&str], rows: impl Iterator<Item = Vec<&'v Value>>) -> Self {
+        let (mut markdown, mut has_booleans) = (String::new(), false);
+        push_row(&mut markdown, names.iter().copied());
+        push_rule(&mut markdown, names.len());
+        for row in rows {
+            has_booleans |= row.iter().any(|value| value.is_boolean());
+            let row: Vec<String> = row.into_iter().map(cell_of).collect();
+            push_row(&mut markdown, row.iter().map(String::as_str));
+        }
+        Self {
+            markdown,
+            layout: Layout::Records,
+            is_truncated: false,
+            notes: Vec::from_iter(has_booleans.then(|| BOOLEANS.to_owned())),
+        }
+    }
+}
+
+/// Numbers get a stored value as in a workbook, because the point of 1.125 could separate thousands.
+fn cell_of(value: &Value) -> String {
+    let mut cell = match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
+    };
+    disarm(&mut cell);
+    let stored = match value {
+        Value::Bool(truth) => Some(f64::from(u8::from(*truth))),
+        _ => value.as_f64().filter(|_| value.is_f64()),
+    };
+    if let Some(stored) = stored {
+        Remark::Value(&stored.to_string()).push_to(&mut cell);
+    }
+    cell
+}
+
+/// A negative number is no formula.
+fn csv_cell(cell: &str) -> String {
+    let is_part = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | ',' | 'e');
+    match cell
+        .strip_prefix('-')
+        .is_some_and(|rest| rest.chars().all(is_part))
+    {
+        true => cell.to_owned(),
+        false => spreadsheet_text(cell),
+    }
+}
+
+/// The content of a block that is an embedded CSV file.
+fn csv_file(block: &Value) -> Option<Vec<u8>> {
+    let resource = &block["resource"];
+    let media_type = resource["mimeType"].as_str()?.split(';').next()?;
+    if !matches!(media_type, "text/csv" | "text/tab-separated-values") {
+        return None;
+    }
+    match resource["text"].as_str() {
+        Some(text) => Some(text.as_bytes().to_vec()),
+        None => STANDARD.decode(resource["blob"].as_str()?).ok(),
+    }
+}
+
+/// Whether a text begins with names of columns and rows of that width. Prose, logs and source code do not.
+fn is_csv(text: &str, separator: u8) -> bool {
+    let first_lines = text.lines().take(TITLES_MAX + 2);
+    if first_lines
+        .filter(|line| line.contains(char::from(separator)))
+        .count()
+        < 2
+    {
+        return false;
+    }
+    let reader = csv::ReaderBuilder::new()
+        .delimiter(separator)
+        .has_headers(false)
+        .flexible(true)
+        .from_reader(text.as_bytes());
+    let records: Vec<csv::StringRecord> = reader.into_records().take(RECORDS_COMPARED).flatten().collect();
+    let titles = records.iter().take_while(|record| record.len() == 1).count();
+    let Some((names, rows)) = records[titles..].split_first() else {
+        return false;
+    };
+    let is_name = |name: &str| (1..=NAME_BYTES_MAX).contains(&name.len()) && !name.starts_with(' ');
+    names.iter().skip(1).all(is_name)
+        && names[0].len() <= NAME_BYTES_MAX
+        && !names[0].starts_with(|first: char| first.is_ascii_digit() || first == ' ' || first == '|')
+        && !rows.is_empty()
+        && rows.iter().all(|row| row.len() == names.len())
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use std::sync::Arc;
+
+    use serde_json::json;
+    use troupe_reading::sql::database::Database;
+    use troupe_reading::sql::query::{self, Bound, QUERY_WITHIN};
+
+    use super::*;
+
+    fn table(text: &str) -> Option<TableText> {
+        let result = json!({ "content": [{ "type": "text", "text": text }] });
+        TableText::of(&result, &data::value_of(&result))
+    }
+
+    fn rows(text: &str, sql: &str) -> Value {
+        let table = table(text).unwrap();
+        let bound = Bound {
+            name: "t".to_owned(),
+            database: Arc::new(Database::with_layout(&table.markdown, table.layout).unwrap()),
+            number: 0,
+        };
+        json!(query::run(sql, &[bound], QUERY_WITHIN).unwrap().rows)
+    }
+
+    #[test]
+    fn all_forms_give_the_same_rows() {
+        for text in [
+            r#"[{"port":"Kiel","fee":2.5},{"port":"Riga","fee":4}]"#,
+            "[{'port': 'Kiel', 'fee': 2.5}, {'port': 'Riga', 'fee': 4}]",
+            r#"{"page":1,"items":[{"port":"Kiel","fee":2.5},{"fee":4,"port":"Riga"}]}"#,
+            r#"{"columns":["port","fee"],"rows":[["Kiel",2.5],["Riga",4]]}"#,
+            "{\"port\":\"Kiel\",\"fee\":2.5}\n{\"port\":\"Riga\",\"fee\":4}\n",
+            "port,fee\r\nKiel,2.5\r\nRiga,4\r\n",
+            "Fees\nport;fee\nKiel;2,50\nRiga;4,00",
+            "port\tfee\nKiel\t2.5\nRiga\t4",
+            "Fees:\n\n| port | fee |\n|---|---|\n| Kiel | 2.5 |\n| Riga | 4 |",
+        ] {
+            assert_eq!(
+                rows(text, "SELECT max(port), sum(fee) FROM t"),
+                json!([["Riga", 6.5]]),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn prose_logs_and_code_have_no_table() {
+        for text in [
+            "Hello, Ada.\nThanks, Ben.\nBye, all.",
+            "use a;\nuse b;\nuse c;",
+            "2026-01-05 10:00:00,123 started\n2026-01-05 10:00:01,456 stopped",
+            "[1, 2]",
+        ] {
+            assert!(table(text).is_none(), "{text}");
+        }
+    }
+
+    #[test]
+    fn records_have_no_totals_and_keep_their_values() {
+        let text = json!([
+            { "name": "Rope", "kg": 1.125, "paid": true, "tags": { "a": "[x](y)" } },
+            { "name": "Sail", "kg": 500, "paid": false },
+            { "name": "Total", "kg": 501.125, "paid": true },
+        ]);
+        let sql = "SELECT sum(kg), sum(paid), max(tags ->> 'a') FROM t";
+        assert_eq!(rows(&text.to_string(), sql), json!([[1002.25, 2, "[x](y)"]]));
+    }
+
+    #[test]
+    fn text_stays_text_in_csv() {
+        let text = json!([{ "=a": "=1+1", "b": -2.5, "c": "1.10" }, { "=a": "-1+1", "b": true, "c": "ä,b" }]);
+        let file = table(&text.to_string()).unwrap().as_csv().unwrap();
+        assert_eq!(
+            String::from_utf8(file).unwrap(),
+            "\u{feff}'=a,b,c\r\n'=1+1,-2.5,1.10\r\n'-1+1,true,\"ä,b\"\r\n"
+        );
+    }
+}
