@@ -5,7 +5,7 @@ use jiff::civil::Date;
 use serde_json::Value;
 use troupe_assistant::tools::schema;
 use troupe_assistant::words::analysis;
-use troupe_protocol::text::escape_markdown;
+use troupe_protocol::text::{escape_markdown, spreadsheet_text};
 
 use super::records::{FORMS, Found, has_all};
 use crate::asking::{Ask, Outcome, Unread};
@@ -108,11 +108,11 @@ fn row(found: &Found<'_>, day: Date, text: &str, now: &Zoned) -> Option<String> 
             Some("amount") if own.zip(said).is_some_and(|(own, said)| own != said) => return None,
             Some("amount") => written(&others, found.value("amount")?.parse().ok()?),
             Some("currency") => said.unwrap_or(last).to_owned(),
-            Some("category") => as_text(
+            Some("category") => spreadsheet_text(
                 same.and_then(|row| row.get(at))
                     .unwrap_or(category(thing, &others, now)),
             ),
-            Some("thing") => as_text(thing),
+            Some("thing") => spreadsheet_text(thing),
             Some(_) => return None,
             None => String::new(),
         });
@@ -129,12 +129,6 @@ fn category<'c>(thing: &'c str, known: &[&'c str], now: &Zoned) -> &'c str {
     let within = |text: &str| known.iter().copied().find(|name| has_all(text, name));
     let of_kind = meaning("kind", thing, now).and_then(within);
     within(thing).or(of_kind).unwrap_or(thing)
-}
-
-/// A spreadsheet would run a cell that starts like a formula.
-fn as_text(text: &str) -> String {
-    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']);
-    format!("{}{text}", if is_formula { "'" } else { "" })
 }
 
 /// The day as the others are written; nothing if day and month could be swapped.

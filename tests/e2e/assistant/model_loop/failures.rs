@@ -5,7 +5,7 @@ use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::conversation::{ended_turn, open_at};
 use troupe_tests::{ClusterOptions, NodeOptions, eventually};
 
-use super::script::{Script, Step, assert_grow, calls, follow_up, rows, texts, wait_found};
+use super::script::{Script, Step, assert_grow, calls, follow_up, texts, wait_found};
 
 #[tokio::test]
 async fn rules_stand_in_for_a_failed_model_and_results_are_kept() {
@@ -137,5 +137,5 @@ async fn a_chain_of_three_tools_ends_at_another_node() {
         ["discard_sample", "list_samples", "mail_report"]
     );
     assert_grow(&script.requests());
-    assert!(texts(&script.last_request(), "tool")[1] == rows(500));
+    assert!(texts(&script.last_request(), "tool")[1].contains("A table of 500 rows"));
 }

@@ -113,6 +113,12 @@ impl Thinking {
         let text = |name: &str| arguments.get(name).and_then(Value::as_str).unwrap_or_default();
         let at_server = attempt.tools.names_at(text("server"));
         let mut found = self.best_tools(text("query"), RANKED_MAX, attempt).await;
+        if let Some(general) = attempt
+            .tools
+            .general_for(text("query"), &attempt.transcript.tools)
+        {
+            found.insert(0, general);
+        }
         if !at_server.is_empty() {
             found.retain(|name| at_server.contains(name));
             let unranked: Vec<String> = at_server

@@ -217,6 +217,10 @@ impl Thinking {
         let introduced = |server: &str| {
             let lookup = self.services.introduction.as_ref();
             let mut introduction = lookup.map_or_else(Introduction::default, |lookup| lookup(server));
+            // The registry's default description says nothing.
+            if introduction.description == format!("MCP server {server}") {
+                introduction.description = format!("Tools: {}", tools.examples_at(server));
+            }
             if let Some(repository) = self.router.repository(server, &self.principal) {
                 introduction.description = format!("Repository: {repository}. {}", introduction.description);
             }
@@ -234,8 +238,10 @@ impl Thinking {
         briefing: &Briefing,
         may_call: bool,
     ) -> Result<Response, Failure> {
-        self.catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
+        let notes = self
+            .catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
             .await;
+        attempt.notes.extend(notes);
         if let Some(limit) = &self.limit {
             attempt.transcript.add_note(&format!(
                 "You can call no further tools, because {limit}. Answer now: say what is done and what is not."
