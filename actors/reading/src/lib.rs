@@ -38,7 +38,7 @@ mod workbook;
 use serde::{Deserialize, Serialize};
 
 pub use charset::{ENCODING_EXAMPLES, encoding_named};
-pub use delimited::as_markdown;
+pub use delimited::{as_markdown, separator_of};
 pub use kind::{Kind, KindError, charset_of};
 
 /// The most text that one document may have: as tables, the largest files that are taken.

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::question::{ChatQuestion, SentMessage, Unsupported, question_of};
+use crate::document::Attachment;
 use crate::id::{CorrelationId, TurnId};
 use crate::language_model::ModelUsage;
 
@@ -336,6 +337,9 @@ pub struct CallMade {
     pub failed: bool,
     /// Duration of the call in milliseconds.
     pub duration_ms: Option<u64>,
+    /// Images and files of the result. `/api/v1/documents/{id}/file` returns each.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<Attachment>,
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ mod models;
 mod openai_api;
 mod openai_clients;
 mod printed_pages;
+mod produced_files;
 mod providers;
 mod qdrant;
 mod screen;

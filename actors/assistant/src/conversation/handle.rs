@@ -18,6 +18,7 @@ use troupe_runtime::{ChildSpec, Intensity, Mailbox, SupervisorSpec, System, trac
 use troupe_store::Store;
 use ulid::Ulid;
 
+use super::calling::files::FileKeeper;
 use super::calling::toolbox::ToolboxServices;
 use super::error::ConversationError;
 use super::keeper::Keeper;
@@ -63,6 +64,8 @@ pub struct ConversationServices {
     pub cluster: ClusterHandle,
     /// Stands in for a language model.
     pub phrasebook: Arc<dyn Responder>,
+    /// Stores the files of results. Without it, they stay in the results only.
+    pub files: Option<Arc<dyn FileKeeper>>,
     pub for_tools: ToolboxServices,
     pub for_model: ModelServices,
 }

@@ -1,6 +1,7 @@
 //! Starts the conversations that were interrupted when their node stopped, and has the events of conversations brought
 //! here that other nodes have.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -105,8 +106,10 @@ impl Keeper {
 
 async fn sweep(conversations: ConversationsHandle) {
     let mut until_saved = 0;
+    let mut missing = HashSet::new();
     loop {
         tokio::time::sleep(SWEEP_EVERY).await;
+        missing = sweep_files(&conversations, &missing).await;
         for kind in [ConversationKind::ByThread, ConversationKind::SingleQuestion] {
             conversations.sweep(kind, now()).await;
         }
@@ -116,4 +119,22 @@ async fn sweep(conversations: ConversationsHandle) {
             until_saved = SAVED_SWEEP_AFTER;
         }
     }
+}
+
+/// Deletes files that have outlived their conversation, as when a node stopped while deleting it. Returns the conversations that
+/// are missing. One must be missing in two sweeps, because a restore may write its files first.
+async fn sweep_files(
+    conversations: &ConversationsHandle,
+    missing_before: &HashSet<ConversationId>,
+) -> HashSet<ConversationId> {
+    let shared = &conversations.shared;
+    let Some(files) = &shared.services.files else {
+        return HashSet::new();
+    };
+    let mut missing = files.conversations();
+    missing.retain(|id| conversations.is_here(*id) && matches!(shared.trees.has(*id), Ok(false)));
+    for id in missing.intersection(missing_before) {
+        files.release(*id).await;
+    }
+    missing
 }

@@ -97,6 +97,9 @@ impl ConversationsHandle {
             // Sending fails without watchers, which is no error.
             let _ = channel.send(Arc::new(ConversationEvent::Deleted));
         }
+        if let Some(files) = &self.shared.services.files {
+            files.release(id).await;
+        }
         Ok(())
     }
 

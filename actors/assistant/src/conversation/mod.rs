@@ -57,6 +57,7 @@ use troupe_protocol::time::Timestamp;
 
 pub use crate::calls::{CallFailure, ToolCaller};
 pub use calling::approval::ApprovalPolicy;
+pub use calling::files::{FileKeeper, ProducedFile};
 pub use calling::toolbox::ToolboxServices;
 pub use ephemeral::{NewTurn, TurnStream};
 pub use error::ConversationError;

@@ -12,6 +12,7 @@ use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::{ConversationId, TurnId};
 
 use super::actor::ConversationActor;
+use super::calling::files::keep_files;
 use super::calling::script::{Stage, StageHost};
 use super::responding::check;
 use super::results::keeping::{Keeping, with_whole_result};
@@ -155,8 +156,18 @@ impl CallWork {
                     stage,
                 };
             }
-            Ok(Called::Result(result)) => {
-                let files = Vec::new();
+            Ok(Called::Result(mut result)) => {
+                let mut files = Vec::new();
+                if let Some(keeper) = self.shared.services.files.as_deref() {
+                    files = keep_files(
+                        keeper,
+                        &mut result,
+                        &self.call,
+                        self.conversation,
+                        &self.principal,
+                    )
+                    .await;
+                }
                 let (kept, table) = keeping.keep(&result).await;
                 (Ok(Box::new(CallResult { result, files, table })), kept)
             }

@@ -39,7 +39,8 @@ impl BackedUp {
         let is_indexed = record
             .derived()
             .is_some_and(|derived| is_available(&derived.text) && is_available(&derived.segment));
-        if is_indexed || matches!(record.stage, Stage::Failed { .. }) {
+        let is_unread = record.stage == Stage::Unread && is_available(&record.file);
+        if is_indexed || is_unread || matches!(record.stage, Stage::Failed { .. }) {
             return None;
         }
         record.stage = match is_available(&record.file) {

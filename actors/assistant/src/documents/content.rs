@@ -134,7 +134,7 @@ impl DocumentsHandle {
         let mut changes = self.changes();
         loop {
             changes.mark_unchanged();
-            let entry = self.entry(id, principal).await?;
+            let entry = self.entry_to_read(id, principal).await?;
             if let Some(text) = entry.text().cloned() {
                 return Ok((entry, text));
             }

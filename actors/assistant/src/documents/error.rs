@@ -90,6 +90,12 @@ pub enum DocumentError {
          operator to raise capacity.document_bytes_per_user_max"
     )]
     SizeQuota { bytes: u64, bytes_max: u64 },
+    #[error("the file has {bytes} bytes; the limit is {bytes_max} (documents.file_bytes_max)")]
+    TooLarge { bytes: usize, bytes_max: usize },
+    #[error(
+        "the cluster has nodes of release 0.3, which cannot store files of conversations; upgrade all nodes"
+    )]
+    EarlierRelease,
     /// Too few nodes have the file, or no reachable node has it.
     #[error("{0}")]
     Copies(String),
@@ -147,6 +153,8 @@ impl Coded for DocumentError {
                 Code::InvalidField
             }
             Self::Full(_) | Self::CountQuota(_) | Self::SizeQuota { .. } => Code::TooManyDocuments,
+            Self::TooLarge { .. } => Code::BodyTooLarge,
+            Self::EarlierRelease => Code::WireVersionUnsupported,
             Self::Copies(_) => Code::NoQuorum,
             Self::NotReady(_) => Code::DeadlineExceeded,
             Self::Write(error) => error.code(),

@@ -22,7 +22,7 @@ use super::error::DocumentError;
 use super::files::{Carrier, Files};
 use super::meaning::{PassageIndex, PassageSearch};
 use super::parser_process::DocumentParser;
-use super::record::{CollectionRecord, DocumentRecord, DocumentTrees};
+use super::record::{CollectionRecord, DocumentRecord, DocumentTrees, Stage};
 use super::upload::Uploads;
 use super::view::{Entry, Segments, View};
 use super::work::{ReadPicture, Tools};
@@ -77,7 +77,8 @@ impl DocumentsContext {
     /// Begins to load the reranking model if there are documents. The embedding model goes first, because the node itself needs it.
     pub async fn load_reranker(&self) {
         self.tools.embedder.settled().await;
-        if !self.view.load().documents.is_empty() {
+        let view = self.view.load_full();
+        if view.documents.values().any(|entry| !entry.record.is_produced()) {
             self.reranker.start_loading();
         }
     }
@@ -187,12 +188,12 @@ impl DocumentsHandle {
         wanted.map(|entry| entry.shown()).collect()
     }
 
-    /// A document.
+    /// A document. Starts reading it if it is an unread file of a conversation.
     ///
     /// # Errors
     /// When the principal cannot see such a document.
     pub async fn get(&self, id: DocumentId, principal: &Principal) -> Result<Document, DocumentError> {
-        Ok(self.entry(id, principal).await?.shown())
+        Ok(self.entry_to_read(id, principal).await?.shown())
     }
 
     /// The [identity](Principal::identity) of the principal that added a document.
@@ -383,6 +384,24 @@ impl DocumentsHandle {
     ) -> Result<Arc<Entry>, DocumentError> {
         self.entry_where(id, |view, record| view.shows(record, principal))
             .await
+    }
+
+    /// As [`entry`](Self::entry), for a request that needs the content.
+    pub(super) async fn entry_to_read(
+        &self,
+        id: DocumentId,
+        principal: &Principal,
+    ) -> Result<Arc<Entry>, DocumentError> {
+        let entry = self.entry(id, principal).await?;
+        if entry.record.stage == Stage::Unread {
+            let start = |record: &mut DocumentRecord| {
+                if record.stage == Stage::Unread {
+                    record.stage = Stage::Reading { progress: 0.0 };
+                }
+            };
+            self.shared.tools.trees.change(id, start).await?;
+        }
+        Ok(entry)
     }
 
     /// A document that passes a check. Waits for a document that another node has just accepted.

@@ -15,6 +15,7 @@
 //! - `meaning`: comparison of vectors, by the node or a Qdrant server; `vector_upkeep`: keeps that server's vectors up to date
 //! - `record`: what is replicated; `files`: the blobs, and their way between nodes
 //! - `view`: who sees what; `handle`: what the rest of the node uses; `upload`: taking files; `finding`: its questions
+//! - `produced`: files that tools produce in conversations
 //! - `backup`: documents in backups; `stand_in`: reading in place of a node with a full disk
 //! - `work`: from a file to its index; `notes`: what was not read; [`bench`]: how well passages are found
 //! - here: the actor, which keeps the node's blobs and segments in line with the records
@@ -34,6 +35,7 @@ mod meaning;
 mod notes;
 pub mod parser_process;
 pub mod passages;
+mod produced;
 mod querying;
 pub mod quoting;
 mod record;
@@ -63,11 +65,13 @@ pub use files::Carrier;
 pub use finding::{Search, SearchResult};
 pub use handle::{DocumentServices, DocumentsHandle};
 pub use meaning::{PassageSearch, QdrantSettings};
+pub use produced::ProducedFiles;
 pub use querying::TableSource;
 pub use result_tables::{CsvFile, ResultTables};
 pub use troupe_reading::sql::names::quoted as quoted_sql_name;
 pub use troupe_reading::sql::query::{QueryError, Rows};
 pub use upload::NewDocument;
+pub(crate) use upload::file_name;
 pub use work::ReadPicture;
 
 use handle::DocumentsContext;
@@ -330,6 +334,8 @@ async fn settle(
 /// Whether a document has to be read or needs vectors. `kind`: the vectors that this node can compute.
 fn is_unfinished(record: &DocumentRecord, kind: Option<&str>) -> bool {
     let lacks_vectors = |(derived, kind): (&Derived, &str)| !derived.has_vectors_of(kind);
+    // No search of all documents finds the file of a conversation.
+    let kind = kind.filter(|_| !record.is_produced());
     record.is_awaited() || record.derived().zip(kind).is_some_and(lacks_vectors)
 }
 

@@ -67,6 +67,7 @@ impl DocumentsHandle {
         let is_same = |entry: &&Arc<Entry>| {
             let record = &entry.record;
             record.file == id
+                && !record.is_produced()
                 && record.collection == new.collection
                 && record.giver.is(principal)
                 && record.media_type.split(CHARSET).next() == media_type.split(CHARSET).next()
@@ -98,14 +99,23 @@ impl DocumentsHandle {
             file: id,
             stage: Stage::Reading { progress: 0.0 },
             passing_until,
+            conversations: Vec::new(),
         };
+        self.store(record, new.file, new_collection.as_ref(), principal)
+            .await
+    }
+
+    /// Stores a new document within the limits, and its collection if that is new.
+    pub(super) async fn store(
+        &self,
+        record: DocumentRecord,
+        file: Bytes,
+        new_collection: Option<&CollectionRecord>,
+        principal: &Principal,
+    ) -> Result<Document, DocumentError> {
         let record = self.reserve_room(record, principal)?;
-        self.shared.tools.files.keep_as(&record.file, new.file).await?;
-        self.shared
-            .tools
-            .trees
-            .add(&record, new_collection.as_ref())
-            .await?;
+        self.shared.tools.files.keep_as(&record.file, file).await?;
+        self.shared.tools.trees.add(&record, new_collection).await?;
         self.shown(|view| view.documents.contains_key(&record.id)).await;
         Ok(record.shown(false))
     }
@@ -180,7 +190,7 @@ impl DocumentsHandle {
 }
 
 /// The media type of a file, with the encoding if it is a text and the upload names one.
-fn media_type_of(name: &str, new: &NewDocument) -> Result<String, DocumentError> {
+pub(super) fn media_type_of(name: &str, new: &NewDocument) -> Result<String, DocumentError> {
     let named = new.encoding.as_deref();
     let named = named
         .map(|label| encoding_named(label).ok_or_else(|| DocumentError::Encoding(label.to_owned())))
@@ -197,7 +207,7 @@ fn media_type_of(name: &str, new: &NewDocument) -> Result<String, DocumentError>
 }
 
 /// The name of an uploaded file: what was given, without the folders if that is a path.
-fn file_name(given: &str) -> Result<String, DocumentError> {
+pub fn file_name(given: &str) -> Result<String, DocumentError> {
     let name = without_folders(given.trim()).trim();
     let fault = match name.len() {
         0 => Some(NameFault::Empty),

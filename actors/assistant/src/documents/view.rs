@@ -177,12 +177,13 @@ impl View {
     }
 
     /// The documents that a name of the principal may mean, with the attachments of single questions: the principal's own first, so
-    /// that no shared document takes their place, and then the latest first.
+    /// that no shared document takes their place, and then the latest first. Files of conversations come last, because they must not
+    /// take the place of an added document either.
     pub fn nameable(&self, principal: &Principal) -> Vec<Arc<Entry>> {
         let entries = self.documents.values().rev();
         let shown = entries.filter(|entry| self.shows(&entry.record, principal));
         let mut shown: Vec<Arc<Entry>> = shown.cloned().collect();
-        shown.sort_by_cached_key(|entry| !entry.record.giver.is(principal));
+        shown.sort_by_cached_key(|entry| (entry.record.is_produced(), !entry.record.giver.is(principal)));
         shown
     }
 
@@ -262,6 +263,7 @@ mod tests {
                 notes: Vec::new(),
             }),
             passing_until: None,
+            conversations: Vec::new(),
         }
     }
 

@@ -119,7 +119,7 @@ struct Work<'a> {
 impl Work<'_> {
     async fn derive(&mut self, view: &View) -> Result<Derived, ProcessingError> {
         let record = self.record;
-        let needs_vectors = self.tools.embedder.is_ready();
+        let needs_vectors = self.tools.embedder.is_ready() && !record.is_produced();
         let kind = self.tools.embedder.kind();
         let twins = view
             .documents
@@ -149,7 +149,7 @@ impl Work<'_> {
             None => self.read().await?,
         };
         // The model may have become ready while the file was read.
-        let segment = match self.tools.embedder.is_ready() {
+        let segment = match self.tools.embedder.is_ready() && !record.is_produced() {
             true => self.embed(segment, &text, &passages, view).await?,
             false => segment,
         };

@@ -54,6 +54,11 @@ pub fn as_markdown(text: &str) -> Result<String, ReadError> {
     Ok(tables)
 }
 
+/// The ASCII character between the values of a text.
+pub fn separator_of(text: &str) -> char {
+    records(text).separator
+}
+
 /// Whether empty lines may stand between tables, rather than behind each row.
 fn has_tables(text: &str) -> bool {
     let empty = text.lines().filter(|line| line.trim().is_empty()).count();

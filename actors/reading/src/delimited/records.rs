@@ -11,7 +11,7 @@ const LINES_NAMED_MAX: usize = 5;
 
 pub struct Records<'a> {
     rest: &'a str,
-    separator: char,
+    pub separator: char,
     /// The number of the line with which `rest` begins.
     line: usize,
     /// How many cells most rows have, and how many the last one had.

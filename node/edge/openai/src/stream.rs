@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use troupe_protocol::{
-    conversation::{ConversationEvent, ToolCall, Turn},
+    conversation::{ConversationEvent, ToolCall, Turn, TurnStatus},
     language_model::ModelUsage,
     openai::chat::{
         Activity, AssistantMessage, CallMade, Chunk, ChunkChoice, Completion, CompletionChoice, Delta, Usage,
@@ -270,7 +270,7 @@ fn over(call: &ToolCall) -> Note {
         .duration_ms
         .map_or_else(String::new, |duration_ms| format!(" {duration_ms} ms"));
     Note {
-        line: format!("← {}/{}{how}{time}\n", call.server, call.tool),
+        line: format!("← {}/{}{how}{time}{}\n", call.server, call.tool, file_lines(call)),
         activity: Activity::CallEnded {
             server: call.server.clone(),
             tool: call.tool.clone(),
@@ -287,6 +287,7 @@ fn ended(turn: &Turn) -> Activity {
         arguments: call.arguments.clone(),
         failed: call.failed,
         duration_ms: call.duration_ms,
+        files: call.files.clone(),
     };
     Activity::Ended {
         turn_id: turn.id,
@@ -326,8 +327,27 @@ pub fn rest_of(answer: &str, sent: &str) -> String {
     }
 }
 
+/// The result of a call in words, with the addresses of its files.
+pub fn output_of(call: &ToolCall) -> Option<String> {
+    Some(text_of_result(call.result.as_ref()?) + &file_lines(call))
+}
+
+/// A further line for each file of a call.
+fn file_lines(call: &ToolCall) -> String {
+    let mut lines = String::new();
+    for file in &call.files {
+        lines += &format!("\nFile {}: /api/v1/documents/{}/file", file.name, file.id);
+    }
+    lines
+}
+
+/// Whether a call gets no further event in this response. A script that waits for an approval has no result yet.
+pub fn is_closed(call: &ToolCall, turn: &Turn) -> bool {
+    call.is_over() || turn.status == TurnStatus::ApprovalNeeded
+}
+
 /// The texts of a `CallToolResult`; without texts, the whole result as JSON.
-pub fn text_of_result(result: &Value) -> String {
+fn text_of_result(result: &Value) -> String {
     let parts = result
         .get("content")
         .and_then(Value::as_array)

@@ -6,6 +6,7 @@ use troupe_assistant::chat::connected::ConnectedModels;
 use troupe_assistant::conversation::{
     ConversationServices, ConversationsHandle, model_services::ModelServices,
 };
+use troupe_assistant::documents::ProducedFiles;
 use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
 use troupe_assistant::{documents::DocumentsHandle, screen::GlazyrHandle};
 use troupe_config::Config;
@@ -92,6 +93,10 @@ pub(super) fn build(
         virtual_servers: records.virtual_servers.clone(),
         cluster: cluster.clone(),
         phrasebook: Arc::new(troupe_phrasebook::Phrasebook::new(planner)),
+        files: Some(Arc::new(ProducedFiles {
+            documents: documents.clone(),
+            file_bytes_max: config.documents.file_bytes_max.count(),
+        })),
         for_tools: builtin::for_tools(&documents, &calculator),
         for_model: ModelServices {
             attachments: Some(Arc::new(documents.clone())),

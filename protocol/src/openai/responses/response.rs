@@ -96,6 +96,8 @@ pub enum Status {
     Completed,
     /// Failed.
     Failed,
+    /// A call that has no result, because it waits for an approval.
+    Incomplete,
 }
 
 /// The error of a response.

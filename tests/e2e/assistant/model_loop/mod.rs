@@ -3,6 +3,6 @@
 mod failures;
 mod offers;
 mod results;
-mod script;
+pub mod script;
 mod telemetry;
 mod transcript;

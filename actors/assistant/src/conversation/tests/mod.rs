@@ -168,6 +168,7 @@ async fn node_with(
     let (router, router_spec) = RouterHandle::build(&system, ActorPath::new("node/router"), services);
     let services = ConversationServices {
         for_model: Default::default(),
+        files: None,
         store: store.clone(),
         router: router.clone(),
         caller,

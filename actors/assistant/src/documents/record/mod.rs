@@ -8,6 +8,7 @@ use troupe_models::embedding::OwnModel;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId, DocumentStatus};
 use troupe_protocol::error::Problem;
+use troupe_protocol::id::ConversationId;
 use troupe_protocol::time::Timestamp;
 use troupe_reading::Kind;
 use troupe_store::BlobId;
@@ -51,6 +52,8 @@ impl Giver {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "stage", rename_all = "snake_case")]
 pub enum Stage {
+    /// A tool produced the file. It is read when a request first needs its content.
+    Unread,
     /// The file is being read, or waits for it.
     Reading {
         /// From 0 to 1.
@@ -142,6 +145,10 @@ pub struct DocumentRecord {
     /// When the document expires, if it is the attachment of a single question. Until then, only requests that name it find it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passing_until: Option<Timestamp>,
+    /// The conversation in which a tool produced the file, and its branches. Such a document is unlisted like the attachment of a
+    /// question, but stays until the last of them is deleted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conversations: Vec<ConversationId>,
 }
 
 /// A collection other than the personal one.
@@ -198,9 +205,14 @@ impl DocumentRecord {
         matches!(self.kind(), Kind::Csv | Kind::Xlsx) || self.media_type == OPEN_DOCUMENT_SHEET
     }
 
+    /// Whether a tool produced the file in a conversation.
+    pub fn is_produced(&self) -> bool {
+        !self.conversations.is_empty()
+    }
+
     /// Whether the document has expired.
     pub fn has_passed(&self, now: Timestamp) -> bool {
-        self.passing_until.is_some_and(|until| until <= now)
+        !self.is_produced() && self.passing_until.is_some_and(|until| until <= now)
     }
 
     /// Whether an earlier release read the file, or failed to. The file is read again, except a picture: only models read that.
@@ -209,7 +221,8 @@ impl DocumentRecord {
         else {
             return false;
         };
-        *text_version < TEXT_VERSION && self.kind() != Kind::Picture
+        *text_version < TEXT_VERSION
+            && Kind::of_media_type(&self.media_type).is_some_and(|kind| kind != Kind::Picture)
     }
 
     /// Whether the document has no result yet.
@@ -238,6 +251,7 @@ impl DocumentRecord {
     /// As people see it, without the user: only the access policy knows the users. `is_loaded`: whether this node can search it.
     pub fn shown(&self, is_loaded: bool) -> Document {
         let (status, progress) = match &self.stage {
+            Stage::Unread => (DocumentStatus::Reading, 0.0),
             // The first half of the work, and the second.
             Stage::Reading { progress } => (DocumentStatus::Reading, progress / 2.0),
             Stage::Indexing { progress, .. } => (DocumentStatus::Indexing, 0.5 + progress / 2.0),

@@ -141,17 +141,30 @@ impl DocumentTrees {
         self.change(id, |record| record.passing_until = until).await
     }
 
-    async fn change(&self, id: DocumentId, change: impl Fn(&mut DocumentRecord)) -> Result<bool, WriteError> {
+    /// Changes a document, and removes it if that takes its last conversation. Returns whether the document existed.
+    ///
+    /// # Errors
+    /// When the write fails.
+    pub async fn change(
+        &self,
+        id: DocumentId,
+        change: impl Fn(&mut DocumentRecord),
+    ) -> Result<bool, WriteError> {
         let key = id.to_string();
         let mut tries = CHANGE_TRIES;
         loop {
             let Some(mut known) = self.documents.get_versioned(&key)? else {
                 return Ok(false);
             };
+            let was_produced = known.value.is_produced();
             change(&mut known.value);
             let mut batch = RecordBatch::default();
             self.documents.guard_into(&mut batch, &key, Some(known.version));
-            self.documents.put_into(&mut batch, &key, &known.value)?;
+            if was_produced && !known.value.is_produced() {
+                self.documents.remove_into(&mut batch, &key);
+            } else {
+                self.documents.put_into(&mut batch, &key, &known.value)?;
+            }
             match self.write(batch).await {
                 Err(WriteError::Conflict(_)) if tries > 1 => tries -= 1,
                 written => return written.map(|()| true),

@@ -29,7 +29,7 @@ use troupe_protocol::{
 };
 
 use super::talk::new_id;
-use crate::stream::{rest_of, text_of_result};
+use crate::stream::{is_closed, output_of, rest_of};
 
 /// Samples in one event: half a second.
 const DELTA_SAMPLES: usize = SPOKEN_HZ as usize / 2;
@@ -227,8 +227,7 @@ impl Spoken {
             if place >= self.calls.len() {
                 events.extend(self.call_started(call));
             }
-            let is_over = call.result.is_some() || call.failed;
-            if is_over && !self.calls[place].1 {
+            if is_closed(call, turn) && !self.calls[place].1 {
                 events.extend(self.call_ended(place, call));
             }
         }
@@ -263,6 +262,9 @@ impl Spoken {
             .position(|item| item.id() == item_id)
             .unwrap_or_default() as u32;
         let item = item_of(item_id.clone(), call);
+        if !call.is_over() {
+            return self.done(output_index, item);
+        }
         let end = match call.failed {
             true => EventBody::CallFailed {
                 item_id,
@@ -433,7 +435,7 @@ impl Spoken {
 }
 
 fn item_of(id: String, call: &ToolCall) -> Item {
-    let output = call.result.as_ref().map(text_of_result);
+    let output = output_of(call);
     let error = call.failed.then(|| CallError {
         kind: "tool_execution_error",
         message: output.clone().unwrap_or_else(|| "the call failed".to_owned()),

@@ -12,7 +12,7 @@ use troupe_protocol::{
 };
 
 use super::place::ResponsePlace;
-use crate::stream::{rest_of, text_of_result};
+use crate::stream::{is_closed, output_of, rest_of};
 
 /// A response while its turn runs.
 #[derive(Debug)]
@@ -148,7 +148,7 @@ impl Teller {
                 events.extend(self.call_started(number, call));
             }
             let (output_index, is_over) = self.calls[number];
-            if call.is_over() && !is_over {
+            if is_closed(call, turn) && !is_over {
                 self.calls[number].1 = true;
                 events.extend(self.call_ended(number, output_index, call));
             }
@@ -186,11 +186,16 @@ impl Teller {
         let item_id = self.place.call_id(number);
         let status = if call.failed {
             Status::Failed
-        } else {
+        } else if call.is_over() {
             Status::Completed
+        } else {
+            Status::Incomplete
         };
         let item = call_item(item_id.clone(), call, status);
         self.response.output[output_index] = item.clone();
+        if !call.is_over() {
+            return vec![EventBody::ItemDone { output_index, item }];
+        }
         let ended = match call.failed {
             true => EventBody::CallFailed {
                 output_index,
@@ -272,7 +277,7 @@ impl Teller {
 }
 
 fn call_item(id: String, call: &ToolCall, status: Status) -> Item {
-    let result = call.result.as_ref().map(text_of_result);
+    let result = output_of(call);
     let reason = || call.problem.as_ref().map(|problem| problem.detail.clone());
     let error = call.failed.then(|| CallError {
         kind: "mcp_tool_execution_error",

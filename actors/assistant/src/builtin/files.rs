@@ -1,0 +1,218 @@
+//! The tools that hand out files. A conversation keeps the files of their results like those of any other tool.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::Deserialize;
+use serde_json::value::to_raw_value;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+use troupe_connections::upstream::{CallOptions, OnBehalfOf};
+use troupe_outbound::UpstreamError;
+use troupe_policy::CallContext;
+use troupe_protocol::access::{Principal, Via};
+use troupe_protocol::error::Code;
+use troupe_protocol::jsonrpc::RawReply;
+use troupe_protocol::mcp::method;
+use troupe_protocol::server::{Audience, ServerName};
+use troupe_reading::Kind;
+use troupe_runtime::Deadline;
+
+use super::server::{BuiltinServices, failure, refused, stopping};
+use crate::documents::file_name;
+use crate::tools::results::table::csv_cell;
+
+const BYTE_ORDER_MARK: &str = "\u{feff}";
+/// The characters of a file name that are escaped in its address.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
+
+#[derive(Deserialize)]
+pub struct CreateFile {
+    name: String,
+    text: String,
+}
+
+#[derive(Deserialize)]
+pub struct ReadResource {
+    server: ServerName,
+    uri: String,
+}
+
+pub fn create(arguments: CreateFile) -> Value {
+    let name = match file_name(&arguments.name) {
+        Ok(name) if name.contains(['/', '\\']) => {
+            return refused(
+                Code::InvalidField,
+                "the file name contains a slash; send a name such as report.csv",
+            );
+        }
+        Ok(name) => name,
+        Err(error) => return failure(&error),
+    };
+    let guessed = mime_guess::from_path(&name).first_or_text_plain();
+    let media_type = guessed.essence_str();
+    let kind = Kind::of_media_type(media_type);
+    let is_binary = matches!(
+        kind,
+        Some(Kind::Pdf | Kind::Docx | Kind::Pptx | Kind::Xlsx | Kind::OpenDocument | Kind::Picture)
+    );
+    if is_binary && media_type != "image/svg+xml" {
+        let reason = format!(
+            "{name} would not open, because this tool writes only text; use a format such as .csv, .md, .html or .svg"
+        );
+        return refused(Code::InvalidField, reason);
+    }
+    let written = match kind {
+        Some(Kind::Csv) => for_spreadsheets(&arguments.text),
+        _ => Ok((arguments.text.into_bytes(), 0)),
+    };
+    let (bytes, formulas) = match written {
+        Ok(written) => written,
+        Err(error) => return refused(Code::InvalidField, error),
+    };
+    let mut said = format!("Created {name}.");
+    if formulas > 0 {
+        said += &format!(
+            " Cells that got an apostrophe, so that a spreadsheet does not run them as formulas: {formulas}."
+        );
+    }
+    let resource = json!({
+        "uri": format!("file:///{}", utf8_percent_encode(&name, ESCAPED)),
+        "mimeType": media_type,
+        // As a text, the model would read again what it has written.
+        "blob": STANDARD.encode(bytes),
+    });
+    json!({ "content": [{ "type": "text", "text": said }, { "type": "resource", "resource": resource }] })
+}
+
+/// A CSV file in which text stays text, and the number of cells that were changed for this.
+fn for_spreadsheets(text: &str) -> Result<(Vec<u8>, usize), csv::Error> {
+    let text = text.trim_start_matches(BYTE_ORDER_MARK);
+    let separator = troupe_reading::separator_of(text) as u8;
+    let mut reader = csv::ReaderBuilder::new()
+        .delimiter(separator)
+        .has_headers(false)
+        .flexible(true)
+        .from_reader(text.as_bytes());
+    // Without the mark, Excel does not read the file as UTF-8.
+    let (mut file, mut formulas) = (BYTE_ORDER_MARK.as_bytes().to_vec(), 0);
+    let mut writer = csv::WriterBuilder::new()
+        .delimiter(separator)
+        .flexible(true)
+        .from_writer(&mut file);
+    for row in reader.records() {
+        let mut cells = Vec::new();
+        for cell in &row? {
+            let written = csv_cell(cell);
+            formulas += usize::from(written != cell);
+            cells.push(written);
+        }
+        writer.write_record(&cells)?;
+    }
+    writer.flush()?;
+    drop(writer);
+    Ok((file, formulas))
+}
+
+/// Reads a resource as the caller: rules, limits, guards and the record apply to it as to a client's `resources/read`.
+pub async fn resource(
+    services: &BuiltinServices,
+    arguments: ReadResource,
+    principal: &Principal,
+    deadline: Deadline,
+) -> Value {
+    let Some(upstreams) = (services.upstreams)() else {
+        return stopping();
+    };
+    let ReadResource { server, uri } = arguments;
+    let Some(principal) = reader_of(services, &server, &uri, principal) else {
+        let reason = format!("this virtual server does not offer the resource {uri:?} of {server}");
+        return refused(Code::NotFound, reason);
+    };
+    let (source, params) = (upstreams.source(), to_raw_value(&json!({ "uri": uri })).ok());
+    let read = async {
+        let request = CallContext::new(
+            &source,
+            &principal,
+            &server,
+            method::RESOURCES_READ,
+            params.as_deref(),
+        );
+        // A server is not started for callers without access to it.
+        upstreams.gate().check_server(&request)?;
+        let (began, on_behalf_of) = (Instant::now(), OnBehalfOf::principal(&principal));
+        let connected = upstreams.get_for(&server, &on_behalf_of, deadline).await;
+        let upstream = connected.inspect_err(|error| upstreams.not_connected(&request, began, error))?;
+        let timeout = upstreams.request_timeout(&server, method::RESOURCES_READ, None);
+        let mut options = CallOptions::on_behalf_of(principal.clone(), deadline).with_timeout(timeout);
+        options.source = source.clone();
+        upstream
+            .request(method::RESOURCES_READ, params.clone(), options)
+            .await
+    };
+    let reply: Result<RawReply, UpstreamError> = read.await;
+    let read: Value = match reply {
+        Ok(RawReply::Result(read)) => serde_json::from_str(read.get()).unwrap_or_default(),
+        Ok(RawReply::Error(error)) => {
+            return refused(
+                Code::UpstreamError,
+                format!("server {server} cannot read {uri:?}: {error}"),
+            );
+        }
+        Err(error) => return failure(&upstreams.error_for(Audience::Others, error)),
+    };
+    let Some(contents) = read["contents"]
+        .as_array()
+        .filter(|contents| !contents.is_empty())
+    else {
+        return refused(
+            Code::UpstreamError,
+            format!("server {server} returned no content for {uri:?}"),
+        );
+    };
+    let embedded = |resource: &Value| json!({ "type": "resource", "resource": resource });
+    json!({ "content": contents.iter().map(embedded).collect::<Vec<_>>() })
+}
+
+/// The caller as the reader of this resource; nothing within a virtual server that does not offer it.
+fn reader_of(
+    services: &BuiltinServices,
+    server: &ServerName,
+    uri: &str,
+    principal: &Principal,
+) -> Option<Principal> {
+    let Some(via) = &principal.via else {
+        return Some(principal.clone());
+    };
+    let offering = services.virtual_servers.get(via.name.as_str())?;
+    offering.find_resource(&offering.exposed_uri(server, uri)?)?;
+    Some(principal.through(Via::new(&via.name, via.shares_name, &offering.definition.items)))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn text_in_a_csv_file_stays_text() {
+        let (file, formulas) = for_spreadsheets("who;sum\n\"=1+1\";-3,50\n+49 30;-A1\n\"a;b\";-1e3").unwrap();
+        let expected = "\u{feff}who;sum\n'=1+1;-3,50\n'+49 30;'-A1\n\"a;b\";-1e3\n";
+        assert_eq!(
+            (String::from_utf8(file).unwrap().as_str(), formulas),
+            (expected, 3)
+        );
+    }
+
+    #[test]
+    fn a_name_is_that_of_a_text_file() {
+        let is_refused = |name: &str| {
+            let (name, text) = (name.to_owned(), "text".to_owned());
+            create(CreateFile { name, text })["isError"] == true
+        };
+        for name in ["", "A/B.txt", "two\nlines.txt", "totals.xlsx"] {
+            assert!(is_refused(name), "{name}");
+        }
+        assert!(!is_refused("chart.svg") && !is_refused("Größe 1.md"));
+    }
+}
