@@ -17,7 +17,7 @@ use troupe_models::vision::Vision;
 use troupe_policy::{Action, CallSource, PolicyHandle};
 use troupe_protocol::error::{Coded, Problem};
 use troupe_protocol::server::ServerName;
-use troupe_registry::RegistryHandle;
+use troupe_registry::{RegistryHandle, VirtualServersHandle};
 use troupe_runtime::System;
 
 use super::StartError;
@@ -25,6 +25,7 @@ use super::StartError;
 /// The services that the tools of the built-in server use.
 pub struct LookedAt<'a> {
     pub registry: &'a RegistryHandle,
+    pub virtual_servers: &'a VirtualServersHandle,
     pub router: &'a RouterHandle,
     pub upstreams: &'a UpstreamsHandle,
     pub documents: &'a DocumentsHandle,
@@ -68,6 +69,7 @@ pub fn register(
 ) -> Result<(), StartError> {
     let LookedAt {
         registry,
+        virtual_servers,
         router,
         upstreams,
         documents,
@@ -82,6 +84,7 @@ pub fn register(
     let caller = move || Some(weak.upgrade()?.through(CallSource::Mcp));
     let services = BuiltinServices {
         registry: registry.clone(),
+        virtual_servers: virtual_servers.clone(),
         is_shown: Arc::new(move |principal, server| {
             let policy = policy.load();
             let caller = policy.caller(principal);

@@ -18,7 +18,7 @@ use troupe_protocol::mcp::arguments::DROP_ADVICE;
 use troupe_protocol::mcp::{Era, ToolDescriptor};
 use troupe_protocol::server::{Accounts, Audience, ServerName, ServerQuery, ServerSummary};
 use troupe_protocol::upstream::{ServerInfo, UpstreamInfo};
-use troupe_registry::{Health, RegistryHandle};
+use troupe_registry::{Health, RegistryHandle, VirtualServersHandle};
 use troupe_runtime::Deadline;
 
 use super::calculator::Calculator;
@@ -49,6 +49,7 @@ pub type WeakService<T> = Arc<dyn Fn() -> Option<T> + Send + Sync>;
 #[derive(Clone)]
 pub struct BuiltinServices {
     pub registry: RegistryHandle,
+    pub virtual_servers: VirtualServersHandle,
     /// Which servers a caller may see.
     pub is_shown: ServerFilter,
     /// Of which servers a caller may see all tools.

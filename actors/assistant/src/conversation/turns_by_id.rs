@@ -144,6 +144,9 @@ impl ConversationsHandle {
         }
         let id = self.open_expiring(new.clone(), principal).await?;
         trees.ensure_stored(id).await?;
+        if let Some(files) = &self.shared.services.files {
+            files.share(at.conversation_id, id).await;
+        }
         self.copy_transcript(at, id).await?;
         let first = turns.len().saturating_sub(COPIED_TURNS_MAX);
         for (count, turn) in (1..).zip(&turns[first..]) {

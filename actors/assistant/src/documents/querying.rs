@@ -265,7 +265,10 @@ impl DocumentsHandle {
         let mut entries = self.view().nameable(principal);
         entries.retain(|entry| may_have_tables(entry));
         // A report often has the name of the workbook that it was made from.
-        entries.sort_by_cached_key(|entry| (!entry.record.giver.is(principal), !entry.record.is_sheet()));
+        entries.sort_by_cached_key(|entry| {
+            let is_foreign = !entry.record.giver.is(principal);
+            (entry.record.is_produced(), is_foreign, !entry.record.is_sheet())
+        });
         entries
     }
 

@@ -109,6 +109,7 @@ pub(super) fn build(
     let fares = health.clone();
     let looked_at = builtin::LookedAt {
         registry,
+        virtual_servers: &records.virtual_servers,
         router: &router,
         upstreams,
         documents: &documents,

@@ -153,7 +153,11 @@ fn text_of_block(block: &Value) -> String {
         .cloned()
         .unwrap_or_default();
     described.retain(|name, _| !matches!(name.as_str(), "data" | "blob"));
-    Value::Object(described).to_string()
+    let described = Value::Object(described);
+    if block["type"] == "resource_link" {
+        return format!("{described} [troupe__read_resource reads this uri at the tool's server]");
+    }
+    described.to_string()
 }
 
 /// Whether the text has every value of the structured content. Servers usually send the same in both.
