@@ -361,6 +361,9 @@ codes! {
     ConversationFull = 5013, 409, "conversation is full",
         "The conversation has reached its limit of turns. Troupe deletes no turn to make room.",
         "Start a new conversation.";
+    FormNotPending = 5014, 409, "no pending form",
+        "The form was already answered, or its call has ended.",
+        "Open the conversation to see which forms are pending.";
     ScreenNotFound = 5020, 404, "no screen capture found",
         "Troupe has no capture of your screen.",
         "Send a screenshot, or request a new capture with `max_age_ms=0`.";

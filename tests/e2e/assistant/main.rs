@@ -5,6 +5,7 @@ mod chat_programs;
 mod document_answers;
 mod documents;
 mod embedding;
+mod forms;
 mod general_tools;
 mod index;
 mod language_model;

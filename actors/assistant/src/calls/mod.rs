@@ -1,8 +1,10 @@
 //! Calling a tool on behalf of a person. A trait, so that tests of conversations need no server.
 
+mod forms;
 mod progress;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use serde_json::value::to_raw_value;
@@ -13,10 +15,13 @@ use troupe_protocol::access::Principal;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::meta::PROGRESS_TOKEN;
-use troupe_protocol::mcp::method;
+use troupe_protocol::mcp::{Profile, method, wants_input};
 use troupe_protocol::server::{Audience, ServerName};
 
 use crate::tools::Arguments;
+use forms::CallWithForms;
+pub(crate) use forms::FORM_BYTES_MAX;
+pub use forms::FormAsker;
 pub use progress::ProgressReport;
 use progress::{NOTIFICATIONS_MAX, reporting};
 use troupe_connections::upstream::{CallOptions, OnBehalfOf, UpstreamsHandle};
@@ -54,6 +59,10 @@ pub struct CallExtras {
     pub script: Option<Arc<dyn ScriptHost>>,
     /// Whether the call continues work that has counted for limits. Limits that name neither a server nor a tool do not count it.
     pub is_further: bool,
+    /// Shows the server's forms. Without it, the server cannot ask the user.
+    pub forms: Option<FormAsker>,
+    /// Replaces the server's timeout.
+    pub timeout: Option<Duration>,
 }
 
 pub trait ToolCaller: Send + Sync + 'static {
@@ -136,9 +145,21 @@ impl ToolCaller for UpstreamsHandle {
             // A server is not started for callers without access to it.
             let request = CallContext::new(&source, principal, &name, method::TOOLS_CALL, Some(&params));
             self.gate().check_server(&request).map_err(failure)?;
-            let timeout = self.request_timeout(&name, method::TOOLS_CALL, Some(&params));
+            let timeout = match extras.timeout {
+                Some(_) => self.call_timeout_of(extras.timeout),
+                None => self.request_timeout(&name, method::TOOLS_CALL, Some(&params)),
+            };
             let ready_by = deadline.earlier(Deadline::within(timeout.idle));
-            let (began, on_behalf_of) = (Instant::now(), OnBehalfOf::principal(principal));
+            let (began, mut on_behalf_of) = (Instant::now(), OnBehalfOf::principal(principal));
+            let client = extras
+                .forms
+                .as_ref()
+                .map(|_| forms::capabilities())
+                .unwrap_or_default();
+            // A second process for clients with forms would not have the state of the first.
+            if !self.is_shared_process(&name) {
+                on_behalf_of.profile = Profile::of(&client);
+            }
             let connected = self.get_for(&name, &on_behalf_of, ready_by).await;
             let upstream = connected.map_err(|error| {
                 self.not_connected(&request, began, &error);
@@ -151,17 +172,33 @@ impl ToolCaller for UpstreamsHandle {
             options.began = Some(began);
             options.precedes_move = true;
             options.script = extras.script;
+            options.client = client;
             let report = extras.report.unwrap_or_else(|| Arc::new(|_| ()));
-            let request = upstream.request(method::TOOLS_CALL, Some(params), options);
-            match reporting(request, notifications, report).await {
-                Ok(RawReply::Result(result)) => {
+            let reply = match extras.forms {
+                Some(asker) => {
+                    let call = CallWithForms {
+                        upstreams: self,
+                        upstream: upstream.clone(),
+                        options,
+                        asker,
+                    };
+                    let reply = reporting(call.run(params), notifications, report).await;
+                    reply.map_err(|failed| *failed)?
+                }
+                None => {
+                    let request = upstream.request(method::TOOLS_CALL, Some(params), options);
+                    reporting(request, notifications, report).await.map_err(failure)?
+                }
+            };
+            match reply {
+                RawReply::Result(result) if wants_input(&result) => Err(needs_form(server)),
+                RawReply::Result(result) => {
                     serde_json::from_str(result.get()).map_err(|error| broken(server, &error))
                 }
-                Ok(RawReply::Error(error)) => Err(match upstream.own_problem(&error) {
+                RawReply::Error(error) => Err(match upstream.own_problem(&error) {
                     Some(problem) => CallFailure::not_done(problem.code, problem.detail),
                     None => refused(error.get()),
                 }),
-                Err(error) => Err(failure(error)),
             }
         })
     }
@@ -214,6 +251,12 @@ fn refused(error: &str) -> CallFailure {
         .and_then(|e| Some(e.get("message")?.as_str()?.to_owned()));
     let detail = message.unwrap_or_else(|| error.chars().take(500).collect());
     CallFailure::not_done(Code::UpstreamError, detail)
+}
+
+fn needs_form(server: &str) -> CallFailure {
+    let detail =
+        format!("server {server} requests user input, but this client shows no forms; ask in the web UI");
+    CallFailure::not_done(Code::UpstreamProtocol, detail)
 }
 
 fn broken(server: &str, error: &serde_json::Error) -> CallFailure {

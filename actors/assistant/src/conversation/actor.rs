@@ -13,6 +13,7 @@ use troupe_protocol::id::{ConversationId, CorrelationId, TurnId};
 use troupe_runtime::{Actor, ActorError, Context, Deadline, Reply, TimerHandle};
 use troupe_store::WriteError;
 
+use super::calling::forms::OpenForm;
 use super::eviction::Activity;
 use super::messages::{Answer, ConversationMessage, MessageDetails};
 use super::now;
@@ -60,6 +61,8 @@ pub(super) struct CurrentTurn {
     pub principal: Principal,
     /// Its background work, such as several calls at a time.
     pub work: Vec<AbortHandle>,
+    /// At most one for each running call.
+    pub forms: Vec<OpenForm>,
     /// The part of the answer that watchers have received already, before it is stored.
     pub streamed: Arc<Mutex<String>>,
     pub deadline: Deadline,
@@ -165,6 +168,7 @@ impl ConversationActor {
             kept_bytes: Arc::default(),
             principal,
             work: Vec::new(),
+            forms: Vec::new(),
             streamed: Arc::new(Mutex::new(said)),
             deadline: Deadline::within(within),
             timer: ctx.send_after(within, ConversationMessage::TurnTimedOut { turn_id }),

@@ -27,6 +27,14 @@ pub enum ConversationError {
     /// It does not wait for the approval that was given or denied.
     #[error("conversation {0} no longer waits for this approval; reload the conversation")]
     ApprovalNotPending(ConversationId),
+    #[error("conversation {0} no longer waits for this form; reload the conversation")]
+    FormNotPending(ConversationId),
+    #[error("`content` does not match the form: {0}")]
+    InvalidFormContent(String),
+    #[error(
+        "own instructions require release 0.4 or later on all nodes; `troupe status` shows their versions"
+    )]
+    InstructionsNeedUpgrade,
     #[error("`rejected` must contain positions of the {calls} calls that wait, from 0")]
     UnknownRejectedCall { calls: usize },
     #[error("`rejected` requires `number`, and all nodes must run release 0.4 or later")]
@@ -79,8 +87,11 @@ pub enum ConversationError {
     /// The actor did not answer.
     #[error(transparent)]
     Ask(#[from] AskError),
-    /// The answer did not come in time; the turn continues.
-    #[error("the answer is not ready yet; open conversation {0} later to read the answer")]
+    /// The answer did not come in time; the turn continues. `troupe ask` reads the ID from this text.
+    #[error(
+        "the answer is not ready yet, and the turn continues. Do not ask again; read the answer later with \
+         GET /api/v1/conversations/{0}"
+    )]
     DeadlineExceeded(ConversationId),
     /// The node that has it answered with an error, or none could be asked.
     #[error("{detail}")]
@@ -96,6 +107,8 @@ impl Coded for ConversationError {
             Self::NotFound(_) | Self::Deleted(_) => Code::ConversationNotFound,
             Self::TurnInProgress(_) => Code::TurnInProgress,
             Self::ApprovalNotPending(_) => Code::ApprovalNotPending,
+            Self::FormNotPending(_) => Code::FormNotPending,
+            Self::InstructionsNeedUpgrade => Code::WireVersionUnsupported,
             Self::Full(_) => Code::ConversationFull,
             Self::InvalidText { .. }
             | Self::TurnNotFound(_)
@@ -103,6 +116,7 @@ impl Coded for ConversationError {
             | Self::UnknownRejectedCall { .. }
             | Self::RejectedWithoutNumber
             | Self::InvalidAllowedTools
+            | Self::InvalidFormContent(_)
             | Self::UnknownTimeZone(_) => Code::InvalidField,
             Self::VirtualServerNotFound(_) => Code::VirtualServerNotFound,
             Self::TooManySaved { .. } => Code::TooManyConversations,

@@ -2,8 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::Principal;
-use troupe_protocol::api::ApprovalDecision;
-use troupe_protocol::conversation::{CallProgress, ChatClientInfo, Conversation, ConversationSummary, Scope};
+use troupe_protocol::api::{ApprovalDecision, FormReply};
+use troupe_protocol::conversation::{
+    CallForm, CallProgress, ChatClientInfo, Conversation, ConversationSummary, Scope,
+};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::id::{CorrelationId, TurnId};
 
@@ -79,6 +81,20 @@ pub enum ConversationMessage {
         number: u32,
         progress: CallProgress,
     },
+    /// The server of a call asks for input.
+    FormShown {
+        turn_id: TurnId,
+        /// Which of its calls.
+        number: u32,
+        form: CallForm,
+        reply: Reply<FormReply>,
+    },
+    /// The call no longer waits for the form with this ID.
+    FormClosed(String),
+    /// A form was not answered within the time limit of the turn.
+    FormExpired { turn_id: TurnId },
+    /// The user's reply to a form.
+    AnswerForm(FormReply, Answer<()>),
     /// A call has ended.
     CallEnded {
         turn_id: TurnId,

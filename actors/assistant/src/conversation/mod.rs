@@ -6,7 +6,7 @@
 //!
 //! # Layout
 //! - [`handle`]: the API for the rest of the node; `asking`: a question and its answer in one call; `choosing`: a conversation's tools
-//!   and model
+//!   and model; `instructions`: a user's own instructions
 //! - [`state`]: the state machine. Pure
 //! - `actor`: the actor of one conversation; `receiving`: its messages; `steps`: its steps, stored and published
 //! - `write_failures`: turns whose steps cannot be stored
@@ -32,6 +32,7 @@ pub mod error;
 mod eviction;
 pub mod handle;
 mod history;
+mod instructions;
 mod keeper;
 mod live;
 pub mod messages;

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::Principal;
-use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::api::{ApprovalDecision, FormReply};
 use troupe_protocol::cluster::{Address, EntityKind, Epoch};
 use troupe_protocol::conversation::{Conversation, ConversationSummary, Scope};
 use troupe_protocol::document::Attachment;
@@ -98,6 +98,8 @@ pub(super) enum ConversationRequest {
         decision: AsJson<ApprovalDecision>,
         principal: AsJson<Principal>,
     },
+    /// Replies to the form of a running call: [`Answer::Ended`].
+    AnswerForm { reply: AsJson<FormReply> },
 }
 
 /// The answer to a [`ConversationRequest`]. Travels as JSON: results of tools are any JSON.
@@ -255,6 +257,10 @@ impl ConversationsHandle {
                     reply,
                 });
                 decided.await?.map(Answer::Said)
+            }
+            ConversationRequest::AnswerForm { reply: form } => {
+                let answered = self.ask_actor(id, |reply| ConversationMessage::AnswerForm(form.0, reply));
+                answered.await?.map(|()| Answer::Ended)
             }
             ConversationRequest::Read => {
                 let conversation = self.ask_actor(id, ConversationMessage::Read).await?;
@@ -428,6 +434,11 @@ mod tests {
                 approved: true,
                 number: Some(0),
                 rejected: Vec::new(),
+            })
+            .example(&FormReply {
+                form_id: "a".to_owned(),
+                accepted: true,
+                content: None,
             })
             .with::<ConversationRequest>("question")
             .with::<Part>("part")

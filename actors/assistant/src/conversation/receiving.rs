@@ -1,9 +1,12 @@
 //! What a conversation's actor does with each message.
 
+use tokio::time::Instant;
 use troupe_protocol::api::ApprovalDecision;
+use troupe_protocol::conversation::ConversationSummary;
 use troupe_protocol::id::TurnId;
 
 use super::actor::{Assignment, ConversationActor};
+use super::calling::forms::OpenForm;
 use super::error::ConversationError;
 use super::messages::{Answer, ConversationMessage, MessageDetails};
 use super::state::{ApprovalChoice, ConversationState, TURNS_MAX};
@@ -24,6 +27,9 @@ impl ConversationActor {
             ConversationMessage::UserInput { .. }
                 | ConversationMessage::Read(_)
                 | ConversationMessage::CallProgressed { .. }
+                | ConversationMessage::FormShown { .. }
+                | ConversationMessage::FormClosed(_)
+                | ConversationMessage::AnswerForm(..)
         ) {
             self.store_held(ctx).await;
             self.end_if_overtaken()?;
@@ -47,11 +53,15 @@ impl ConversationActor {
                 turn_id,
                 correlation_id,
                 text,
-                details,
+                mut details,
                 principal,
-                answers: _,
+                answers,
                 reply,
             } => {
+                if answers.is_some() {
+                    // A decision names no client.
+                    details.client = self.state.last_turn().and_then(|turn| turn.client.clone());
+                }
                 let turn = Assignment::new(turn_id, correlation_id, &details, *principal);
                 return self.begin_turn(turn, &text, details, reply, ctx).await;
             }
@@ -65,9 +75,13 @@ impl ConversationActor {
                 let turn = Assignment::new(decision.turn_id, correlation_id, &details, *principal);
                 self.continue_turn(turn, &decision, reply, ctx).await;
             }
+            ConversationMessage::AnswerForm(form, reply) => reply.send(self.answer_form(form, ctx)),
             ConversationMessage::Seen { .. }
             | ConversationMessage::Responded { .. }
             | ConversationMessage::CallProgressed { .. }
+            | ConversationMessage::FormShown { .. }
+            | ConversationMessage::FormClosed(_)
+            | ConversationMessage::FormExpired { .. }
             | ConversationMessage::CallEnded { .. }
             | ConversationMessage::ScriptWaits { .. }
             | ConversationMessage::TurnTimedOut { .. }
@@ -81,16 +95,7 @@ impl ConversationActor {
                 }
             }
             ConversationMessage::Change { title, pinned, reply } => {
-                let changed = self.change(|summary| {
-                    summary.title = title.clone().unwrap_or_else(|| summary.title.clone());
-                    summary.pinned = pinned.unwrap_or(summary.pinned);
-                });
-                let outcome = match changed.await {
-                    Ok(Some(summary)) => Ok(summary),
-                    Ok(None) => Err(ConversationError::NotFound(self.id)),
-                    Err(error) => Err(error.into()),
-                };
-                reply.send(outcome);
+                reply.send(self.change_title_or_pin(title, pinned).await);
             }
             ConversationMessage::StepsDue => self.store_held(ctx).await,
             ConversationMessage::EndDue => {
@@ -108,6 +113,18 @@ impl ConversationActor {
         }
         self.acknowledge();
         self.end_if_overtaken()
+    }
+
+    async fn change_title_or_pin(
+        &mut self,
+        title: Option<String>,
+        pinned: Option<bool>,
+    ) -> Result<ConversationSummary, ConversationError> {
+        let changed = self.change(|summary| {
+            summary.title = title.clone().unwrap_or_else(|| summary.title.clone());
+            summary.pinned = pinned.unwrap_or(summary.pinned);
+        });
+        changed.await?.ok_or(ConversationError::NotFound(self.id))
     }
 
     /// Begins a turn with a person's message, in place of the turns that the message replaces.
@@ -220,6 +237,26 @@ impl ConversationActor {
                 if has_changed {
                     self.tell_change();
                 }
+            }
+            ConversationMessage::FormShown {
+                turn_id,
+                number,
+                form,
+                reply,
+            } if self.is_current(turn_id) => {
+                let since = Instant::now();
+                self.show_form(OpenForm {
+                    number,
+                    form,
+                    reply,
+                    since,
+                });
+            }
+            ConversationMessage::FormClosed(form_id) => {
+                self.close_form(&form_id, ctx);
+            }
+            ConversationMessage::FormExpired { turn_id } if self.is_current(turn_id) => {
+                self.break_off(ConversationState::form_expired, ctx).await;
             }
             ConversationMessage::CallEnded {
                 turn_id,

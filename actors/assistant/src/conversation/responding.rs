@@ -1,12 +1,15 @@
 //! The work that finds the next step of a turn: asking a language model or the phrasebook, or reading a form. Every call passes the
 //! same check afterwards.
 
+use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use serde_json::Value;
+use troupe_protocol::api::FormReply;
 use troupe_protocol::approval::Approval;
-use troupe_protocol::conversation::{Scope, Turn};
+use troupe_protocol::conversation::{CallForm, Scope, Turn};
 
 use super::ConversationMessage;
 use super::actor::{ConversationActor, CurrentTurn};
@@ -16,6 +19,7 @@ use super::state::ConversationState;
 use super::storage::contents::{ContentName, Contents};
 use super::thinking::{AnswerStream, Thinking};
 use super::work::{guarded, stored};
+use crate::calls::FormAsker;
 use crate::responder::{PlannedCall, Request, Responder, Response, Step, Toolbox};
 use crate::router::RouterHandle;
 use crate::tools::form::Submission;
@@ -75,12 +79,16 @@ impl ConversationActor {
             .then(|| self.thinking(current, Arc::clone(&turns)));
         let (steps, has_looked) = (self.state.steps_written(), self.state.has_looked());
         let held_memo = self.held.content.clone();
+        // A responder's reads show no form, but must use the same session of a server as the calls of the turn.
+        let unanswered: FormAsker = Arc::new(|_: CallForm| ready(None::<FormReply>).boxed());
+        let forms = self.shows_forms().then_some(unanswered);
         let work = async move {
             if is_resumed {
                 wait_for_servers(&shared.services.router).await;
             }
             let (phrasebook, contents) = (&*shared.services.phrasebook, &shared.trees.contents);
-            let tools = shared.tools_in(id, &scope, &principal, deadline).await;
+            let mut tools = shared.tools_in(id, &scope, &principal, deadline).await;
+            tools.forms = forms;
             let mut model = model.map(|thinking| thinking(&tools));
             let message = turns.last().map_or("", |turn| &turn.question);
             let step = match &task {
@@ -164,7 +172,17 @@ impl ConversationActor {
                 .map(|server| server.definition.clone());
             of_scope = definition.and_then(|definition| definition.instructions.or(definition.description));
         }
-        let instructions = [connected.instructions, of_scope, current.instructions.clone()];
+        let own = self.shared.trees.instructions_of(&current.principal);
+        let own = own.unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot read a user's own instructions");
+            None
+        });
+        let instructions = [
+            connected.instructions,
+            of_scope,
+            own,
+            current.instructions.clone(),
+        ];
         let (conversation, contents) = (self.id, self.shared.trees.contents.clone());
         let limit = self.state.limit_reached();
         let tokens_max = services.settings.context_tokens_max;

@@ -36,6 +36,12 @@ question:
     text: text
     principal: text
     details: text
+  10 Continue:
+    correlation_id: text
+    decision: text
+    principal: text
+  11 AnswerForm:
+    reply: text
 part:
   0 Piece: text
   1 Event: text

@@ -1,6 +1,8 @@
 //! `troupe ask`
 
+mod approval;
 mod forms;
+mod sending;
 
 use std::{
     fmt::Write,
@@ -15,6 +17,7 @@ use serde_json::{Value, json};
 use troupe_machine::data_dir_default;
 use troupe_protocol::{
     conversation::{AskAnswer, ToolCall, ToolOffer, TurnStatus},
+    document::Attachment,
     id::ConversationId,
     language_model::ModelUsage,
     routing::Route,
@@ -48,13 +51,14 @@ pub struct AskArgs {
     /// Language model that answers, also in the rest of the conversation; see `troupe llm list` [default: the default model].
     #[arg(long, short, value_name = "NAME")]
     model: Option<String>,
-    /// Approve all tool calls that may change data, except an unrequested replacement of a file's text [default: ask for each call].
+    /// Approve all tool calls that may change data, except an unrequested replacement of a file's text and a possible repetition
+    /// of a change [default: ask for each call].
     #[arg(long, short)]
     yes: bool,
 }
 
 /// Maximum number of follow-up questions that one command answers.
-const REPLIES_MAX: u32 = 16;
+const REPLIES_MAX: u32 = 200;
 /// File in the data folder with the last conversation of this command.
 const LAST_CONVERSATION_FILE: &str = "last_conversation";
 
@@ -98,32 +102,37 @@ pub async fn run(
         }
         body["attachments"] = json!(attached);
     }
-    let mut answer = client.post(&["ask"], &body).await?;
-    let is_kept = last.write(&answer["conversation_id"]);
-    for _ in 0..REPLIES_MAX {
-        let Some(reply) = reply(&answer, args.yes, output)? else {
-            break;
-        };
-        let body = json!({ "text": reply, "conversation_id": answer["conversation_id"] });
-        answer = client.post(&["ask"], &body).await?;
-    }
+    let first = sending::send_with_time_zone(client, &body, output).await?;
+    let is_kept = last.write(&first["conversation_id"]);
+    let (answer, files) = converse(client, first, args.yes, output).await?;
     let (failed, is_waiting) = (answer["status"] == "failed", asks_back(&answer));
     let mut conversation = match (is_kept, answer["conversation_id"].as_str()) {
         (false, Some(id)) => format!("--conversation {id}"),
         _ => "--continue".to_owned(),
     };
-    // Without these, the printed command would send an approval to another node.
+    // Without these, a printed command would go to another node.
+    let mut node_flags = String::new();
     if let Some(data) = &target.data {
-        conversation += &format!(" --data {}", quoted(&data.to_string_lossy()));
+        node_flags += &format!(" --data {}", quoted(&data.to_string_lossy()));
     }
     if let Some(node) = &target.node {
-        conversation += &format!(" --node {}", quoted(node));
+        node_flags += &format!(" --node {}", quoted(node));
     }
+    conversation += &node_flags;
     let offers = offers(&answer);
     let work = has_unread_images
         .then_some(Work::Images)
         .or(Work::of_answer(&answer));
     output.show(answer, |answer: AskAnswer| in_words(&answer))?;
+    for file in &files {
+        // A server chooses the name, which must not lead to another folder.
+        let name = Path::new(&file.name).file_name().unwrap_or("file".as_ref());
+        let path = quoted(&format!("./{}", name.display()));
+        output.note(&format!(
+            "Save the file with: troupe document download {} {path}{node_flags}",
+            file.id
+        ));
+    }
     if let Some(work) = work {
         offer::note(client, work, output).await;
     }
@@ -143,6 +152,40 @@ pub async fn run(
     } else {
         ExitCode::SUCCESS
     })
+}
+
+/// Replies as long as the answers ask back. Returns the last answer, and the files of all answers.
+async fn converse(
+    client: &Client,
+    mut answer: Value,
+    approves: bool,
+    output: Output,
+) -> Result<(Value, Vec<Attachment>), CliError> {
+    let mut files = files_of(&answer);
+    for _ in 0..REPLIES_MAX {
+        let Some(mut reply) = reply(&answer, approves, output)? else {
+            return Ok((answer, files));
+        };
+        if reply.eq_ignore_ascii_case(approval::ALWAYS) && !approval::allowable(&answer).is_empty() {
+            approval::allow(client, &answer).await?;
+            reply = "yes".to_owned();
+        }
+        let body = json!({ "text": reply, "conversation_id": answer["conversation_id"] });
+        answer = sending::send(client, &body, output).await?;
+        files.extend(files_of(&answer));
+    }
+    if asks_back(&answer) {
+        output.note(&format!(
+            "The job is not finished: one command sends at most {REPLIES_MAX} replies."
+        ));
+    }
+    Ok((answer, files))
+}
+
+/// The files that the calls of an answer have produced.
+fn files_of(answer: &Value) -> Vec<Attachment> {
+    let calls: Vec<ToolCall> = serde_json::from_value(answer["calls"].clone()).unwrap_or_default();
+    calls.into_iter().flat_map(|call| call.files).collect()
 }
 
 /// Whether an answer asks for a reply: an argument, an approval, or which tool is meant.
@@ -167,16 +210,18 @@ fn offers(answer: &Value) -> Vec<ToolOffer> {
 fn reply(answer: &Value, approves: bool, output: Output) -> Result<Option<String>, CliError> {
     let is_approval = answer["status"] == "approval_needed";
     if is_approval && approves {
-        let mut calls = answer["approval"]["calls"].as_array().into_iter().flatten();
-        if !calls.any(|call| call["replaces"]["requested"] == false) {
+        let Some(objection) = approval::objection(answer) else {
             return Ok(Some("yes".to_owned()));
-        }
-        output.note("--yes does not approve this call, because the request does not ask to replace or overwrite the file.");
+        };
+        output.note(&format!("--yes does not approve this call, because {objection}."));
     }
     if !asks_back(answer) || output.json || !io::stdin().is_terminal() {
         return Ok(None);
     }
     output.note(answer["answer"].as_str().unwrap_or_default());
+    if !approval::allowable(answer).is_empty() {
+        output.note("To allow these tools for the rest of this conversation, reply always.");
+    }
     let line = line("> ")?;
     if let Some(offer) = forms::selected(&line, &offers(answer)) {
         output.note(&forms::known(offer));

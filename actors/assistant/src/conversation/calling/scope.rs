@@ -134,7 +134,7 @@ struct CallerThrough {
 }
 
 impl CallerThrough {
-    /// The arguments with those that are fixed, and how long the call may take.
+    /// The arguments with those that are fixed, and the timeout of the call.
     fn prepared(
         &self,
         server: &str,
@@ -186,8 +186,8 @@ impl ToolCaller for CallerThrough {
     ) -> BoxFuture<'a, Result<Value, CallFailure>> {
         Box::pin(async move {
             let prepared = self.prepared(server, tool, arguments);
-            let (arguments, time_max) = prepared.map_err(|failure| *failure)?;
-            let deadline = shortened(deadline, time_max);
+            let (arguments, timeout) = prepared.map_err(|failure| *failure)?;
+            let extras = CallExtras { timeout, ..extras };
             let principal = &self.part.principal_for(server, tool, principal);
             self.caller
                 .call_with(server, tool, arguments, principal, deadline, extras)
@@ -207,11 +207,6 @@ impl ToolCaller for CallerThrough {
         prepared
             .is_ok_and(|(arguments, _)| self.caller.waits_for_approval(server, tool, arguments, principal))
     }
-}
-
-/// The deadline, or the end of the time that a call may take.
-fn shortened(deadline: Deadline, time_max: Option<Duration>) -> Deadline {
-    time_max.map_or(deadline, |max| deadline.earlier(Deadline::within(max)))
 }
 
 #[cfg(test)]

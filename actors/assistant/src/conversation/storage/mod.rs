@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use troupe_protocol::access::Principal;
 use troupe_protocol::event::{FlowEvent, FlowStep};
 use troupe_protocol::id::{ConversationId, TurnId};
 use troupe_runtime::Deadline;
@@ -21,12 +22,13 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 
 use contents::{Contents, PreparedContent};
 use index::ConversationIndex;
-use record::{ConversationRecord, LastSaved, Owner, Unfinished};
+use record::{ConversationRecord, InstructionsRecord, LastSaved, Owner, Unfinished};
 
 const CONVERSATIONS_TREE: &str = "conversations";
 const STEPS_TREE: &str = "conversation.steps";
 const UNFINISHED_TREE: &str = "conversation.unfinished";
 const LAST_SAVED_TREE: &str = "conversation.last_saved";
+const INSTRUCTIONS_TREE: &str = "conversation.instructions";
 const SCHEMA_VERSION: u16 = 1;
 /// The trees of this family.
 pub const TREES: &[&str] = &[CONVERSATIONS_TREE, STEPS_TREE, UNFINISHED_TREE];
@@ -52,6 +54,7 @@ pub struct ConversationTrees {
     /// New conversations of this node. Their first change stores them.
     unstored: Arc<Mutex<HashMap<ConversationId, ConversationRecord>>>,
     last_saved: ReplicatedTree<LastSaved>,
+    instructions: ReplicatedTree<InstructionsRecord>,
     conversations: ReplicatedTree<ConversationRecord>,
     steps: ReplicatedTree<FlowEvent>,
     unfinished: ReplicatedTree<Unfinished>,
@@ -72,6 +75,7 @@ impl ConversationTrees {
             steps: store.replicated(STEPS_TREE, SCHEMA_VERSION),
             unfinished: store.replicated(UNFINISHED_TREE, SCHEMA_VERSION),
             last_saved: store.replicated(LAST_SAVED_TREE, SCHEMA_VERSION),
+            instructions: store.replicated(INSTRUCTIONS_TREE, SCHEMA_VERSION),
         })
     }
 
@@ -158,6 +162,32 @@ impl ConversationTrees {
         self.store
             .write_records(batch, Deadline::within(WRITE_WITHIN))
             .await
+    }
+
+    /// A principal's own instructions, or else those of a user that was linked to it.
+    pub fn instructions_of(&self, principal: &Principal) -> Result<Option<String>, StoreError> {
+        for owner in Owner::all_of(principal) {
+            if let Some(record) = self.instructions.get(&owner.key())? {
+                return Ok(Some(record.text));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Replaces all these instructions; an empty text removes them.
+    pub async fn put_instructions(&self, principal: &Principal, text: &str) -> Result<(), WriteError> {
+        let (own, mut batch) = (Owner::of(principal), RecordBatch::default());
+        let record = InstructionsRecord {
+            text: text.to_owned(),
+        };
+        for owner in Owner::all_of(principal) {
+            if owner == own && !text.is_empty() {
+                self.instructions.put_into(&mut batch, &owner.key(), &record)?;
+            } else {
+                self.instructions.remove_into(&mut batch, &owner.key());
+            }
+        }
+        self.write(batch).await
     }
 
     /// The conversation that this owner saved last.
@@ -383,7 +413,6 @@ fn is_end(event: &FlowEvent) -> bool {
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
-    use troupe_protocol::access::Principal;
     use troupe_protocol::conversation::ConversationSummary;
     use troupe_protocol::time::Timestamp;
 

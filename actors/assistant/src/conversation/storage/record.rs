@@ -180,6 +180,12 @@ pub struct LastSaved {
     pub id: ConversationId,
 }
 
+/// An owner's instructions for the language model.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InstructionsRecord {
+    pub text: String,
+}
+
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]

@@ -11,8 +11,8 @@ use troupe_edge::extract::OptionalJson;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_protocol::{
     api::{
-        ApprovalDecision, AskRequest, ConversationPatch, NewConversation, Page, PageQuery, SayAccepted,
-        SayRequest,
+        ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation, OwnInstructions, Page,
+        PageQuery, SayAccepted, SayRequest,
     },
     conversation::{AskAnswer, Conversation, ConversationSummary, FoundConversation, UserInput},
     document::{ATTACHMENTS_MAX, Attachment, DocumentId},
@@ -36,11 +36,14 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         ))
         .routes(routes!(say))
         .routes(routes!(decide))
+        .routes(routes!(answer_form))
         .routes(routes!(cancel_turn))
+        .routes(routes!(show_instructions, set_instructions))
 }
 
 /// Asks a question and waits for the answer. To ask a follow-up question, send the `conversation_id` of the answer. A
 /// conversation that starts with this request expires a day after its last question, unless it is renamed or pinned.
+/// If the turn takes longer than the request may, it continues, and the error (504) names the conversation.
 #[utoipa::path(
     post, path = "/api/v1/ask", tag = "conversations", request_body = AskRequest,
     responses((status = 200, body = AskAnswer))
@@ -50,7 +53,7 @@ async fn ask(
     caller: Caller,
     ApiJson(request): ApiJson<AskRequest>,
 ) -> ApiResult<Json<AskAnswer>> {
-    let deadline = Deadline::within(turn_timeout(&state));
+    let deadline = Deadline::within(answer_timeout(&state));
     let conversations = &state.conversations;
     let details = MessageDetails {
         attachments: attached(&state, &request.attachments, &caller).await?,
@@ -70,11 +73,10 @@ async fn ask(
     Ok(Json(answer))
 }
 
-/// A turn ends before the request times out, so that the caller receives its result.
-fn turn_timeout(state: &ApiState) -> Duration {
-    let turn = state.config.conversation.turn_timeout_ms.millis();
+/// The wait ends before the request times out, so that the error can name the conversation.
+fn answer_timeout(state: &ApiState) -> Duration {
     let request = state.config.edge.request_timeout_ms.millis();
-    turn.min(request.saturating_sub(Duration::from_millis(500)))
+    request.saturating_sub(Duration::from_millis(500))
 }
 
 /// Lists example questions that the caller's tools can answer.
@@ -274,6 +276,57 @@ async fn decide(
     let decided = state.conversations.decide(id, decision, &caller.principal).await;
     audited.ended(&decided);
     Ok((StatusCode::ACCEPTED, Json(SayAccepted { turn_id: decided? })))
+}
+
+/// Replies to the form of a running call. Only the server receives the values.
+#[utoipa::path(
+    post, path = "/api/v1/conversations/{id}/form", tag = "conversations",
+    params(("id" = ConversationId, Path)), request_body = FormReply,
+    responses((status = 204, description = "accepted"))
+)]
+async fn answer_form(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+    ApiJson(reply): ApiJson<FormReply>,
+) -> ApiResult<StatusCode> {
+    let id = conversation(&id)?;
+    state
+        .conversations
+        .answer_form(id, reply, &caller.principal)
+        .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Returns the caller's own instructions for the language model.
+#[utoipa::path(
+    get, path = "/api/v1/instructions", tag = "conversations", responses((status = 200, body = OwnInstructions))
+)]
+async fn show_instructions(
+    State(state): State<ApiState>,
+    caller: Caller,
+) -> ApiResult<Json<OwnInstructions>> {
+    Ok(Json(state.conversations.instructions(&caller.principal)?))
+}
+
+/// Replaces the caller's own instructions for the language model. An empty text deletes them.
+#[utoipa::path(
+    put, path = "/api/v1/instructions", tag = "conversations", request_body = OwnInstructions,
+    responses((status = 200, body = OwnInstructions))
+)]
+async fn set_instructions(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiJson(instructions): ApiJson<OwnInstructions>,
+) -> ApiResult<Json<OwnInstructions>> {
+    let principal = &caller.principal;
+    let audited = state.auditing(&caller, "instructions.change", &principal.name);
+    let set = state
+        .conversations
+        .set_instructions(&instructions.text, principal)
+        .await;
+    audited.ended(&set);
+    Ok(Json(set?))
 }
 
 /// Cancels the running turn. The response says whether a turn was running.

@@ -1,0 +1,42 @@
+//! A user's own instructions for the language model: one replicated record for each owner of conversations.
+
+use troupe_protocol::access::Principal;
+use troupe_protocol::api::OwnInstructions;
+use troupe_protocol::cluster::ClusterFormat;
+
+use super::error::ConversationError;
+use super::handle::{ConversationsHandle, check_length};
+
+/// Longest instructions of a user, in bytes.
+const OWN_INSTRUCTIONS_BYTES_MAX: usize = 8 * 1024;
+
+impl ConversationsHandle {
+    /// The instructions for all conversations of this principal.
+    ///
+    /// # Errors
+    /// When the store cannot be read.
+    pub fn instructions(&self, principal: &Principal) -> Result<OwnInstructions, ConversationError> {
+        let text = self.shared.trees.instructions_of(principal)?.unwrap_or_default();
+        Ok(OwnInstructions { text })
+    }
+
+    /// Replaces these instructions; an empty text deletes them.
+    ///
+    /// # Errors
+    /// When the text is too long or cannot be stored, or a node runs release 0.3.
+    pub async fn set_instructions(
+        &self,
+        text: &str,
+        principal: &Principal,
+    ) -> Result<OwnInstructions, ConversationError> {
+        let text = text.trim().to_owned();
+        if !text.is_empty() {
+            check_length("text", &text, OWN_INSTRUCTIONS_BYTES_MAX)?;
+        }
+        if self.shared.services.cluster.membership().format() < ClusterFormat::V4 {
+            return Err(ConversationError::InstructionsNeedUpgrade);
+        }
+        self.shared.trees.put_instructions(principal, &text).await?;
+        Ok(OwnInstructions { text })
+    }
+}

@@ -1,0 +1,58 @@
+//! Sends a message and waits for its answer, however long the turn takes.
+
+use std::time::Duration;
+
+use jiff::tz::TimeZone;
+use serde_json::{Value, json};
+use tokio::time::sleep;
+use troupe_protocol::error::Code;
+use troupe_protocol::id::ConversationId;
+
+use crate::client::Client;
+use crate::error::CliError;
+use crate::output::Output;
+
+/// Interval at which a turn is polled after the timeout of its request.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+/// As [`send`], with the time zone of this machine if the node accepts it.
+pub async fn send_with_time_zone(client: &Client, body: &Value, output: Output) -> Result<Value, CliError> {
+    let mut with_zone = body.clone();
+    with_zone["client"] = json!({ "time_zone": TimeZone::system().iana_name() });
+    match send(client, &with_zone, output).await {
+        // Release 0.3 does not know the field, and a node may not know the zone. No turn has begun.
+        Err(CliError::Problem(problem))
+            if problem.code == Code::InvalidField.to_string() && problem.detail.contains("`client") =>
+        {
+            send(client, body, output).await
+        }
+        answer => answer,
+    }
+}
+
+/// The answer to a message. The node's limits end the turn, and with it the wait.
+pub async fn send(client: &Client, body: &Value, output: Output) -> Result<Value, CliError> {
+    let problem = match client.post_call(&["ask"], body).await {
+        Err(CliError::Problem(problem)) if problem.code == Code::DeadlineExceeded.to_string() => problem,
+        answer => return answer,
+    };
+    let mut words = problem.detail.split([' ', '/']);
+    let Some(id) = words.find_map(|word| word.parse::<ConversationId>().ok()) else {
+        return Err(CliError::Problem(problem));
+    };
+    let id = id.to_string();
+    output.note(&format!("Still waiting for the answer in conversation {id} …"));
+    loop {
+        let conversation = client.get(&["conversations", &id], &[]).await?;
+        let mut turns = conversation["history"].as_array().into_iter().flatten();
+        let Some(turn) = turns.rfind(|turn| turn["correlation_id"] == json!(problem.correlation_id)) else {
+            return Err(CliError::Problem(problem));
+        };
+        if turn["status"] != "routing" && turn["status"] != "calling" {
+            let mut answer = turn.clone();
+            answer["conversation_id"] = json!(id);
+            return Ok(answer);
+        }
+        sleep(LOOK_EVERY).await;
+    }
+}
