@@ -82,6 +82,7 @@ impl ConversationActor {
             .and_then(|turn| turn.calls.get(number as usize));
         let script = call.filter(|call| is_script(&call.server, &call.tool));
         let script = script.map(|_| self.script_so_far(number));
+        let forms = self.form_asker(number, ctx);
         let (Some(current), Some(call)) = (self.current.as_mut(), call.cloned()) else {
             return;
         };
@@ -118,6 +119,7 @@ impl ConversationActor {
             deadline: current.deadline,
             extras: CallExtras {
                 report: Some(Arc::new(report)),
+                forms,
                 ..CallExtras::default()
             },
         };
@@ -228,10 +230,11 @@ impl CallWork {
             )
         };
         let made: Vec<ToolCall> = script.made.into_iter().map(whole).collect();
-        let tools = self
+        let mut tools = self
             .shared
             .tools_in(conversation, &self.scope, &self.principal, self.deadline)
             .await;
+        tools.forms = self.extras.forms.clone();
         let host = Arc::new(StageHost::new(tools, stages, &made));
         let extras = CallExtras {
             script: Some(host.clone()),

@@ -22,7 +22,7 @@ use super::refusal::Refusal;
 use crate::sessions::session::Session;
 
 /// How often one call may want input. A server that wants more does not know what it wants.
-pub(super) const INPUT_ROUNDS_MAX: usize = 10;
+pub const INPUT_ROUNDS_MAX: usize = 10;
 /// How many inputs one round may want.
 const INPUTS_MAX: usize = 16;
 /// How long a person has to answer.
@@ -39,7 +39,7 @@ struct InputRequired {
 }
 
 #[derive(Deserialize)]
-pub(super) struct InputRequest {
+pub struct InputRequest {
     method: String,
     #[serde(default)]
     params: Option<Box<RawValue>>,
@@ -56,7 +56,7 @@ impl InputRequest {
 }
 
 /// What a member `inputRequests` has, within bounds; what cannot be read is as if it were not there.
-pub(super) fn requests_of(input_requests: &RawValue) -> Vec<(String, InputRequest)> {
+pub fn requests_of(input_requests: &RawValue) -> Vec<(String, InputRequest)> {
     let all: BTreeMap<String, InputRequest> = serde_json::from_str(input_requests.get()).unwrap_or_default();
     all.into_iter().take(INPUTS_MAX).collect()
 }
@@ -154,7 +154,7 @@ pub(super) async fn ask_client(
 
 /// The parameters of the call with the answers in them, and the server's state as it gave it. What an earlier round
 /// added is replaced.
-fn with_input(
+pub fn with_input(
     params: Option<&RawValue>,
     answers: &[(&str, Box<RawValue>)],
     state: Option<&RawValue>,

@@ -57,6 +57,7 @@ impl Gateway {
     }
 }
 
-fn is_about_era(error: &ErrorObject) -> bool {
+/// Whether a server's error says that the request needs the newer era.
+pub fn is_about_era(error: &ErrorObject) -> bool {
     error.message == INVALID_RESULT || error.message.contains(ProtocolVersion::LATEST_MODERN.as_str())
 }

@@ -17,7 +17,7 @@ const ADDRESSES_MAX: usize = 16;
 const INPUT_RESPONSES: &str = "inputResponses";
 
 /// The reply of a legacy server as a modern client like this reads it.
-pub(super) fn for_modern(profile: Profile, reply: RawReply) -> RawReply {
+pub fn for_modern(profile: Profile, reply: RawReply) -> RawReply {
     let RawReply::Error(object) = &reply else {
         return reply;
     };
@@ -70,7 +70,7 @@ fn requests_of(data: &RawValue) -> Option<String> {
 ///
 /// # Errors
 /// [`Declined`] if the person did not go to one of the addresses.
-pub(super) fn repeated(params: Option<Box<RawValue>>) -> Result<Option<Box<RawValue>>, Declined> {
+pub fn repeated(params: Option<Box<RawValue>>) -> Result<Option<Box<RawValue>>, Declined> {
     let Some(given) = params else { return Ok(None) };
     let is_repeated = given.get().contains(INPUT_RESPONSES);
     let Some(responses) = edit::member(&given, INPUT_RESPONSES).filter(|_| is_repeated) else {
@@ -100,7 +100,7 @@ fn is_any_declined(responses: &RawValue) -> bool {
 
 /// The person did not go to an address that the server needs them to visit.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Declined;
+pub struct Declined;
 
 #[cfg(test)]
 mod tests {

@@ -1,8 +1,14 @@
 //! `troupe document …`
 
-use std::{fmt::Write, path::PathBuf, process::ExitCode, time::Duration};
+use std::{
+    fmt::Write,
+    path::{Path, PathBuf},
+    process::ExitCode,
+    time::Duration,
+};
 
 use clap::Subcommand;
+use http::HeaderMap;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 use troupe_protocol::document::{
@@ -73,6 +79,13 @@ pub enum DocumentCommand {
         /// ID or file name of the document.
         document: String,
     },
+    /// Save the file of a document.
+    Download {
+        /// ID or file name of the document.
+        document: String,
+        /// Path of the new file.
+        file: PathBuf,
+    },
     /// Find images that look similar to a given image.
     Similar {
         /// ID or file name of the image.
@@ -138,6 +151,7 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
             let shown = json!({ "document": document, "passages": passages["passages"] });
             output.show(shown, |shown: Value| one_in_words(&shown))?;
         }
+        DocumentCommand::Download { document, file } => download(client, &document, &file, output).await?,
         DocumentCommand::Similar { document } => {
             let id = id_of(client, &document).await?.to_string();
             let similar = client.get(&["documents", &id, "similar"], &[]).await?;
@@ -183,6 +197,21 @@ pub async fn run(client: &Client, command: DocumentCommand, output: Output) -> R
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+async fn download(client: &Client, document: &str, file: &Path, output: Output) -> Result<(), CliError> {
+    if file.exists() {
+        return Err(CliError::Usage(format!(
+            "{} exists; choose another path",
+            file.display()
+        )));
+    }
+    let id = id_of(client, document).await?.to_string();
+    let size_bytes = client
+        .download(&["documents", &id, "file"], &[], HeaderMap::new(), file)
+        .await?;
+    let saved = json!({ "file": file.to_string_lossy(), "size_bytes": size_bytes });
+    output.show(saved, |_: Value| format!("saved {}", file.display()))
 }
 
 /// Resolves the ID or file name of a document to its ID.
@@ -293,11 +322,7 @@ fn fails_for_all(error: &CliError) -> bool {
 }
 
 /// Uploads a file, with further parameters of the query.
-pub async fn add(
-    client: &Client,
-    file: &std::path::Path,
-    options: &[(&str, String)],
-) -> Result<Document, CliError> {
+pub async fn add(client: &Client, file: &Path, options: &[(&str, String)]) -> Result<Document, CliError> {
     let name = file.file_name().map(|name| name.to_string_lossy().into_owned());
     let name = name.ok_or_else(|| CliError::Usage(format!("{} is not a file", file.display())))?;
     if let Ok(metadata) = tokio::fs::metadata(file).await {

@@ -20,7 +20,7 @@ use troupe_protocol::routing::Route;
 
 use super::approval::FORBIDDEN;
 use super::toolbox::TurnTools;
-use crate::calls::CallFailure;
+use crate::calls::{CallExtras, CallFailure};
 use crate::conversation::thinking::{ARGUMENTS_BYTES_MAX, Toolset, function_name};
 use crate::responder::{PlannedCall, Toolbox};
 use crate::tools::effect::may_change_something;
@@ -147,7 +147,18 @@ impl StageHost {
                     deadline,
                     ..
                 } = &self.tools;
-                let called = caller.call(&tool.server, &tool.name, call.arguments, principal, *deadline);
+                let extras = CallExtras {
+                    forms: self.tools.forms.clone(),
+                    ..CallExtras::default()
+                };
+                let called = caller.call_with(
+                    &tool.server,
+                    &tool.name,
+                    call.arguments,
+                    principal,
+                    *deadline,
+                    extras,
+                );
                 called
                     .await
                     .map_err(|failure| format!("{} ({})", failure.problem.detail, failure.problem.code))

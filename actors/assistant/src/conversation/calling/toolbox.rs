@@ -12,7 +12,7 @@ use troupe_protocol::approval::Approval;
 use troupe_protocol::error::{Code, Problem};
 
 use super::approval::ApprovalPolicy;
-use crate::calls::{CallExtras, ToolCaller};
+use crate::calls::{CallExtras, FormAsker, ToolCaller};
 use crate::responder::{Read, Toolbox};
 use crate::router::RouterHandle;
 use crate::router::selection::Ranked;
@@ -54,6 +54,8 @@ pub(in crate::conversation) struct TurnTools {
     pub policy: ApprovalPolicy,
     pub principal: Principal,
     pub caller: Arc<dyn ToolCaller>,
+    /// Gets the forms of calls that read.
+    pub forms: Option<FormAsker>,
     services: ToolboxServices,
     pub deadline: Deadline,
     all: OnceLock<Vec<Arc<ToolDocument>>>,
@@ -83,6 +85,7 @@ impl TurnTools {
             policy,
             principal,
             caller,
+            forms: None,
             services,
             deadline,
             all: OnceLock::new(),
@@ -107,20 +110,19 @@ impl TurnTools {
             _ => self.deadline.earlier(Deadline::within(READ_WITHIN)),
         };
         let (began, sent) = (Instant::now(), arguments.clone());
+        let extras = CallExtras {
+            is_further: *has_counted,
+            forms: self.forms.clone(),
+            ..CallExtras::default()
+        };
+        let called = self
+            .caller
+            .call_with(&tool.server, &tool.name, sent, &self.principal, deadline, extras);
         let outcome = if *has_counted {
             drop(has_counted);
-            let further = CallExtras {
-                is_further: true,
-                ..CallExtras::default()
-            };
-            self.caller
-                .call_with(&tool.server, &tool.name, sent, &self.principal, deadline, further)
-                .await
+            called.await
         } else {
-            let outcome = self
-                .caller
-                .call(&tool.server, &tool.name, sent, &self.principal, deadline)
-                .await;
+            let outcome = called.await;
             *has_counted = outcome.is_ok();
             outcome
         };

@@ -109,6 +109,14 @@ impl ConversationState {
         )
     }
 
+    /// A server's form was not answered in time.
+    pub fn form_expired(&mut self) -> Vec<Effect> {
+        let detail = "a form was not answered within the time limit (conversation.turn_timeout_ms)";
+        let problem = Problem::new(Code::TurnBudgetSpent, detail);
+        let text = "The form was not answered within the time limit, so I stopped.";
+        self.break_off(TurnStatus::Failed, text, Some(problem))
+    }
+
     /// The message or the decision could not be stored, so it does not count.
     pub fn unsaid(&mut self, turn_id: TurnId) {
         if self.steps_before_pause() == 0 {

@@ -154,6 +154,7 @@ impl ConversationState {
                 ..
             } => {
                 turn.status = status;
+                turn.calls.iter_mut().for_each(|call| call.form = None);
                 turn.offers = offers;
                 turn.answer = text;
                 turn.problem = problem;
@@ -253,6 +254,7 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             if let Some(call) = turn.calls.get_mut(number as usize) {
                 call.failed = outcome.has_failed;
                 call.progress = None;
+                call.form = None;
                 call.result = Some(result);
                 call.duration_ms = Some(duration_ms);
                 call.files = files;
@@ -270,6 +272,7 @@ fn apply_to_calls(step: FlowStep, at: Timestamp, turn: &mut Turn, running: Optio
             if let Some(call) = turn.calls.get_mut(number as usize) {
                 call.failed = true;
                 call.progress = None;
+                call.form = None;
                 call.problem = Some(problem.clone());
                 // The outcome of a call that is safe to repeat is never reported as unknown.
                 let state = running

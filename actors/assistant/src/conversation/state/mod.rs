@@ -33,7 +33,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde_json::Value;
-use troupe_protocol::conversation::{CallProgress, ResultTable, ToolCall, ToolOffer, Turn};
+use troupe_protocol::conversation::{CallForm, CallProgress, ResultTable, ToolCall, ToolOffer, Turn};
 use troupe_protocol::document::Attachment;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::event::FlowStep;
@@ -306,6 +306,17 @@ impl ConversationState {
         };
         call.progress = Some(progress);
         true
+    }
+
+    /// The server of a call shows a form, or no longer does.
+    pub fn call_asks(&mut self, number: u32, form: Option<CallForm>) {
+        let call = self
+            .turns
+            .back_mut()
+            .and_then(|turn| turn.calls.get_mut(number as usize));
+        if let Some(call) = call.filter(|call| !call.is_over()) {
+            call.form = form;
+        }
     }
 
     /// A call brought a result.

@@ -300,6 +300,12 @@ impl UpstreamsHandle {
         })
     }
 
+    /// Whether the server is a process that all callers share.
+    pub fn is_shared_process(&self, name: &ServerName) -> bool {
+        let pool = &self.connection_pool;
+        pool.is_placed(name) && !pool.is_personal(name) && pool.servers.sharing(name) == Sharing::Shared
+    }
+
     /// Whether these clients have a connection of their own on this node.
     pub fn has_dedicated(&self, upstream: &UpstreamHandle, on_behalf_of: &OnBehalfOf<'_>) -> bool {
         let key = self.key_for(upstream.name(), on_behalf_of, upstream.era());
