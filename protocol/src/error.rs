@@ -364,6 +364,9 @@ codes! {
     FormNotPending = 5014, 409, "no pending form",
         "The form was already answered, or its call has ended.",
         "Open the conversation to see which forms are pending.";
+    ContentFiltered = 5019, 422, "refused by a content filter",
+        "The content filter of the language model's provider refused a message or a tool's result. Troupe asks no other model.",
+        "Reword the message, or start a new conversation.";
     ScreenNotFound = 5020, 404, "no screen capture found",
         "Troupe has no capture of your screen.",
         "Send a screenshot, or request a new capture with `max_age_ms=0`.";

@@ -1,14 +1,13 @@
 //! What an endpoint was found to refuse, and how requests change because of it. Pure.
 //!
 //! Endpoints refuse a whole request for one member or one function. Each refusal is answered by a request without the cause. If that
-//! request succeeds, the change holds for later requests.
+//! request succeeds, its reply stores the changes as [`Lessons`]. They are guesses from the words of an error, so they hold only for
+//! the conversation of that reply.
 
-use std::collections::HashSet;
-
+use serde::{Deserialize, Serialize};
 use troupe_protocol::language_model::ModelApi;
 
 use super::error::EndpointError;
-use super::native::NativeReply;
 use super::parameters::FreeObjects;
 use super::request::{ChatRequest, FunctionTool, SHORT_DESCRIPTION_CHARS_MAX};
 
@@ -19,16 +18,15 @@ const DISPENSABLE: [(&str, &str); 4] = [
     ("tool_choice", "tool_choice"),
     ("include", "\"include\""),
 ];
-/// Most functions that are remembered as refused; beyond, all are tried again.
-const REFUSED_MAX: usize = 1_000;
-/// The same for replies whose reasoning is refused.
-const STALE_MAX: usize = 100_000;
 
 /// How requests to an endpoint are written.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Habits {
     /// Whether each of [`DISPENSABLE`] is left out.
     without: [bool; DISPENSABLE.len()],
+    /// Whether schemas are rewritten.
+    pub(super) simple_schemas: bool,
     pub(super) free_objects: FreeObjects,
     pub(super) short_descriptions: bool,
     /// Whether calls need a signature, as Gemini's do.
@@ -41,7 +39,8 @@ pub struct Habits {
 }
 
 /// Which replies are sent back with reasoning, in Chat Completions.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(super) enum Reasoning {
     /// Those that had some.
     #[default]
@@ -74,28 +73,112 @@ impl Habits {
     }
 }
 
-/// How one request is written next.
-#[derive(Debug)]
-pub struct Attempt {
+/// How the request for a reply was written. Stored with conversations, so the format only grows.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Lessons {
     pub habits: Habits,
+    /// The functions that the endpoint refuses in any form.
+    refused: Vec<String>,
+    /// Whether the endpoint refuses the reasoning before this reply.
+    drops_reasoning: bool,
+    /// The same for pictures. A later picture is tried again.
+    drops_pictures: bool,
+}
+
+impl Lessons {
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// How one request is written next.
+#[derive(Debug, Default)]
+pub(super) struct Attempt {
+    pub lessons: Lessons,
     /// The places of the functions that are sent.
     pub offered: Vec<usize>,
-    pub without_pictures: bool,
-    /// Digests of the replies that are sent without their reasoning.
-    stale: HashSet<u64>,
-    first_habits: Habits,
-    /// Whether the last refusal may mean that the model accepts no pictures at all.
-    suspects_pictures: bool,
+    /// Messages before this place are sent without their reasoning.
+    pub reasoning_from: usize,
+    /// The same for pictures.
+    pub pictures_from: usize,
+    takes_json_schema: bool,
 }
 
 impl Attempt {
-    pub fn sends_reasoning_of(&self, reply: &NativeReply) -> bool {
-        self.stale.is_empty() || !self.stale.contains(&reply.digest())
+    /// Follows the lessons in the earlier replies of the model that `origin` identifies.
+    pub fn first(request: &ChatRequest, origin: &str, takes_json_schema: bool) -> Self {
+        let mut attempt = Self {
+            takes_json_schema,
+            ..Self::default()
+        };
+        for (place, message) in request.messages.iter().enumerate() {
+            let native = message.native().filter(|native| native.origin == origin);
+            let Some(Ok(lessons)) = native.map(|native| Lessons::deserialize(&native.parts["lessons"]))
+            else {
+                continue;
+            };
+            if lessons.drops_reasoning {
+                attempt.reasoning_from = place;
+            }
+            if lessons.drops_pictures {
+                attempt.pictures_from = place;
+            }
+            (attempt.lessons.habits, attempt.lessons.refused) = (lessons.habits, lessons.refused);
+        }
+        attempt.offer_accepted(request);
+        attempt
+    }
+
+    pub fn habits(&self) -> Habits {
+        let mut habits = self.lessons.habits;
+        habits.simple_schemas |= !self.takes_json_schema;
+        habits
+    }
+
+    /// What the model does not get of the tools. For the person and for the model.
+    pub fn notes_on_tools(&self, request: &ChatRequest) -> Vec<String> {
+        let tools = request.tools.iter().enumerate();
+        let missing = tools.filter(|(place, _)| !self.offered.contains(place));
+        let missing: Vec<&str> = missing.map(|(_, tool)| tool.name.as_str()).collect();
+        let mut notes = Vec::new();
+        if !missing.is_empty() {
+            notes.push(format!(
+                "the provider refused a tool, so the language model cannot use {}",
+                missing.join(", ")
+            ));
+        }
+        if self.lessons.habits.short_descriptions {
+            notes.push(format!("the provider accepts only the first {SHORT_DESCRIPTION_CHARS_MAX} characters of a tool's description"));
+        }
+        notes
+    }
+
+    /// What the model does not get of the request. For the person.
+    pub fn notes(&self, request: &ChatRequest) -> Vec<String> {
+        let mut notes = self.notes_on_tools(request);
+        if self.lessons.drops_pictures {
+            notes.push(
+                "the provider refused the request with pictures, so the language model answered without them"
+                    .to_owned(),
+            );
+        }
+        notes
+    }
+
+    /// Changes the attempt that was refused. Says whether to send the request again.
+    pub fn learn(&mut self, error: &EndpointError, request: &ChatRequest, api: ModelApi) -> bool {
+        // Many servers refuse a schema or a picture without naming it: "content must be a string".
+        let is_malformed = matches!(error.status(), Some(400 | 422));
+        self.follow(error, request, api)
+            || ((is_malformed || error.refuses_functions()) && self.simplify_schemas())
+            || (error.refuses_functions() && self.change_functions(error, request))
+            || ((is_malformed || matches!(error.status(), Some(413 | 415))) && self.drop_pictures(request))
     }
 
     /// Makes the change that a refusal asks for by its words. Says whether there was one.
     fn follow(&mut self, error: &EndpointError, request: &ChatRequest, api: ModelApi) -> bool {
-        let habits = &mut self.habits;
+        let habits = &mut self.lessons.habits;
         let mut is_changed = false;
         for ((_, word), is_left_out) in DISPENSABLE.iter().zip(&mut habits.without) {
             is_changed |= error.mentions(&[*word]) && turn_on(is_left_out);
@@ -108,137 +191,72 @@ impl Attempt {
             || (api == ModelApi::ChatCompletions && habits.follow_in_completions(error))
             || (error.mentions(&["signature", "encrypted", "thinking", "reasoning"])
                 && self.drop_reasoning(request))
-            || (error.mentions(&["image", "multimodal"]) && self.drop_pictures(error, request))
+            || (error.mentions(&["image", "multimodal"]) && self.drop_pictures(request))
     }
 
     /// Signatures become invalid with another account's key, and Anthropic's when the tools or earlier messages change.
     fn drop_reasoning(&mut self, request: &ChatRequest) -> bool {
-        let before = self.stale.len();
-        self.stale.extend(request.natives().map(NativeReply::digest));
-        self.stale.len() > before
-    }
-
-    fn drop_pictures(&mut self, error: &EndpointError, request: &ChatRequest) -> bool {
-        let is_changed = request.has_pictures() && turn_on(&mut self.without_pictures);
-        self.suspects_pictures = is_changed && error.status() != Some(413);
-        is_changed
-    }
-}
-
-/// Says whether the flag was off.
-fn turn_on(flag: &mut bool) -> bool {
-    !std::mem::replace(flag, true)
-}
-
-/// What is known about one endpoint.
-#[derive(Debug, Default)]
-pub struct Adaptation {
-    habits: Habits,
-    /// Digests of functions that the endpoint refuses in any form.
-    refused: HashSet<u64>,
-    /// Digests of replies whose reasoning the endpoint no longer accepts.
-    stale: HashSet<u64>,
-    /// Whether the model accepts pictures, once it has got one. One picture that it refuses later costs only its own conversation.
-    accepts_pictures: Option<bool>,
-}
-
-impl Adaptation {
-    pub fn first_attempt(&self, request: &ChatRequest) -> Attempt {
-        let replies = request.natives().filter(|_| !self.stale.is_empty());
-        let digests = replies.map(NativeReply::digest);
-        Attempt {
-            habits: self.habits,
-            offered: self.accepted(request),
-            without_pictures: self.accepts_pictures == Some(false),
-            stale: digests.filter(|digest| self.stale.contains(digest)).collect(),
-            first_habits: self.habits,
-            suspects_pictures: false,
-        }
-    }
-
-    /// Keeps the changes that led to an answer.
-    pub fn succeeded(&mut self, request: &ChatRequest, attempt: Attempt) {
-        if attempt.habits != attempt.first_habits {
-            self.habits = attempt.habits;
-        }
-        if self.stale.len() + attempt.stale.len() > STALE_MAX {
-            self.stale.clear();
-        }
-        self.stale.extend(attempt.stale);
-        if attempt.suspects_pictures && self.accepts_pictures.is_none() {
-            tracing::warn!(
-                "the language model endpoint rejects pictures, so Troupe no longer sends pictures to the model"
-            );
-            self.accepts_pictures = Some(false);
-        } else if !attempt.without_pictures && request.has_pictures() {
-            self.accepts_pictures = Some(true);
-        }
-    }
-
-    /// The places of the functions that the endpoint may accept.
-    fn accepted(&self, request: &ChatRequest) -> Vec<usize> {
-        let is_accepted = |tool: &FunctionTool| !self.refused.contains(&tool.digest());
-        let places = request
-            .tools
-            .iter()
-            .enumerate()
-            .filter(|(_, tool)| is_accepted(tool));
-        places.map(|(place, _)| place).collect()
-    }
-
-    /// Changes the attempt that was refused. Says whether to send the request again.
-    pub fn learn(
-        &mut self,
-        error: &EndpointError,
-        request: &ChatRequest,
-        api: ModelApi,
-        attempt: &mut Attempt,
-    ) -> bool {
-        attempt.suspects_pictures = false;
-        // Many servers refuse a picture without naming it: "content must be a string".
-        let is_malformed = matches!(error.status(), Some(400 | 413 | 415 | 422));
-        attempt.follow(error, request, api)
-            || self.change_functions(error, request, attempt)
-            || (is_malformed && attempt.drop_pictures(error, request))
-    }
-
-    fn change_functions(
-        &mut self,
-        error: &EndpointError,
-        request: &ChatRequest,
-        attempt: &mut Attempt,
-    ) -> bool {
-        let Attempt { habits, offered, .. } = attempt;
-        if offered.is_empty() || !error.refuses_functions() {
+        let sent = &request.messages[self.reasoning_from..];
+        if sent.iter().all(|message| message.native().is_none()) {
             return false;
         }
-        if habits.free_objects == FreeObjects::Described {
-            habits.free_objects = FreeObjects::AsText;
+        (self.reasoning_from, self.lessons.drops_reasoning) = (request.messages.len(), true);
+        true
+    }
+
+    fn drop_pictures(&mut self, request: &ChatRequest) -> bool {
+        let sent = &request.messages[self.pictures_from..];
+        if sent.iter().all(|message| message.picture().is_none()) {
+            return false;
+        }
+        (self.pictures_from, self.lessons.drops_pictures) = (request.messages.len(), true);
+        true
+    }
+
+    fn simplify_schemas(&mut self) -> bool {
+        self.takes_json_schema && !self.offered.is_empty() && turn_on(&mut self.lessons.habits.simple_schemas)
+    }
+
+    fn offer_accepted(&mut self, request: &ChatRequest) {
+        let tools = request.tools.iter().enumerate();
+        let accepted = tools.filter(|(_, tool)| !self.lessons.refused.contains(&tool.name));
+        self.offered = accepted.map(|(place, _)| place).collect();
+    }
+
+    fn change_functions(&mut self, error: &EndpointError, request: &ChatRequest) -> bool {
+        if self.offered.is_empty() {
+            return false;
+        }
+        if self.lessons.habits.free_objects == FreeObjects::Described {
+            self.lessons.habits.free_objects = FreeObjects::AsText;
             return true;
         }
-        let tools: Vec<&FunctionTool> = offered
+        let tools: Vec<&FunctionTool> = self
+            .offered
             .iter()
             .filter_map(|place| request.tools.get(*place))
             .collect();
         let mut refused = error.refused_functions(&tools);
         if refused.is_empty() && tools.len() > 1 {
             // The endpoint does not say which. The better half is more useful than nothing.
-            offered.truncate(tools.len().div_ceil(2));
+            self.offered.truncate(tools.len().div_ceil(2));
             return true;
         }
         if refused.is_empty() {
             refused.push(0);
         }
-        if self.refused.len() + refused.len() > REFUSED_MAX {
-            self.refused.clear();
-        }
         for tool in refused.iter().filter_map(|place| tools.get(*place)) {
-            tracing::warn!(tool = tool.name, %error, "the language model endpoint rejects this tool, so Troupe no longer offers the tool to the model");
-            self.refused.insert(tool.digest());
+            tracing::warn!(tool = tool.name, %error, "the language model endpoint rejects this tool, so Troupe leaves it out of the conversation");
+            self.lessons.refused.push(tool.name.clone());
         }
-        *offered = self.accepted(request);
-        !offered.is_empty()
+        self.offer_accepted(request);
+        !self.offered.is_empty()
     }
+}
+
+/// Says whether the flag was off.
+fn turn_on(flag: &mut bool) -> bool {
+    !std::mem::replace(flag, true)
 }
 
 #[cfg(test)]
@@ -262,8 +280,8 @@ mod tests {
 
     /// Asks until the endpoint accepts, which refuses with these words while `bad` is offered. The functions that remain.
     fn settled(names: &[&str], bad: &str, refusal: impl Fn(&[&str]) -> String) -> Vec<String> {
-        let (request, mut adaptation) = (request(names), Adaptation::default());
-        let mut attempt = adaptation.first_attempt(&request);
+        let request = request(names);
+        let mut attempt = Attempt::first(&request, "", false);
         for _ in 0..12 {
             let sent: Vec<&str> = attempt.offered.iter().map(|place| names[*place]).collect();
             if !sent.contains(&bad) {
@@ -271,7 +289,7 @@ mod tests {
             }
             let error = EndpointError::refused(400, refusal(&sent).as_bytes(), None);
             assert!(
-                adaptation.learn(&error, &request, ModelApi::ChatCompletions, &mut attempt),
+                attempt.learn(&error, &request, ModelApi::ChatCompletions),
                 "{error}"
             );
         }
@@ -310,18 +328,18 @@ mod tests {
 
     #[test]
     fn other_refusals_change_nothing() {
-        let (request, mut adaptation) = (request(&["a"]), Adaptation::default());
-        let mut attempt = adaptation.first_attempt(&request);
+        let request = request(&["a"]);
+        let mut attempt = Attempt::first(&request, "", false);
         for body in [
             "no such model",
             "\"auto\" tool choice requires --enable-auto-tool-choice",
         ] {
             let error = EndpointError::refused(400, body.as_bytes(), None);
             assert!(
-                !adaptation.learn(&error, &request, ModelApi::ChatCompletions, &mut attempt),
+                !attempt.learn(&error, &request, ModelApi::ChatCompletions),
                 "{body}"
             );
         }
-        assert_eq!(attempt.habits, Habits::default());
+        assert!(attempt.lessons.is_empty());
     }
 }

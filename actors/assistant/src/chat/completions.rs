@@ -13,7 +13,6 @@ use super::dialogue::{Call, Content, Dialogue, NO_SIGNATURE, NOTHING, Reply, Ste
 use super::error::EndpointError;
 use super::listener::{ANSWER_BYTES_MAX, Listener};
 use super::parameters::accepted_name;
-use super::reply::{self, ChatReply};
 use super::request::{Declaration, ToolChoice};
 use super::{Asked, EndpointSettings};
 
@@ -24,8 +23,8 @@ pub(super) async fn ask(
     client: &reqwest::Client,
     settings: &EndpointSettings,
     asked: &Asked<'_>,
-    mut listener: Listener<'_>,
-) -> Result<ChatReply, EndpointError> {
+    listener: &mut Listener<'_>,
+) -> Result<(), EndpointError> {
     let service = settings.service();
     let post = service.authorized(client.post(service.url("/chat/completions")));
     let post = post.json(&body(settings, asked));
@@ -42,10 +41,9 @@ pub(super) async fn ask(
         .and_then(|kind| kind.to_str().ok());
     if !kind.is_some_and(|kind| kind.contains("event-stream")) {
         let body = read_start(response, ANSWER_BYTES_MAX).await?;
-        return Ok(listener.tell_whole(reply::whole(&body, asked.request)?));
+        return listener.assembly.take_whole(&body);
     }
-    read_stream(response, &mut listener).await?;
-    listener.finish(asked.request)
+    read_stream(response, listener).await
 }
 
 fn body(settings: &EndpointSettings, asked: &Asked<'_>) -> Map<String, Value> {
@@ -184,7 +182,7 @@ async fn read_stream(response: reqwest::Response, listener: &mut Listener<'_>) -
         }
     }
     // Some servers end without the last word; then the reason for the end is what shows that it is whole.
-    match listener.assembly.is_complete() {
+    match listener.assembly.has_ended() {
         true => Ok(()),
         false => Err(EndpointError::Interrupted),
     }

@@ -43,6 +43,10 @@ static LIMIT: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(words).ok()
 });
 
+/// A rate limit that one request exceeds by itself. Other rate limits have the same status and code, and also name what was used.
+static ABOVE_RATE: LazyLock<Option<Regex>> =
+    LazyLock::new(|| Regex::new(r"\(TPM\): Limit (\d+), Requested (\d+)").ok());
+
 /// How many tokens a model reads at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Limit {
@@ -101,6 +105,15 @@ pub fn limit_in(refusal: &str, text_bytes: usize) -> Option<Limit> {
     Some(said.map_or(Limit::below(text_bytes), |tokens| {
         Limit::Stated(tokens.max(TOKENS_MIN))
     }))
+}
+
+/// The limit, if no pause would make room for a request that was refused with HTTP 429.
+pub fn rate_limit_in(refusal: &str) -> Option<Limit> {
+    let found = ABOVE_RATE.as_ref()?.captures(refusal)?;
+    let (limit, requested) = (found[1].parse::<u32>().ok()?, found[2].parse::<u32>().ok()?);
+    (TOKENS_MIN..requested)
+        .contains(&limit)
+        .then_some(Limit::Stated(limit))
 }
 
 /// The tokens that an endpoint reads at most, if it counted far fewer than were sent: then it dropped the rest without a word.

@@ -46,6 +46,7 @@ pub(super) struct Reply<'a> {
     /// Absent only beside calls.
     pub text: Option<&'a str>,
     pub members: Map<String, Value>,
+    pub items: Vec<Value>,
     pub thoughts: Vec<Thought>,
     pub calls: Vec<Call<'a>>,
 }
@@ -75,12 +76,14 @@ impl<'a> Dialogue<'a> {
         let mut dialogue = Self {
             system: String::new(),
             steps: Vec::new(),
-            tools: tools.map(|tool| tool.declared(attempt.habits)).collect(),
+            tools: tools.map(|tool| tool.declared(attempt.habits())).collect(),
         };
-        let mut ids = HashSet::new();
+        let (mut ids, mut end) = (HashSet::new(), 0);
         for group in request.messages.chunk_by(|_, next| next.picture().is_some()) {
+            let place = end;
+            end += group.len();
             let pictures: Vec<&Picture> = group.iter().filter_map(ChatMessage::picture).collect();
-            let content = |text: &str| Content::new(text, pictures.clone(), attempt.without_pictures);
+            let content = |text: &str| Content::new(text, pictures.clone(), place < attempt.pictures_from);
             let message = match &group[0] {
                 ChatMessage::User(text) => content(text),
                 ChatMessage::Picture(_) => content(""),
@@ -90,8 +93,8 @@ impl<'a> Dialogue<'a> {
                 }
                 ChatMessage::System(text) => content(text),
                 ChatMessage::Assistant { text, calls, native } => {
-                    let parts = parts_of(native.as_ref(), origin, attempt);
-                    let wants_signatures = attempt.habits.wants_signatures;
+                    let parts = parts_of(native.as_ref(), origin, place >= attempt.reasoning_from);
+                    let wants_signatures = attempt.habits().wants_signatures;
                     dialogue.add_reply(Reply::new(text, calls, parts, &mut ids, wants_signatures));
                     if pictures.is_empty() {
                         continue;
@@ -114,6 +117,9 @@ impl<'a> Dialogue<'a> {
                 }
             };
             dialogue.steps.push(Step::User(message));
+        }
+        for note in attempt.notes_on_tools(request) {
+            append(&mut dialogue.system, &format!("[Note: {note}.]"));
         }
         dialogue
     }
@@ -154,12 +160,12 @@ impl<'a> Dialogue<'a> {
 }
 
 /// What this model gets back of a reply.
-fn parts_of(native: Option<&NativeReply>, origin: &str, attempt: &Attempt) -> Parts {
+fn parts_of(native: Option<&NativeReply>, origin: &str, with_reasoning: bool) -> Parts {
     let Some(native) = native.filter(|native| native.origin == origin) else {
         return Parts::default();
     };
     let parts = Parts::deserialize(&native.parts).unwrap_or_default();
-    match attempt.sends_reasoning_of(native) {
+    match with_reasoning {
         true => parts,
         false => parts.without_reasoning(),
     }
@@ -193,6 +199,7 @@ impl<'a> Reply<'a> {
         let mut reply = Self {
             text: said(text).or(calls.is_empty().then_some(NOTHING)),
             members: parts.members,
+            items: parts.items,
             thoughts: parts.thoughts,
             calls: Vec::with_capacity(calls.len()),
         };

@@ -21,6 +21,16 @@ const RETRIES_WITHIN: Duration = Duration::from_secs(30);
 const KEY_BYTES_MIN: usize = 12;
 /// Characters of a refusal that are repeated to people.
 const DETAIL_CHARS_MAX: usize = 300;
+/// The codes with which content filters refuse a request, at Azure and OpenAI.
+const FILTER_CODES: [&str; 5] = [
+    "content_filter",
+    "content_policy_violation",
+    "invalid_prompt",
+    "bio_policy",
+    "cyber_policy",
+];
+/// Stands for the function of a call that the provider could not read.
+const UNKNOWN_FUNCTION: &str = "unknown_tool";
 
 /// Why the endpoint was of no use.
 #[derive(Debug, thiserror::Error)]
@@ -51,6 +61,9 @@ pub enum EndpointError {
     /// The request is longer than what the model reads at once.
     #[error("accepts at most {tokens_max} tokens, too few for this question")]
     TooLong { tokens_max: u32 },
+    /// The provider's content filter refused the request. The endpoint works.
+    #[error("refused the request because of its content filter")]
+    Filtered,
     /// None of the functions is accepted.
     #[error("accepts none of the tools")]
     NoFunction,
@@ -88,7 +101,7 @@ impl Outage {
 }
 
 impl EndpointError {
-    /// The failure as operators see it. Nothing for a mistake of the model.
+    /// The failure as operators see it. Nothing for a mistake of the model, or a refusal of one conversation.
     pub(super) fn outage(&self, request: &ChatRequest) -> Option<Outage> {
         Some(match self {
             Self::Unreachable(detail) => Outage::Unreachable(detail.clone()),
@@ -101,7 +114,7 @@ impl EndpointError {
                 status: *status,
                 detail: request.without_quotation(detail),
             },
-            Self::Arguments { .. } => return None,
+            Self::Arguments { .. } | Self::Filtered => return None,
             other => Outage::Failed(request.without_quotation(&other.to_string())),
         })
     }
@@ -168,9 +181,22 @@ impl EndpointError {
             "" => "no reason given",
             line => line,
         };
+        let detail: String = detail.chars().take(DETAIL_CHARS_MAX).collect();
+        let said = said.unwrap_or_default();
+        let error = said.get("error").unwrap_or(&said);
+        if is_of_filter(error, &line) {
+            return Self::Filtered;
+        }
+        // Groq checks the model's call itself.
+        if error["code"] == "tool_use_failed" {
+            let call = error["failed_generation"].as_str().unwrap_or_default();
+            let call: Value = serde_json::from_str(call).unwrap_or_default();
+            let function = call["name"].as_str().unwrap_or(UNKNOWN_FUNCTION).to_owned();
+            return Self::Arguments { function, detail };
+        }
         Self::Status {
             status,
-            detail: detail.chars().take(DETAIL_CHARS_MAX).collect(),
+            detail,
             retry_after,
             body: String::from_utf8_lossy(body).into_owned(),
         }
@@ -187,6 +213,14 @@ impl EndpointError {
             _ => 500,
         };
         Self::refused(status, error.to_string().as_bytes(), None)
+    }
+
+    /// Whether the provider charges nothing, unless it says otherwise: the request did not reach a model.
+    pub(super) fn is_free(&self) -> bool {
+        !matches!(
+            self,
+            Self::Late | Self::Interrupted | Self::TooLarge(_) | Self::Filtered | Self::Arguments { .. }
+        )
     }
 
     pub(super) fn status(&self) -> Option<u16> {
@@ -251,7 +285,12 @@ impl EndpointError {
 
     /// The model's context, if a request with so many bytes of text was refused as too long for it.
     pub(super) fn context_limit(&self, text_bytes: usize) -> Option<Limit> {
-        context::limit_in(self.refusal()?, text_bytes)
+        match self {
+            Self::Status {
+                status: 429, body, ..
+            } => context::rate_limit_in(body),
+            _ => context::limit_in(self.refusal()?, text_bytes),
+        }
     }
 
     /// How long to wait before the request is made again; nothing if that would not help. `retries` have been made within `spent`;
@@ -272,6 +311,13 @@ impl EndpointError {
         let pause = BACKOFF.pause_at_least(requested, retries, chance);
         (spent.saturating_add(pause) <= RETRIES_WITHIN).then_some(pause)
     }
+}
+
+/// OpenRouter lists the reasons of its moderation. Anthropic, and proxies before Azure, give no code.
+fn is_of_filter(error: &Value, message: &str) -> bool {
+    FILTER_CODES.iter().any(|code| error["code"] == *code)
+        || (error["code"] == 403 && error["metadata"]["reasons"].is_array())
+        || message.contains("content filtering polic")
 }
 
 fn leading_number(text: &str) -> Option<usize> {

@@ -34,16 +34,12 @@ impl<'a> Listener<'a> {
         }
     }
 
-    pub fn finish(mut self, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
-        let reply = std::mem::take(&mut self.assembly).finish(request)?;
-        Ok(self.tell_whole(reply))
-    }
-
-    /// Hands on the text that is still untold.
-    pub fn tell_whole(self, reply: ChatReply) -> ChatReply {
+    /// Also hands on the text that is still untold.
+    pub fn finish(&mut self, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
+        let reply = self.assembly.finish(request)?;
         if let Some(rest) = reply.text.get(self.told_bytes..).filter(|rest| !rest.is_empty()) {
             (self.on_text)(rest);
         }
-        reply
+        Ok(reply)
     }
 }

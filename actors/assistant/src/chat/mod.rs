@@ -9,7 +9,8 @@
 //!   accepts; `picture`: pictures that every provider accepts. Pure
 //! - `service`: which API an endpoint has; `completions`: Chat Completions; `own_apis`: Responses, Anthropic and Gemini
 //! - [`reply`]: what is answered, put together from its pieces; `native`: what goes back to the provider; `thoughts`: what is no part
-//!   of the answer; `written_calls`: calls within its text; [`repetition`]: answers without an end. Pure. `listener`: hands text on
+//!   of the answer; `written_calls`: calls within its text; `repetition`: answers without an end; `ending`: why it ended. Pure
+//! - `listener`: hands text on
 //! - [`error`]: what goes wrong, and whether another attempt may help. Pure
 //! - `adaptation`: what an endpoint refuses, and how requests change because of it; `context`: how much its model reads. Pure
 //! - here: the client, with retries, outages and costs for all APIs
@@ -19,6 +20,7 @@ mod completions;
 pub mod connected;
 mod context;
 mod dialogue;
+mod ending;
 pub mod error;
 mod listener;
 pub mod models;
@@ -26,7 +28,7 @@ mod native;
 mod own_apis;
 mod parameters;
 mod picture;
-pub mod repetition;
+mod repetition;
 pub mod reply;
 pub mod request;
 mod service;
@@ -42,9 +44,11 @@ use secrecy::{ExposeSecret, SecretString};
 use serde_json::{Map, Value};
 use sha2::{Digest, Sha256};
 use tokio::time::{Instant, sleep, timeout_at};
+use troupe_protocol::address::is_on_this_machine;
 use troupe_protocol::language_model::{ModelApi, ModelUsage};
 use url::Url;
 
+pub use ending::Ending;
 pub use error::{EndpointError, Outage};
 pub use native::NativeReply;
 pub use picture::Picture;
@@ -52,7 +56,7 @@ pub use reply::{ChatReply, FunctionCall};
 pub use request::{ChatMessage, ChatRequest, FunctionTool, ToolChoice};
 pub use service::Service;
 
-use adaptation::{Adaptation, Habits};
+use adaptation::{Attempt, Habits};
 use context::{KnownContext, Limit};
 use dialogue::Dialogue;
 use listener::Listener;
@@ -116,6 +120,12 @@ impl EndpointSettings {
         }
     }
 
+    /// Servers that people run themselves make a grammar of a schema, or drop keywords without an error.
+    fn takes_json_schema(&self) -> bool {
+        let is_self_hosted = self.base_url.scheme() == "http" || is_on_this_machine(&self.base_url);
+        self.service().api != ModelApi::ChatCompletions || !is_self_hosted
+    }
+
     /// Identifies the model in stored replies. A digest, because the URL may carry credentials.
     fn origin(&self) -> String {
         let service = self.service();
@@ -140,7 +150,6 @@ pub struct ChatClient {
     /// Uses `client`.
     own_apis: genai::Client,
     origin: String,
-    adaptation: Mutex<Adaptation>,
     context: Mutex<KnownContext>,
     /// Whether the last answer began with thoughts without an opening tag.
     began_with_thoughts: AtomicBool,
@@ -157,7 +166,11 @@ impl ChatClient {
     pub fn new(settings: EndpointSettings) -> Result<Arc<Self>, EndpointError> {
         // Installing twice is refused, which is fine: one is in place.
         let _ = rustls::crypto::ring::default_provider().install_default();
-        let client = reqwest::Client::builder()
+        let mut builder = reqwest::Client::builder();
+        if is_on_this_machine(&settings.base_url) {
+            builder = builder.no_proxy();
+        }
+        let client = builder
             .no_gzip()
             .connect_timeout(CONNECT_WITHIN)
             .read_timeout(settings.timeout)
@@ -170,7 +183,6 @@ impl ChatClient {
             settings,
             client,
             own_apis: own_apis.map_err(|error| EndpointError::Client(error.to_string()))?,
-            adaptation: Mutex::default(),
             context: Mutex::default(),
             began_with_thoughts: AtomicBool::new(false),
             failed_at: Mutex::default(),
@@ -250,7 +262,7 @@ impl ChatClient {
     ///
     /// Overload, server faults and lost connections are tried again within the deadline, after the time that the endpoint
     /// names or a growing pause; not once some text has been handed on. What the endpoint refuses of the request is rewritten
-    /// or left out.
+    /// or left out. `spent` gets the tokens of each attempt, whether or not there is an answer.
     ///
     /// # Errors
     /// When there is no usable answer in time.
@@ -258,9 +270,10 @@ impl ChatClient {
         &self,
         request: &ChatRequest,
         on_text: &mut (dyn FnMut(&str) + Send),
+        spent: &mut TokenUsage,
         deadline: Deadline,
     ) -> Result<ChatReply, EndpointError> {
-        self.complete_with_retries(request, false, on_text, deadline)
+        self.complete_with_retries(request, false, on_text, spent, deadline)
             .await
     }
 
@@ -273,7 +286,7 @@ impl ChatClient {
         request: &ChatRequest,
         deadline: Deadline,
     ) -> Result<ChatReply, EndpointError> {
-        self.complete_with_retries(request, true, &mut |_| (), deadline)
+        self.complete_with_retries(request, true, &mut |_| (), &mut TokenUsage::default(), deadline)
             .await
     }
 
@@ -282,11 +295,12 @@ impl ChatClient {
         request: &ChatRequest,
         is_exact: bool,
         on_text: &mut (dyn FnMut(&str) + Send),
+        spent: &mut TokenUsage,
         deadline: Deadline,
     ) -> Result<ChatReply, EndpointError> {
         let (began, api) = (Instant::now(), self.settings.service().api);
         let (mut retries, mut changes, mut has_told) = (0, 0, false);
-        let mut attempt = self.adaptation.lock().first_attempt(request);
+        let mut attempt = Attempt::first(request, &self.origin, self.settings.takes_json_schema());
         let error = loop {
             if attempt.offered.is_empty() && !request.tools.is_empty() {
                 break EndpointError::NoFunction;
@@ -294,27 +308,39 @@ impl ChatClient {
             let asked = Asked {
                 request,
                 dialogue: Dialogue::of(request, &self.origin, &attempt),
-                habits: attempt.habits,
+                habits: attempt.habits(),
                 is_exact,
             };
             let mut tell = |text: &str| {
                 has_told = true;
                 on_text(text);
             };
-            let answer = timeout_at(deadline.instant(), self.ask(&asked, &mut tell)).await;
+            let spoken = Spoken::after(self.began_with_thoughts.load(Ordering::Relaxed));
+            let mut listener = Listener::new(spoken, &mut tell);
+            listener.assembly.parts.lessons = attempt.lessons.clone();
+            let heard = timeout_at(deadline.instant(), self.ask(&asked, &mut listener)).await;
+            let answer = heard
+                .unwrap_or(Err(EndpointError::Late))
+                .and_then(|()| listener.finish(request));
             let text_bytes = asked.dialogue.text_bytes();
-            let error = match answer.unwrap_or(Err(EndpointError::Late)) {
-                Ok(reply) => {
-                    self.adaptation.lock().succeeded(request, attempt);
+            let usage = listener.assembly.paid(text_bytes, answer.as_ref().err());
+            spent.add(usage);
+            let error = match answer {
+                Ok(mut reply) => {
+                    reply.usage = usage;
+                    reply.notes.extend(attempt.notes(request));
                     return Ok(self.answered(request, reply, text_bytes));
                 }
-                Err(error) if has_told => break error,
                 Err(error) => error,
             };
+            self.account.add_tokens(usage, self.settings.prices);
+            if has_told {
+                break error;
+            }
             if let Some(limit) = error.context_limit(text_bytes) {
                 break self.too_long(limit);
             }
-            if changes < CHANGES_MAX && self.adaptation.lock().learn(&error, request, api, &mut attempt) {
+            if changes < CHANGES_MAX && attempt.learn(&error, request, api) {
                 changes += 1;
                 continue;
             }
@@ -332,13 +358,7 @@ impl ChatClient {
         Err(self.failed(request, error, began.elapsed()))
     }
 
-    async fn ask(
-        &self,
-        asked: &Asked<'_>,
-        tell: &mut (dyn FnMut(&str) + Send),
-    ) -> Result<ChatReply, EndpointError> {
-        let spoken = Spoken::after(self.began_with_thoughts.load(Ordering::Relaxed));
-        let listener = Listener::new(spoken, tell);
+    async fn ask(&self, asked: &Asked<'_>, listener: &mut Listener<'_>) -> Result<(), EndpointError> {
         // Boxed, because callers would otherwise have room for both in their futures.
         match self.settings.service().api {
             ModelApi::ChatCompletions => {
@@ -349,7 +369,10 @@ impl ChatClient {
     }
 
     fn too_long(&self, limit: Limit) -> EndpointError {
-        self.context.lock().learn(limit, Instant::now());
+        // A guess holds only for the caller.
+        if let Limit::Stated(tokens) = limit {
+            self.set_context_tokens(tokens);
+        }
         let tokens_max = limit.tokens();
         EndpointError::TooLong { tokens_max }
     }
@@ -364,7 +387,7 @@ impl ChatClient {
                     function.clone_from(&tool.name);
                 }
             }
-            EndpointError::TooLong { .. } | EndpointError::NoFunction => {}
+            EndpointError::TooLong { .. } | EndpointError::NoFunction | EndpointError::Filtered => {}
             _ => *self.failed_at.lock() = Some(Instant::now()),
         }
         let outage = error.outage(request);
@@ -388,12 +411,12 @@ impl ChatClient {
                  Configure a larger context length at the model server"
             );
             self.context.lock().learn(Limit::Guessed(tokens), Instant::now());
+            reply.notes.push(format!("the model server read only about {tokens} tokens of this conversation, because its context length is too small"));
         }
-        if reply.began_with_thoughts || !(reply.text.is_empty() || reply.is_cut_off) {
+        if reply.began_with_thoughts || (!reply.text.is_empty() && reply.ending == Ending::Complete) {
             self.began_with_thoughts
                 .store(reply.began_with_thoughts, Ordering::Relaxed);
         }
-        reply.usage = reply.usage.or_estimated(text_bytes, reply.bytes());
         self.account.add(reply.usage, self.settings.prices);
         if let Some(native) = &mut reply.native {
             native.origin.clone_from(&self.origin);

@@ -3,10 +3,11 @@
 //! They are stored with conversations, so their format only grows.
 
 use std::collections::BTreeMap;
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+
+use super::adaptation::Lessons;
 
 /// Most bytes that are kept of one reply: the reasoning of some 100,000 tokens.
 const PARTS_BYTES_MAX: usize = 512 * 1024;
@@ -27,14 +28,6 @@ pub struct NativeReply {
     pub parts: Value,
 }
 
-impl NativeReply {
-    pub(super) fn digest(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        self.parts.hash(&mut hasher);
-        hasher.finish()
-    }
-}
-
 /// What [`NativeReply::parts`] contains.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -45,12 +38,17 @@ pub(super) struct Parts {
     /// Those of [`MEMBERS`] that the message had.
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub members: Map<String, Value>,
-    /// What came before the text, in the other APIs.
+    /// Anthropic's content blocks or the output items of the Responses API, in their order. `null` is the place of a call.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub items: Vec<Value>,
+    /// What came before the text at Gemini.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub thoughts: Vec<Thought>,
     /// By the call's ID: its `extra_content`, or Gemini's `thoughtSignature`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub signatures: BTreeMap<String, Value>,
+    #[serde(skip_serializing_if = "Lessons::is_empty")]
+    pub lessons: Lessons,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -58,28 +56,40 @@ pub(super) struct Parts {
 pub(super) enum Thought {
     /// A signature, or encrypted reasoning.
     Signature(String),
-    /// The reasoning that the signature before it signs.
+    /// Stored by release 0.3, and not sent: the reasoning that the signature before it signs.
     Text(String),
-    /// A block of Anthropic that is sent back whole.
+    /// Likewise: a block of Anthropic.
     Block(Value),
 }
 
 impl Parts {
-    /// The IDs alone.
-    pub fn without_reasoning(self) -> Self {
+    /// The IDs, the texts and the lessons alone.
+    pub fn without_reasoning(mut self) -> Self {
+        self.items.retain(|item| item.is_null() || is_text(item));
         Self {
             ids: self.ids,
+            items: self.items,
+            lessons: self.lessons,
             ..Self::default()
         }
     }
 
+    pub fn only_lessons(self) -> Self {
+        Self {
+            lessons: self.lessons,
+            ..Self::default()
+        }
+    }
+
+    pub fn is_too_large(&self) -> bool {
+        serde_json::to_string(self).is_ok_and(|stored| stored.len() > PARTS_BYTES_MAX)
+    }
+
     /// As the parts are stored, still without their origin; nothing if there are none.
     pub fn into_reply(self) -> Option<NativeReply> {
-        let is_large = serde_json::to_string(&self).ok()?.len() > PARTS_BYTES_MAX;
-        let kept = if is_large { self.without_reasoning() } else { self };
-        let parts = serde_json::to_value(&kept).ok()?;
+        let parts = serde_json::to_value(&self).ok()?;
         let origin = String::new();
-        (kept != Self::default()).then_some(NativeReply { origin, parts })
+        (self != Self::default()).then_some(NativeReply { origin, parts })
     }
 
     /// Adds the reasoning in a piece of a Chat Completions message.
@@ -97,6 +107,11 @@ impl Parts {
             }
         }
     }
+}
+
+/// Whether one of [`Parts::items`] has text of the answer.
+pub(super) fn is_text(item: &Value) -> bool {
+    item["type"] == "text" || item["type"] == "message"
 }
 
 /// OpenRouter streams a block of `reasoning_details` in pieces, with the signature last, and wants it back whole. Encrypted blocks
@@ -155,7 +170,10 @@ mod tests {
     fn stored_parts_keep_their_format() {
         let stored = json!({"ids": ["a"], "members": {"reasoning_content": "r"},
             "thoughts": [{"signature": "s"}, {"text": "t"}, {"block": {"type": "redacted_thinking"}}],
-            "signatures": {"a": "s"}});
+            "items": [{"type": "text", "text": "t"}, null], "signatures": {"a": "s"},
+            "lessons": {"habits": {"without": [true, false, false, false], "simple_schemas": true, "free_objects": "as_text",
+                "short_descriptions": true, "wants_signatures": true, "reasoning_off": true, "reasoning": "never", "alternates": true},
+                "refused": ["f"], "drops_reasoning": true, "drops_pictures": true}});
         let parts = Parts::deserialize(&stored).unwrap();
         assert_eq!(parts.into_reply().unwrap().parts, stored);
     }

@@ -2,10 +2,8 @@
 
 /// Most bytes that are repeated each time.
 const PERIOD_BYTES_MAX: usize = 1_000;
-/// How often a text is repeated before the model is stopped …
-const TIMES: usize = 6;
-/// … and the length of all repetitions at least, in bytes: tables and lines repeat a few characters.
-const REPEATED_BYTES_MIN: usize = 600;
+/// The length of all repetitions at which the model is stopped. A blank form of 200 wide rows is shorter.
+const REPEATED_BYTES_MIN: usize = 24 * 1024;
 /// How often a growing text is checked, in bytes.
 const CHECK_EVERY_BYTES: usize = 256;
 
@@ -19,20 +17,20 @@ pub(super) struct Recent {
 impl Recent {
     /// Takes the next piece. Says whether the model repeats itself.
     pub fn repeats_with(&mut self, piece: &str) -> bool {
-        const KEPT: usize = PERIOD_BYTES_MAX * TIMES;
         self.bytes.extend(piece.as_bytes());
         self.unchecked += piece.len();
         if self.unchecked < CHECK_EVERY_BYTES {
             return false;
         }
         self.unchecked = 0;
-        self.bytes.drain(..self.bytes.len().saturating_sub(KEPT));
+        self.bytes
+            .drain(..self.bytes.len().saturating_sub(REPEATED_BYTES_MIN));
         period(&self.bytes).is_some()
     }
 }
 
 /// The text with the repetitions at its end said once.
-pub fn said_once(text: &str) -> &str {
+pub(super) fn said_once(text: &str) -> &str {
     let bytes = text.as_bytes();
     let Some(period) = period(bytes) else {
         return text;
@@ -45,11 +43,8 @@ pub fn said_once(text: &str) -> &str {
 
 /// The length of what is repeated at the end.
 fn period(text: &[u8]) -> Option<usize> {
-    (1..=PERIOD_BYTES_MAX).find(|&period| {
-        let repeated = REPEATED_BYTES_MIN.max(period * TIMES);
-        let start = text.len().checked_sub(repeated);
-        start.is_some_and(|start| text[start + period..] == text[start..text.len() - period])
-    })
+    let start = text.len().checked_sub(REPEATED_BYTES_MIN)?;
+    (1..=PERIOD_BYTES_MAX).find(|&period| text[start + period..] == text[start..text.len() - period])
 }
 
 #[cfg(test)]
@@ -66,7 +61,7 @@ mod tests {
                 "Look at the map. Then ask the driver, and buy a ticket. Leave at the church. ",
             ),
         ] {
-            let text = format!("{start}{}", repeated.repeat(100));
+            let text = format!("{start}{}", repeated.repeat(5_000));
             assert_eq!(said_once(&text), format!("{start}{repeated}").trim_end());
             let mut recent = Recent::default();
             let pieces = text.split_inclusive(' ');
@@ -74,7 +69,7 @@ mod tests {
                 .take_while(|piece| !recent.repeats_with(piece))
                 .map(str::len)
                 .sum();
-            assert!(heard < 3_000, "stopped after {heard} bytes");
+            assert!(heard < REPEATED_BYTES_MIN + 1_000, "stopped after {heard} bytes");
         }
     }
 

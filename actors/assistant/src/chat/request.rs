@@ -1,7 +1,5 @@
 //! What an endpoint is asked.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
-
 use serde_json::{Value, json};
 
 use super::adaptation::Habits;
@@ -73,17 +71,6 @@ pub enum ToolChoice {
 }
 
 impl ChatRequest {
-    pub(super) fn has_pictures(&self) -> bool {
-        self.messages.iter().any(|message| message.picture().is_some())
-    }
-
-    pub(super) fn natives(&self) -> impl Iterator<Item = &NativeReply> {
-        self.messages.iter().filter_map(|message| match message {
-            ChatMessage::Assistant { native, .. } => native.as_ref(),
-            _ => None,
-        })
-    }
-
     /// An endpoint's error up to where it quotes the conversation, which operators may not read.
     pub(super) fn without_quotation(&self, error: &str) -> String {
         let is_in = |rest: &str, message: &ChatMessage| match message {
@@ -126,6 +113,13 @@ impl ChatRequest {
 }
 
 impl ChatMessage {
+    pub(super) fn native(&self) -> Option<&NativeReply> {
+        match self {
+            Self::Assistant { native, .. } => native.as_ref(),
+            _ => None,
+        }
+    }
+
     pub(super) fn picture(&self) -> Option<&Picture> {
         match self {
             Self::Picture(picture) => Some(picture),
@@ -165,23 +159,20 @@ impl FunctionTool {
             text if habits.short_descriptions => text.chars().take(SHORT_DESCRIPTION_CHARS_MAX).collect(),
             text => text.to_owned(),
         };
+        let parameters = match habits.simple_schemas || !parameters::is_plain_object(&self.parameters) {
+            true => parameters::accepted_everywhere(&self.parameters, habits.free_objects),
+            false => Some(self.parameters.clone()),
+        };
         Declaration {
             name,
             description,
-            parameters: parameters::accepted_everywhere(&self.parameters, habits.free_objects),
+            parameters,
         }
     }
 
     /// About how many bytes it takes in a request.
     pub fn bytes(&self) -> usize {
         self.declared(Habits::default()).bytes()
-    }
-
-    /// The same for functions with the same name and parameters.
-    pub(super) fn digest(&self) -> u64 {
-        let mut hasher = DefaultHasher::new();
-        (&self.name, self.parameters.to_string()).hash(&mut hasher);
-        hasher.finish()
     }
 }
 

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod endings;
 mod own_apis;
 mod refusals;
 
@@ -167,7 +168,9 @@ fn refusal(status: u16, message: &str) -> Answer {
 
 async fn ask(client: &ChatClient, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
     let deadline = Deadline::within(Duration::from_secs(60));
-    client.complete(request, &mut |_| (), deadline).await
+    client
+        .complete(request, &mut |_| (), &mut TokenUsage::default(), deadline)
+        .await
 }
 
 async fn complete(client: &ChatClient) -> (Result<ChatReply, EndpointError>, Vec<String>) {
@@ -175,13 +178,19 @@ async fn complete(client: &ChatClient) -> (Result<ChatReply, EndpointError>, Vec
     let mut streamed = Vec::new();
     let deadline = Deadline::within(Duration::from_secs(60));
     let reply = client
-        .complete(&request, &mut |text| streamed.push(text.to_owned()), deadline)
+        .complete(
+            &request,
+            &mut |text| streamed.push(text.to_owned()),
+            &mut TokenUsage::default(),
+            deadline,
+        )
         .await;
     (reply, streamed)
 }
 
 const HEL: &str = r#"{"choices":[{"delta":{"role":"assistant","content":"Hel"}}]}"#;
 const LO: &str = r#"{"choices":[{"delta":{"content":"lo"},"finish_reason":"stop"}]}"#;
+const STOP: &str = r#"{"choices":[{"delta":{},"finish_reason":"stop"}]}"#;
 const COUNTED: &str = r#"{"choices":[],"usage":{"prompt_tokens":1000,"completion_tokens":50}}"#;
 
 #[tokio::test]
@@ -279,7 +288,11 @@ async fn calls_in_the_text_are_made_and_not_shown() {
         "\"time__now\"}</tool_call>",
     ]
     .map(piece);
-    let pieces: Vec<&str> = pieces.iter().map(String::as_str).chain(["[DONE]"]).collect();
+    let pieces: Vec<&str> = pieces
+        .iter()
+        .map(String::as_str)
+        .chain([STOP, "[DONE]"])
+        .collect();
     let script = Script::start(vec![Answer::events(&pieces)]).await;
     let (reply, streamed) = complete(&client(&script)).await;
     let reply = reply.unwrap();
@@ -297,7 +310,11 @@ async fn calls_in_the_text_are_made_and_not_shown() {
 async fn thoughts_without_an_opening_tag_are_handed_on_only_the_first_time() {
     let piece = |text: &str| json!({"choices": [{"delta": {"content": text}}]}).to_string();
     let pieces = ["They greet", " me.\n</thi", "nk>\n\nHel", "lo"].map(piece);
-    let thinking: Vec<&str> = pieces.iter().map(String::as_str).chain(["[DONE]"]).collect();
+    let thinking: Vec<&str> = pieces
+        .iter()
+        .map(String::as_str)
+        .chain([STOP, "[DONE]"])
+        .collect();
     let plain = [HEL, LO, "[DONE]"];
     let script = Script::start(vec![
         Answer::events(&thinking),
@@ -328,15 +345,12 @@ async fn thoughts_without_an_opening_tag_are_handed_on_only_the_first_time() {
 async fn a_model_that_repeats_itself_is_stopped() {
     let noon = json!({"choices": [{"delta": {"content": "It is noon. "}}]}).to_string();
     // Without an end, which the client therefore does not wait for.
-    let script = Script::start(vec![Answer::events(&[noon.as_str(); 1_000])]).await;
-    let (reply, streamed) = complete(&client(&script)).await;
-    let text = reply.unwrap().text;
-    assert!(
-        text.len() < 2_000 && streamed.concat() == text,
-        "{} bytes",
-        text.len()
+    let script = Script::start(vec![Answer::events(&vec![noon.as_str(); 3_000])]).await;
+    let reply = complete(&client(&script)).await.0.unwrap();
+    assert_eq!(
+        (reply.text.as_str(), reply.ending),
+        ("It is noon.", Ending::Repetition)
     );
-    assert_eq!(repetition::said_once(&text), "It is noon.");
 }
 
 #[tokio::test]

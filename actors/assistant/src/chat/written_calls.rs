@@ -3,8 +3,9 @@
 
 use serde_json::{Deserializer, Value};
 
+use super::ending::CALLS_MAX;
 use super::parameters::accepted_name;
-use super::reply::{CALLS_MAX, FunctionCall};
+use super::reply::FunctionCall;
 use super::request::ChatRequest;
 use crate::tools::Arguments;
 
@@ -87,7 +88,8 @@ pub(super) fn read(text: &str, is_whole: bool, request: &ChatRequest) -> Option<
         false => in_json(text, request),
     };
     let calls = found.into_iter().filter(|(name, _)| is_call || is_known(name));
-    let calls = calls.take(CALLS_MAX).enumerate();
+    // One more shows that there are too many.
+    let calls = calls.take(CALLS_MAX + 1).enumerate();
     let calls: Vec<FunctionCall> = calls
         .map(|(place, (name, arguments))| FunctionCall {
             id: format!("call_{place}"),

@@ -5,6 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use serde::{Deserialize, Serialize};
 use troupe_protocol::openai::chat::tokens_of;
 
+/// The price of a token that is written to the prompt cache, as a multiple of the input price. Source: Anthropic, "Prompt caching".
+const CACHE_WRITE_FACTOR: f64 = 1.25;
+
 /// The tokens of one request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(from = "UsageMember")]
@@ -13,6 +16,8 @@ pub struct TokenUsage {
     pub input_tokens: u64,
     /// Input tokens that the provider read from its prompt cache.
     pub cached_input_tokens: u64,
+    /// Input tokens that the provider wrote to its prompt cache.
+    pub cache_write_tokens: u64,
     /// Tokens that were answered, including reasoning.
     pub output_tokens: u64,
     /// Whether they were estimated, as the endpoint does not say.
@@ -33,9 +38,10 @@ struct UsageMember {
     prompt_cache_hit_tokens: Option<u64>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 struct InputDetails {
     cached_tokens: Option<u64>,
+    cache_write_tokens: Option<u64>,
 }
 
 impl From<UsageMember> for TokenUsage {
@@ -46,10 +52,12 @@ impl From<UsageMember> for TokenUsage {
         let rest = reported.total_tokens.zip(input);
         let rest = rest.map(|(total, input)| total.saturating_sub(input));
         let details = reported.prompt_tokens_details.or(reported.input_tokens_details);
-        let cached = details.and_then(|details| details.cached_tokens);
+        let details = details.unwrap_or_default();
+        let cached = details.cached_tokens.or(reported.prompt_cache_hit_tokens);
         Self {
             input_tokens: input.unwrap_or_default(),
-            cached_input_tokens: cached.or(reported.prompt_cache_hit_tokens).unwrap_or_default(),
+            cached_input_tokens: cached.unwrap_or_default(),
+            cache_write_tokens: details.cache_write_tokens.unwrap_or_default(),
             output_tokens: output.max(rest).unwrap_or_default(),
             is_estimate: false,
         }
@@ -94,16 +102,27 @@ impl TokenUsage {
         }
         Self {
             input_tokens: tokens_of(bytes_sent as u64),
-            cached_input_tokens: 0,
             output_tokens: tokens_of(bytes_answered as u64),
             is_estimate: true,
+            ..Self::default()
         }
+    }
+
+    /// Adds the tokens of another request.
+    pub fn add(&mut self, other: Self) {
+        self.input_tokens = self.input_tokens.saturating_add(other.input_tokens);
+        self.cached_input_tokens = self.cached_input_tokens.saturating_add(other.cached_input_tokens);
+        self.cache_write_tokens = self.cache_write_tokens.saturating_add(other.cache_write_tokens);
+        self.output_tokens = self.output_tokens.saturating_add(other.output_tokens);
+        self.is_estimate |= other.is_estimate;
     }
 
     /// What they cost at these prices, in billionths of the currency's unit.
     pub fn cost_billionths(self, prices: Prices) -> u64 {
         let cached = self.cached_input_tokens.min(self.input_tokens);
-        let millionths = (self.input_tokens - cached) as f64 * prices.input
+        let written = self.cache_write_tokens.min(self.input_tokens - cached);
+        let millionths = (self.input_tokens - cached - written) as f64 * prices.input
+            + written as f64 * prices.input * CACHE_WRITE_FACTOR
             + cached as f64 * prices.cached_input.unwrap_or(prices.input)
             + self.output_tokens as f64 * prices.output;
         (millionths * 1e3).round() as u64
@@ -126,6 +145,11 @@ impl Account {
     /// A request was answered.
     pub fn add(&self, usage: TokenUsage, prices: Prices) {
         self.answered.fetch_add(1, Ordering::Relaxed);
+        self.add_tokens(usage, prices);
+    }
+
+    /// Tokens were paid, with or without an answer.
+    pub fn add_tokens(&self, usage: TokenUsage, prices: Prices) {
         self.input_tokens.fetch_add(usage.input_tokens, Ordering::Relaxed);
         self.cached_input_tokens
             .fetch_add(usage.cached_input_tokens, Ordering::Relaxed);

@@ -3,6 +3,7 @@
 use serde_json::json;
 use troupe_tests::cluster::SETTLED_WITHIN;
 use troupe_tests::conversation::{ended_turn, open_at};
+use troupe_tests::stage::Stage;
 use troupe_tests::{ClusterOptions, NodeOptions, eventually};
 
 use super::script::{Script, Step, assert_grow, calls, follow_up, texts, wait_found};
@@ -40,6 +41,71 @@ async fn rules_stand_in_for_a_failed_model_and_results_are_kept() {
             .iter()
             .any(|text| text.starts_with("2 + 3 = 5"))
     );
+}
+
+#[tokio::test]
+async fn what_a_content_filter_refuses_reaches_no_model_again() {
+    let (script, spare) = (Script::start(200_000, 0).await, Stage::start(&[]).await);
+    let node = script.node().await;
+    node.cli(&["llm", "add", &spare.model_url, "--name", "spare"])
+        .await
+        .ok();
+    node.cli(&["llm", "set", "--fallback", "spare"]).await.ok();
+    let of_trial = spare.system_texts();
+    script.then([
+        Step::Refuses(400, "Output blocked by content filtering policy"),
+        Step::Says("Hello."),
+    ]);
+    let first = node.ask("what is 2 + 3?").await;
+    assert_eq!(first["problem"]["code"], "T5019", "{first:#}");
+    assert_eq!(spare.system_texts(), of_trial, "the fallback was asked");
+    let status = node.cli(&["status"]).await.stdout;
+    assert!(!status.contains("content filter"), "{status}");
+
+    assert_eq!(follow_up(&node, &first, "hello").await["answer"], "Hello.");
+    let said = texts(&script.last_request(), "user");
+    assert!(
+        said[0].contains("content filter") && !said[0].contains("2 + 3"),
+        "{said:?}"
+    );
+}
+
+#[tokio::test]
+async fn the_model_hears_of_a_change_that_timed_out_and_of_calls_that_were_not_made() {
+    let (script, shop) = (Script::start(200_000, 0).await, Stage::start(&["call 7"]).await);
+    let options = NodeOptions::default().environment("TROUPE_CONVERSATION_APPROVAL", "auto");
+    let node = script.node_with(options).await;
+    let server = json!({ "name": "shop", "url": shop.tools_url, "tool_timeouts_ms": { "pay_order": 1_000 } });
+    node.api.post("/api/v1/servers", &server).await.ok();
+    eventually("the shop's tools are found", SETTLED_WITHIN, async || {
+        let found = node.api.get("/api/v1/tools/search?q=pay%20an%20order").await.ok();
+        found.to_string().contains("pay_order").then_some(())
+    })
+    .await;
+    script.then([
+        calls("shop__pay_order", json!({ "order": 7 })),
+        calls("shop__show_order", json!({ "order": 8 })),
+        Step::Says("It is paid."),
+    ]);
+    let turn = node.ask("pay order 7").await;
+    let answer = turn["answer"].as_str().unwrap();
+    assert!(
+        answer.starts_with("It is paid.") && answer.contains("may have changed data"),
+        "{turn:#}"
+    );
+    let results = texts(&script.last_request(), "tool");
+    assert!(results[0].contains("may have taken effect"), "{results:?}");
+    assert_eq!((shop.calls("pay_order", 7), shop.calls("show_order", 8)), (1, 1));
+
+    let weigh = ("lab__weigh_sample", json!({ "n": 1 }));
+    script.then([Step::Calls(vec![weigh.clone(), weigh]), Step::Says("Weighed.")]);
+    let turn = node.ask("weigh it twice").await;
+    for text in [
+        turn["answer"].as_str().unwrap(),
+        &texts(&script.last_request(), "tool")[0],
+    ] {
+        assert!(text.contains("counts as one call"), "{text}");
+    }
 }
 
 #[tokio::test]

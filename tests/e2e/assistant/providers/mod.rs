@@ -10,7 +10,8 @@ mod stand_in;
 
 use serde_json::{Value, json};
 use troupe_tests::conversation::ended_turn;
-use troupe_tests::{Answer, Node};
+use troupe_tests::stage::Stage;
+use troupe_tests::{Answer, Node, NodeOptions};
 
 use anthropic_stand_in::ANTHROPIC;
 use completions_stand_in::{AZURE, DEEPSEEK, NEEDS_EFFORT_NONE, NEEDS_REASONING, OPENAI, TEXT_ONLY};
@@ -23,7 +24,7 @@ struct Case {
     /// The provider with which the conversation begins.
     before: &'static Provider,
     context_tokens: Option<u32>,
-    /// What the provider refuses, once each, until Troupe has learned it.
+    /// What the provider refuses until the conversation has learned it. Each new picture is tried once.
     refusals: &'static [&'static str],
 }
 
@@ -43,7 +44,22 @@ cases! {
     azure_stand_in: AZURE after GEMINI, None, &[];
     anthropic_stand_in: ANTHROPIC after GEMINI, Some(200_000), &[];
     gemini_stand_in: GEMINI after OPENAI_RESPONSES, Some(1_048_576), &[];
-    deepseek_stand_in: DEEPSEEK after ANTHROPIC, None, &[NEEDS_REASONING, TEXT_ONLY];
+    deepseek_stand_in: DEEPSEEK after ANTHROPIC, None, &[NEEDS_REASONING, TEXT_ONLY, TEXT_ONLY];
+}
+
+#[tokio::test]
+async fn a_model_on_this_machine_is_not_asked_through_a_proxy() {
+    // A request through this proxy would be answered by its model.
+    let (model, proxy) = (Stage::start(&[]).await, Stage::start(&[]).await);
+    let node = NodeOptions::default()
+        .environment("HTTP_PROXY", proxy.model_url.trim_end_matches("/v1"))
+        .environment("NO_PROXY", "")
+        .environment("no_proxy", "")
+        .start()
+        .await;
+    let wanted = json!({ "url": model.model_url, "api_key": KEY });
+    node.api.put("/api/v1/language-model", &wanted).await.ok();
+    assert_eq!((model.keys().len(), proxy.keys().len()), (1, 0));
 }
 
 async fn connect(node: &Node, stand_in: &StandIn, provider: &Provider, key: &str) -> Answer {

@@ -1,7 +1,9 @@
 //! The providers' own APIs, through `genai`: OpenAI's Responses, Anthropic's Messages, and Gemini's.
 //!
-//! Here: the exchange and its reply. `request`: what is sent.
+//! Here: the exchange and its reply. `request`, `items`: what is sent. `events`: what `genai` does not pass on.
 
+mod events;
+mod items;
 mod request;
 
 use std::sync::Arc;
@@ -9,20 +11,21 @@ use std::time::SystemTime;
 
 use futures::StreamExt;
 use genai::adapter::AdapterKind;
-use genai::chat::{ChatStreamEvent, ContentPart, StopReason, StreamEnd, Usage};
+use genai::chat::{ChatStreamEvent, ContentPart, StreamEnd};
 use genai::resolver::{AuthData, Endpoint};
 use genai::{ModelIden, ServiceTarget};
 use parking_lot::Mutex;
 use serde_json::Value;
-use troupe_models::endpoint::usage::TokenUsage;
 use troupe_protocol::language_model::ModelApi;
 use troupe_protocol::retry::retry_after;
 
+use super::ending::Ending;
 use super::error::EndpointError;
 use super::listener::{ANSWER_BYTES_MAX, Listener};
 use super::native::Thought;
-use super::reply::{Assembly, ChatReply, Ending};
+use super::reply::Assembly;
 use super::{Asked, EndpointSettings};
+use events::RawEvents;
 
 /// genai derives options from a model's name, and cuts endings such as `-max` off. It gets this name; the request has the real one.
 const ANY_MODEL: &str = "model";
@@ -31,8 +34,8 @@ pub(super) async fn ask(
     client: &genai::Client,
     settings: &EndpointSettings,
     asked: &Asked<'_>,
-    mut listener: Listener<'_>,
-) -> Result<ChatReply, EndpointError> {
+    listener: &mut Listener<'_>,
+) -> Result<(), EndpointError> {
     let api = settings.service().api;
     let (request, options) = request::written(settings, asked);
     let events = Arc::new(Mutex::new(RawEvents::default()));
@@ -40,17 +43,27 @@ pub(super) async fn ask(
     let options = options.with_raw_frame_fn(move |_, frame| of_sink.lock().take(frame.data));
     let response = client.exec_chat_stream(target(settings), request, Some(&options));
     let mut stream = response.await.map_err(translated)?.stream;
+    let mut has_text = false;
     while !listener.assembly.is_endless() {
-        let event = stream.next().await.ok_or(EndpointError::Interrupted)?;
+        let event = stream.next().await;
         let mut raw = events.lock();
+        listener.assembly.usage = raw.usage();
         if raw.bytes > ANSWER_BYTES_MAX {
             return Err(EndpointError::TooLarge(ANSWER_BYTES_MAX));
         }
         if let Some(failure) = &raw.failure {
             return Err(EndpointError::in_stream(failure));
         }
-        match event {
-            Ok(ChatStreamEvent::Chunk(chunk)) => {
+        if raw.is_blocked {
+            listener.assembly.end(Ending::Filtered);
+            break;
+        }
+        match event.ok_or(EndpointError::Interrupted)? {
+            Ok(ChatStreamEvent::Chunk(mut chunk)) => {
+                if std::mem::take(&mut raw.begins_text) && has_text {
+                    chunk.content.insert_str(0, "\n\n");
+                }
+                has_text |= !chunk.content.is_empty();
                 let said = listener.assembly.take_text(&chunk.content);
                 listener.tell(&said);
             }
@@ -58,19 +71,17 @@ pub(super) async fn ask(
             Ok(ChatStreamEvent::End(end)) => {
                 let said = listener.assembly.take_text(&raw.refusal);
                 listener.tell(&said);
-                listener.assembly.parts.thoughts = std::mem::take(&mut raw.reasoning);
-                take_end(&mut listener.assembly, end, api, raw.is_filtered)?;
-                break;
+                listener.assembly.parts.items = raw.take_items();
+                return take_end(&mut listener.assembly, end, api, raw.reason.as_deref());
             }
             Ok(_) => {}
-            Err(_) if raw.is_filtered => {
-                listener.assembly.end(Ending::Filtered);
-                break;
-            }
+            // genai takes a chunk without `candidates` for an error, and goes on after it.
+            Err(genai::Error::ChatResponse { body, .. })
+                if api == ModelApi::Gemini && body.get("error").is_none() => {}
             Err(error) => return Err(translated(error)),
         }
     }
-    listener.finish(asked.request)
+    Ok(())
 }
 
 /// With its own URL and headers, genai reads no key from the environment.
@@ -98,68 +109,27 @@ fn target(settings: &EndpointSettings) -> ServiceTarget {
     }
 }
 
-/// What genai does not pass on of the events of a stream.
-#[derive(Default)]
-struct RawEvents {
-    bytes: usize,
-    /// OpenAI's encrypted reasoning. genai keeps it only together with summaries, which many accounts and models may not request.
-    reasoning: Vec<Thought>,
-    /// The words with which an OpenAI model declines.
-    refusal: String,
-    /// The error of a failed response of OpenAI, with its code.
-    failure: Option<Value>,
-    is_filtered: bool,
-}
-
-impl RawEvents {
-    fn take(&mut self, data: &str) {
-        self.bytes += data.len();
-        let event = Some(data).filter(|_| self.bytes <= ANSWER_BYTES_MAX);
-        let Some(event) = event.and_then(|data| serde_json::from_str::<Value>(data).ok()) else {
-            return;
-        };
-        match event["type"].as_str() {
-            Some("response.output_item.done") => {
-                let encrypted = event["item"]["encrypted_content"].as_str();
-                self.reasoning
-                    .extend(encrypted.map(str::to_owned).map(Thought::Signature));
-            }
-            Some("response.refusal.done") => self
-                .refusal
-                .push_str(event["refusal"].as_str().unwrap_or_default()),
-            Some("response.failed") => self.failure = Some(event["response"]["error"].clone()),
-            _ => {}
-        }
-        self.is_filtered |= event["response"]["incomplete_details"]["reason"] == "content_filter"
-            || event["promptFeedback"]["blockReason"].is_string();
-    }
-}
-
+/// `reason` says more than the status of a response.
 fn take_end(
     assembly: &mut Assembly,
     end: StreamEnd,
     api: ModelApi,
-    is_filtered: bool,
+    reason: Option<&str>,
 ) -> Result<(), EndpointError> {
-    assembly.end(match end.captured_stop_reason {
-        _ if is_filtered => Ending::Filtered,
-        Some(StopReason::ContentFilter(_)) => Ending::Filtered,
-        Some(StopReason::MaxTokens(_)) => Ending::CutOff,
-        // Such as MALFORMED_FUNCTION_CALL, which another attempt usually mends.
-        Some(StopReason::Other(reason)) if api == ModelApi::Gemini => {
-            return Err(EndpointError::in_stream(&Value::String(reason)));
-        }
-        Some(_) => Ending::Complete,
-        // genai also ends a stream that broke off.
-        None => return Err(EndpointError::Interrupted),
-    });
-    assembly.usage = end.captured_usage.map(tokens).unwrap_or_default();
+    // genai also ends a stream that broke off.
+    let stop = end.captured_stop_reason.ok_or(EndpointError::Interrupted)?;
+    let reason = reason.unwrap_or(stop.raw());
+    // Another attempt usually mends this mistake of Gemini.
+    if reason == "MALFORMED_FUNCTION_CALL" {
+        return Err(EndpointError::in_stream(&Value::from(reason)));
+    }
+    assembly.end(Ending::named(reason));
     for part in end.captured_content.into_iter().flatten() {
         let thoughts = &mut assembly.parts.thoughts;
         match part {
-            ContentPart::ThoughtSignature(signature) => thoughts.push(Thought::Signature(signature)),
-            ContentPart::ReasoningContent(text) => thoughts.push(Thought::Text(text)),
-            ContentPart::Custom(block) => thoughts.push(Thought::Block(block.data)),
+            ContentPart::ThoughtSignature(signature) if api == ModelApi::Gemini => {
+                thoughts.push(Thought::Signature(signature));
+            }
             ContentPart::ToolCall(call) => {
                 // Only Gemini signs calls; genai lists each signature twice.
                 let signature = call.thought_signatures.into_iter().flatten().next();
@@ -169,34 +139,12 @@ fn take_end(
                 );
                 // genai makes up such IDs if Gemini gives none.
                 let id = Some(call.call_id).filter(|id| !id.starts_with("call#"));
-                assembly.take_whole_call(
-                    id,
-                    call.fn_name,
-                    call.fn_arguments,
-                    signature.map(Value::String),
-                )?;
+                assembly.take_whole_call(id, call.fn_name, call.fn_arguments, signature.map(Value::String));
             }
             _ => {}
         }
     }
     Ok(())
-}
-
-fn tokens(usage: Usage) -> TokenUsage {
-    let count = |tokens: Option<i32>| u64::try_from(tokens.unwrap_or_default()).unwrap_or_default();
-    let input_tokens = count(usage.prompt_tokens);
-    // A reply of Gemini that is only reasoning counts in the total alone.
-    let rest = count(usage.total_tokens).saturating_sub(input_tokens);
-    TokenUsage {
-        input_tokens,
-        cached_input_tokens: count(
-            usage
-                .prompt_tokens_details
-                .and_then(|details| details.cached_tokens),
-        ),
-        output_tokens: count(usage.completion_tokens).max(rest),
-        is_estimate: false,
-    }
 }
 
 fn translated(error: genai::Error) -> EndpointError {

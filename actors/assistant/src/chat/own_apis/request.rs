@@ -12,6 +12,7 @@ use super::super::native::Thought;
 use super::super::parameters::accepted_name;
 use super::super::request::{self, Declaration};
 use super::super::{Asked, EndpointSettings, Picture};
+use super::items;
 
 /// Anthropic requires a limit for reasoning and text together. Every model since Claude 4 allows this one.
 const ANTHROPIC_OUTPUT_TOKENS_MAX: u32 = 32_000;
@@ -19,10 +20,17 @@ const ANTHROPIC_OUTPUT_TOKENS_MAX: u32 = 32_000;
 pub(super) fn written(settings: &EndpointSettings, asked: &Asked<'_>) -> (ChatRequest, ChatOptions) {
     let Asked { dialogue, habits, .. } = asked;
     let api = settings.service().api;
-    let mut request = ChatRequest::new(messages(dialogue, api));
-    let mut options = ChatOptions::default()
-        .with_capture_usage(true)
-        .with_capture_tool_calls(true);
+    let mut request = ChatRequest::new(Vec::new());
+    if !dialogue.system.is_empty() && api != ModelApi::Responses {
+        let mut system = ChatMessage::system(dialogue.system.as_str());
+        // Anthropic caches the tools and instructions up to this marker.
+        system.options = (api == ModelApi::Anthropic).then(|| CacheControl::Ephemeral.into());
+        request.messages.push(system);
+    }
+    if api == ModelApi::Gemini {
+        request.messages.extend(contents(dialogue));
+    }
+    let mut options = ChatOptions::default().with_capture_tool_calls(true);
     if !dialogue.tools.is_empty() {
         request.tools = Some(
             dialogue
@@ -53,6 +61,12 @@ pub(super) fn written(settings: &EndpointSettings, asked: &Asked<'_>) -> (ChatRe
         options.capture_reasoning_content = Some(true);
     }
     settings.add_extra(&mut members);
+    // After the extra members, which must not remove the conversation.
+    if api == ModelApi::Anthropic {
+        members.insert("messages".to_owned(), Value::Array(items::messages(dialogue)));
+    } else if api == ModelApi::Responses {
+        members.insert("input".to_owned(), Value::Array(items::input(dialogue)));
+    }
     (request, options.with_extra_body(Value::Object(members)))
 }
 
@@ -76,74 +90,43 @@ fn tool_choice(choice: &request::ToolChoice) -> ToolChoice {
     }
 }
 
-fn messages(dialogue: &Dialogue<'_>, api: ModelApi) -> Vec<ChatMessage> {
+/// Gemini's messages.
+fn contents(dialogue: &Dialogue<'_>) -> Vec<ChatMessage> {
     let mut messages = Vec::new();
-    if !dialogue.system.is_empty() {
-        messages.push(ChatMessage::system(dialogue.system.as_str()));
-    }
-    let mut last_reply = 0;
     for step in &dialogue.steps {
         match step {
-            Step::User(content) => messages.push(user(content, api)),
+            Step::User(content) => messages.push(user(content)),
             Step::Assistant(reply) => {
-                last_reply = messages.len();
-                messages.push(assistant(reply, api));
+                messages.push(assistant(reply));
                 if !reply.calls.is_empty() {
-                    let results: Vec<ContentPart> =
-                        reply.calls.iter().map(|call| result(call, api)).collect();
+                    let results: Vec<ContentPart> = reply.calls.iter().map(result).collect();
                     messages.push(ChatMessage::tool(results));
                 }
-                let pictures = reply.pictures_of_results().filter(|_| api != ModelApi::Anthropic);
-                messages.extend(pictures.map(|pictures| user(&pictures, api)));
-            }
-        }
-    }
-    if api == ModelApi::Anthropic {
-        // Anthropic caches up to a marker: the tools and instructions, the previous request, and this request.
-        for place in [0, last_reply.saturating_sub(1), messages.len().saturating_sub(1)] {
-            if let Some(message) = messages.get_mut(place) {
-                message.options = Some(CacheControl::Ephemeral.into());
+                messages.extend(reply.pictures_of_results().as_ref().map(user));
             }
         }
     }
     messages
 }
 
-fn user(content: &Content<'_>, api: ModelApi) -> ChatMessage {
-    let parts: Vec<ContentPart> = if api == ModelApi::Anthropic {
-        // As blocks, so that the message has the same form with and without a cache marker.
-        blocks(content)
-            .map(|block| ContentPart::from_custom(block, None))
-            .collect()
-    } else {
-        let picture = |picture: &&Picture| {
-            ContentPart::from_binary_base64(&picture.media_type, picture.data.clone(), None)
-        };
-        let text = ContentPart::from_text(&content.text);
-        std::iter::once(text)
-            .chain(content.pictures.iter().map(picture))
-            .collect()
-    };
+fn user(content: &Content<'_>) -> ChatMessage {
+    let picture =
+        |picture: &&Picture| ContentPart::from_binary_base64(&picture.media_type, picture.data.clone(), None);
+    let mut parts = vec![ContentPart::from_text(&content.text)];
+    parts.extend(content.pictures.iter().map(picture));
     ChatMessage::user(parts)
 }
 
-/// Anthropic's content blocks.
-fn blocks(content: &Content<'_>) -> impl Iterator<Item = Value> {
-    let picture = |picture: &&Picture| json!({"type": "image", "source": {"type": "base64", "media_type": picture.media_type, "data": &*picture.data}});
-    std::iter::once(json!({"type": "text", "text": content.text})).chain(content.pictures.iter().map(picture))
-}
-
-fn assistant(reply: &Reply<'_>, api: ModelApi) -> ChatMessage {
-    let thoughts = reply.thoughts.iter().cloned().map(|thought| match thought {
-        Thought::Signature(signature) => ContentPart::ThoughtSignature(signature),
-        Thought::Text(text) => ContentPart::ReasoningContent(text),
-        Thought::Block(block) => ContentPart::from_custom(block, None),
+fn assistant(reply: &Reply<'_>) -> ChatMessage {
+    let thoughts = reply.thoughts.iter().filter_map(|thought| match thought {
+        Thought::Signature(signature) => Some(ContentPart::ThoughtSignature(signature.clone())),
+        Thought::Text(_) | Thought::Block(_) => None,
     });
     let calls = reply.calls.iter().map(|call| {
         let signature = call.signature.as_ref().and_then(Value::as_str);
         let signature = signature.or(call.lacks_signature.then_some(NO_SIGNATURE));
         ContentPart::ToolCall(ToolCall {
-            call_id: id(call, api),
+            call_id: id(call),
             fn_name: call.name.clone(),
             fn_arguments: json!(call.arguments),
             thought_signatures: signature.map(|signature| vec![signature.to_owned()]),
@@ -153,22 +136,15 @@ fn assistant(reply: &Reply<'_>, api: ModelApi) -> ChatMessage {
     ChatMessage::assistant(thoughts.chain(text).chain(calls).collect::<Vec<ContentPart>>())
 }
 
-fn result(call: &Call<'_>, api: ModelApi) -> ContentPart {
-    if api != ModelApi::Anthropic {
-        let response = ToolResponse::new(id(call, api), &call.result.text);
-        return ContentPart::ToolResponse(response.with_fn_name(&call.name));
-    }
-    // genai's own result has neither pictures nor `is_error`.
-    let content: Vec<Value> = blocks(&call.result).collect();
-    let block =
-        json!({"type": "tool_result", "tool_use_id": call.id, "content": content, "is_error": call.is_error});
-    ContentPart::from_custom(block, None)
+fn result(call: &Call<'_>) -> ContentPart {
+    let response = ToolResponse::new(id(call), &call.result.text);
+    ContentPart::ToolResponse(response.with_fn_name(&call.name))
 }
 
 /// Gemini gets only its own IDs; it matches other results by their order.
-fn id(call: &Call<'_>, api: ModelApi) -> String {
-    match api == ModelApi::Gemini && !call.has_native_id {
-        true => String::new(),
-        false => call.id.clone(),
+fn id(call: &Call<'_>) -> String {
+    match call.has_native_id {
+        true => call.id.clone(),
+        false => String::new(),
     }
 }

@@ -9,8 +9,8 @@
 //!   texts, and `anyOf` stands alone.
 //! - llama.cpp and what builds on it make a grammar of each schema, for which every value needs a type.
 //!
-//! So schemas are rewritten with `type`, `description`, `properties`, `required`, `items`, `enum` and `anyOf` alone. Restrictions
-//! become words of the description. Arguments are validated against the tool's own schema afterwards.
+//! Where a tool's own schema does not work, it is rewritten with `type`, `description`, `properties`, `required`, `items`, `enum` and
+//! `anyOf` alone. Restrictions become words of the description. Arguments are validated against the tool's own schema afterwards.
 //!
 //! # Layout
 //! - here: the rewriting; `reading`: what a schema says; `names`: names that are accepted; `hints`: restrictions in words
@@ -21,6 +21,7 @@ mod hints;
 mod names;
 mod reading;
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 pub(super) use arguments::restored;
@@ -33,10 +34,11 @@ const DEPTH_MAX: usize = 8;
 /// Most schemas that are described for one function.
 const SCHEMAS_MAX: usize = 400;
 /// Most alternatives that are described for one value.
-const ALTERNATIVES_MAX: usize = 6;
+const ALTERNATIVES_MAX: usize = 64;
 
 /// How objects with any properties are described.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub(super) enum FreeObjects {
     /// By `additionalProperties`.
     #[default]
@@ -44,6 +46,14 @@ pub(super) enum FreeObjects {
     /// As text with JSON: the endpoint accepts no objects without properties. A function without arguments then has no
     /// parameters either.
     AsText,
+}
+
+/// Whether a schema has the top level that OpenAI and Anthropic require.
+pub(super) fn is_plain_object(schema: &Value) -> bool {
+    let refused = ["oneOf", "anyOf", "allOf", "enum", "not", "$ref"];
+    schema["type"] == "object"
+        && schema["properties"].is_object()
+        && refused.iter().all(|keyword| schema.get(*keyword).is_none())
 }
 
 /// The parameters of a function whose arguments follow this schema.
@@ -176,7 +186,7 @@ impl Writer<'_> {
             let has_alternatives = ["anyOf", "oneOf"]
                 .iter()
                 .any(|keyword| members.contains_key(*keyword));
-            if is_repeated || depth >= DEPTH_MAX {
+            if is_repeated || depth >= DEPTH_MAX || writer.schemas_left == 0 {
                 writer.value(&without_parts(members), depth)
             } else if has_alternatives || members.get("type").is_some_and(Value::is_array) {
                 writer.one_of(members, depth + 1)
@@ -187,7 +197,10 @@ impl Writer<'_> {
     }
 
     fn any_of(&mut self, members: Members, alternatives: Vec<Alternative>, depth: usize) -> Value {
-        let description = hints::description(&members, None);
+        let mut description = hints::description(&members, None);
+        if alternatives.len() > ALTERNATIVES_MAX {
+            description.push_str(" (The tool accepts further forms, which are not listed.)");
+        }
         let mut shared = members;
         for keyword in ["description", "default"] {
             shared.remove(keyword);

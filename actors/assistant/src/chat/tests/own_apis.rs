@@ -103,7 +103,7 @@ async fn a_filtered_reply_is_marked() {
         let script = Script::start(vec![answer]).await;
         let reply = complete(&client_of(&script, api)).await.0.unwrap();
         assert!(
-            reply.is_filtered && !reply.is_cut_off && reply.calls.is_empty(),
+            reply.ending == Ending::Filtered && reply.calls.is_empty(),
             "{api}: {reply:?}"
         );
     }
@@ -220,5 +220,133 @@ async fn responses_get_the_model_and_extra_members_as_they_are_set() {
     assert_eq!(
         sent,
         json!({"model": "gpt-codex-max", "store": false, "stream": true, "service_tier": "flex"})
+    );
+}
+
+#[tokio::test]
+async fn an_unknown_ending_is_named_and_makes_no_call() {
+    let call = json!({"type": "tool_use", "id": "a", "name": "time__now"});
+    let incomplete = response(
+        "incomplete",
+        "incomplete_details",
+        json!({"reason": "max_messages"}),
+    );
+    for (api, answer, reason) in [
+        (Anthropic, anthropic(call, "pause_turn"), "pause_turn"),
+        (Responses, stream(json!([incomplete])), "max_messages"),
+        (Gemini, gemini("OTHER"), "OTHER"),
+    ] {
+        let script = Script::start(vec![answer]).await;
+        let reply = complete(&client_of(&script, api)).await.0.unwrap();
+        assert_eq!(
+            (reply.ending, reply.calls),
+            (Ending::Unknown(reason.to_owned()), Vec::new())
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_cut_call_is_paid_and_cache_writes_cost_more() {
+    let usage = json!({"input_tokens": 0, "cache_creation_input_tokens": 50_000, "output_tokens": 1});
+    let script = Script::start(vec![stream(json!([
+        {"type": "message_start", "message": {"usage": usage}},
+        {"type": "content_block_start", "content_block": {"type": "tool_use", "id": "a", "name": "time__now"}},
+        {"type": "content_block_delta", "delta": {"partial_json": "{\"zone\": \"Eur"}},
+        {"type": "message_delta", "delta": {"stop_reason": "max_tokens"}, "usage": {"output_tokens": 32_000}},
+        {"type": "message_stop"},
+    ]))])
+    .await;
+    let client = client_of(&script, Anthropic);
+    let error = complete(&client).await.0.unwrap_err();
+    assert!(error.to_string().contains("token limit"), "{error}");
+    let totals = client.totals();
+    assert_eq!((totals.input_tokens, totals.output_tokens), (50_000, 32_000));
+    assert!((totals.cost - (0.125 + 0.32)).abs() < 1e-9, "{}", totals.cost);
+}
+
+/// The text of the reply in these events, and the next request.
+async fn continued(api: ModelApi, events: Vec<Value>) -> (String, Value) {
+    let script = Script::start(vec![stream(json!(events)), stream(json!(events))]).await;
+    let (client, mut asked) = (client_of(&script, api), request(vec![user("hello")]));
+    let reply = ask(&client, &asked).await.unwrap();
+    let text = reply.text.clone();
+    asked.messages.extend([replied(reply), user("go on")]);
+    ask(&client, &asked).await.unwrap();
+    (text, script.seen().remove(1))
+}
+
+#[tokio::test]
+async fn messages_go_back_apart_and_with_their_phase() {
+    let message = |phase: &str, text: &str| json!({"type": "message", "role": "assistant", "phase": phase, "content": [{"type": "output_text", "text": text}]});
+    let items = [
+        message("commentary", "One moment."),
+        json!({"type": "reasoning", "summary": [], "encrypted_content": "e"}),
+        message("final_answer", "It is fine."),
+    ];
+    let mut events = Vec::new();
+    for (index, item) in items.iter().enumerate() {
+        events.push(json!({"type": "response.output_item.added", "output_index": index, "item": item}));
+        if let Some(text) = item["content"][0]["text"].as_str() {
+            events.push(json!({"type": "response.output_text.delta", "delta": text}));
+        }
+        events.push(json!({"type": "response.output_item.done", "output_index": index, "item": item}));
+    }
+    events.push(response("completed", "output", json!([])));
+    let (text, next) = continued(Responses, events).await;
+    assert_eq!(text, "One moment.\n\nIt is fine.");
+    assert_eq!(next["input"].as_array().unwrap()[1..4], items);
+}
+
+#[tokio::test]
+async fn thinking_and_text_go_back_in_their_order() {
+    let blocks = [
+        json!({"type": "thinking", "thinking": "Hm.", "signature": "a"}),
+        json!({"type": "text", "text": "I look."}),
+        json!({"type": "thinking", "thinking": "So.", "signature": "b"}),
+        json!({"type": "tool_use", "id": "toolu_1", "name": "time__now", "input": {}}),
+    ];
+    let mut events = Vec::new();
+    for block in &blocks {
+        if block["type"] == "text" {
+            events
+                .push(json!({"type": "content_block_start", "content_block": {"type": "text", "text": ""}}));
+            events.push(json!({"type": "content_block_delta", "delta": {"text": block["text"]}}));
+        } else {
+            events.push(json!({"type": "content_block_start", "content_block": block}));
+        }
+        events.push(json!({"type": "content_block_stop"}));
+    }
+    events.push(json!({"type": "message_delta", "delta": {"stop_reason": "tool_use"}}));
+    events.push(json!({"type": "message_stop"}));
+    let (_, next) = continued(Anthropic, events).await;
+    assert_eq!(next["messages"][1]["content"], json!(blocks));
+}
+
+#[tokio::test]
+async fn a_chunk_of_gemini_needs_no_candidates() {
+    let script = Script::start(vec![stream(json!([
+        {"candidates": [{"content": {"parts": [{"text": "Hel"}]}}]},
+        {"usageMetadata": {"promptTokenCount": 9, "totalTokenCount": 11}},
+        {"candidates": [{"content": {"parts": [{"text": "lo"}]}, "finishReason": "STOP"}]},
+    ]))])
+    .await;
+    let reply = complete(&client_of(&script, Gemini)).await.0.unwrap();
+    assert_eq!((reply.text.as_str(), reply.usage.input_tokens), ("Hello", 9));
+}
+
+#[tokio::test]
+async fn a_tool_keeps_its_schema_until_the_provider_refuses_it() {
+    let refused = refusal(400, "tools.0.custom.input_schema: JSON schema is invalid.");
+    let script = Script::start(vec![refused, anthropic(json!({"type": "text"}), "end_turn")]).await;
+    let variant = |n: usize| json!({"type": "object", "properties": {format!("p{n}"): {"type": "string"}}});
+    let variants: Vec<Value> = (0..9).map(variant).collect();
+    let mut asked = request(vec![user("hello")]);
+    asked.tools[0].parameters = json!({"type": "object", "properties": {"shape": {"oneOf": variants}}});
+    ask(&client_of(&script, Anthropic), &asked).await.unwrap();
+    let sent = script.seen();
+    assert_eq!(sent[0]["tools"][0]["input_schema"], asked.tools[0].parameters);
+    assert_eq!(
+        sent[1]["tools"][0]["input_schema"]["properties"]["shape"]["anyOf"],
+        json!(variants)
     );
 }

@@ -105,37 +105,125 @@ async fn an_error_event_before_any_text_is_tried_again() {
 async fn a_filtered_reply_is_marked() {
     let filtered = r#"{"choices":[{"delta":{},"finish_reason":"content_filter"}]}"#;
     let script = Script::start(vec![Answer::events(&[HEL, filtered])]).await;
-    assert!(complete(&client(&script)).await.0.unwrap().is_filtered);
+    assert_eq!(
+        complete(&client(&script)).await.0.unwrap().ending,
+        Ending::Filtered
+    );
 }
 
 #[tokio::test]
-async fn a_model_without_sight_gets_a_text_for_each_picture() {
-    let refused = || refusal(400, "messages[0].content must be a string");
-    let asked = request(vec![user("What is this?"), picture()]);
-    // The second model has accepted a picture, so the refusal is about this one picture.
-    for (answers, with_picture) in [
+async fn a_refused_picture_is_left_out_of_its_own_conversation_only() {
+    let refused = refusal(400, "messages[0].content must be a string");
+    let script = Script::start(vec![refused, hello(), hello(), hello(), hello()]).await;
+    let (client, first) = (client(&script), request(vec![user("What is this?"), picture()]));
+    let reply = ask(&client, &first).await.unwrap();
+    assert!(reply.notes[0].contains("pictures"), "{reply:?}");
+    let mut later = first.clone();
+    later.messages.extend([replied(reply), user("And this?")]);
+    assert!(ask(&client, &later).await.unwrap().notes.is_empty());
+    later.messages.push(picture());
+    ask(&client, &later).await.unwrap();
+    ask(&client, &first).await.unwrap();
+    let pictures =
+        |sent: &Value| ["data:image", "left out"].map(|sign| sent.to_string().matches(sign).count());
+    let sent: Vec<[usize; 2]> = script.seen().iter().map(pictures).collect();
+    assert_eq!(sent, [[1, 0], [0, 1], [0, 1], [1, 1], [1, 0]]);
+}
+
+#[tokio::test]
+async fn a_refusal_by_a_content_filter_changes_nothing() {
+    for (status, error) in [
         (
-            vec![refused(), hello(), hello(), hello()],
-            [true, false, false, false],
+            400,
+            json!({"code": "content_filter", "message": "The image was filtered."}),
         ),
         (
-            vec![hello(), refused(), hello(), hello()],
-            [true, true, false, true],
+            400,
+            json!({"code": "invalid_prompt", "message": "Your prompt was flagged."}),
+        ),
+        (
+            400,
+            json!({"type": "invalid_request_error", "message": "Output blocked by content filtering policy"}),
+        ),
+        (
+            403,
+            json!({"code": 403, "message": "Your input was flagged", "metadata": {"reasons": ["violence"]}}),
         ),
     ] {
-        let script = Script::start(answers).await;
+        let script = Script::start(vec![Answer::json(json!({"error": error})).status(status)]).await;
         let client = client(&script);
-        for _ in 0..3 {
-            ask(&client, &asked).await.unwrap();
-        }
-        for (sent, has_picture) in script.seen().iter().zip(with_picture) {
-            let text = sent["messages"][0]["content"].as_str();
-            assert_eq!(
-                text.map(|text| text.contains("left out")),
-                (!has_picture).then_some(true)
-            );
-        }
+        let refused = ask(&client, &request(vec![user("What is this?"), picture()])).await;
+        assert!(matches!(refused, Err(EndpointError::Filtered)), "{error}");
+        assert_eq!((client.outage(), client.has_just_failed()), (None, false));
     }
+}
+
+#[tokio::test]
+async fn a_request_above_the_rate_limit_is_too_long() {
+    let above =
+        "Request too large for gpt-5 in organization o on tokens per min (TPM): Limit 9000, Requested 10936.";
+    let spent =
+        "Rate limit reached for gpt-5 on tokens per min (TPM): Limit 9000, Used 8000, Requested 2000.";
+    let spent = refusal(429, spent).header("retry-after", "0");
+    let script = Script::start(vec![spent, refusal(429, above)]).await;
+    let error = complete(&client(&script)).await.0.unwrap_err();
+    assert!(
+        matches!(error, EndpointError::TooLong { tokens_max: 9_000 }),
+        "{error}"
+    );
+    assert_eq!(script.seen().len(), 2);
+}
+
+#[tokio::test]
+async fn a_guess_about_the_context_is_not_kept() {
+    let script = Script::start(vec![refusal(400, "Your input exceeds the context window.")]).await;
+    let client = client(&script);
+    assert!(matches!(
+        complete(&client).await.0,
+        Err(EndpointError::TooLong { .. })
+    ));
+    assert_eq!(client.context_tokens(), None);
+}
+
+#[tokio::test]
+async fn a_call_that_groq_refuses_is_a_mistake_of_the_model() {
+    let error = json!({"error": {"code": "tool_use_failed", "type": "invalid_request_error",
+        "message": "tool call validation failed: parameters for tool time__now did not match schema",
+        "failed_generation": r#"{"name": "time__now", "arguments": {"zone": 1}}"#}});
+    for answer in [
+        Answer::events(&[&error.to_string()]),
+        Answer::json(error).status(400),
+    ] {
+        let script = Script::start(vec![answer]).await;
+        let client = client(&script);
+        let error = complete(&client).await.0.unwrap_err();
+        assert!(
+            matches!(&error, EndpointError::Arguments { function, .. } if function == "time__now"),
+            "{error}"
+        );
+        assert_eq!(client.outage(), None);
+    }
+}
+
+#[tokio::test]
+async fn the_person_and_the_model_learn_of_a_refused_tool() {
+    let refused = || refusal(400, "Invalid schema for function 'odd'");
+    let script = Script::start(vec![refused(), refused(), hello(), hello()]).await;
+    let (client, mut asked) = (client(&script), request(vec![user("hello")]));
+    let name = "odd".to_owned();
+    asked.tools.push(FunctionTool {
+        name,
+        ..asked.tools[0].clone()
+    });
+    let reply = ask(&client, &asked).await.unwrap();
+    assert!(reply.notes[0].ends_with("cannot use odd"), "{reply:?}");
+    ask(&client, &asked).await.unwrap();
+    let sent = script.seen();
+    assert!(sent[2]["messages"][0].to_string().contains("cannot use odd"));
+    assert_eq!(
+        sent[3]["tools"][1]["function"]["name"], "odd",
+        "another conversation"
+    );
 }
 
 #[tokio::test]
@@ -154,13 +242,17 @@ async fn a_change_is_kept_only_if_it_helps() {
         hello(),
     ])
     .await;
-    let (client, asked) = (client(&script), request(vec![user("a"), user("b")]));
-    for is_answered in [false, true, true] {
-        assert_eq!(ask(&client, &asked).await.is_ok(), is_answered);
-    }
+    let (client, mut asked) = (client(&script), request(vec![user("a"), user("b")]));
+    assert!(ask(&client, &asked).await.is_err());
+    let reply = ask(&client, &asked).await.unwrap();
+    asked.messages.extend([replied(reply), user("c")]);
+    ask(&client, &asked).await.unwrap();
     let (plain, filled) = ("user user", "user assistant user");
     let sent: Vec<String> = script.seen().iter().map(roles).collect();
-    assert_eq!(sent, [plain, filled, plain, filled, filled]);
+    assert_eq!(
+        sent,
+        [plain, filled, plain, filled, "user assistant user assistant user"]
+    );
 }
 
 #[tokio::test]
@@ -189,12 +281,13 @@ async fn reasoning_goes_back_to_its_model_until_that_refuses_it() {
     let script = Script::start(vec![thinking, hello(), refused(), refused(), hello(), hello()]).await;
     let client = client(&script);
     let reply = complete(&client).await.0.unwrap();
-    let asked = request(vec![user("hello"), replied(reply), user("again")]);
+    let mut asked = request(vec![user("hello"), replied(reply), user("again")]);
     let mut other = settings(&script);
     other.model = "other".to_owned();
-    for client in [&ChatClient::new(other).unwrap(), &client, &client] {
-        ask(client, &asked).await.unwrap();
-    }
+    ask(&ChatClient::new(other).unwrap(), &asked).await.unwrap();
+    let reply = ask(&client, &asked).await.unwrap();
+    asked.messages.extend([replied(reply), user("and again")]);
+    ask(&client, &asked).await.unwrap();
     let has_reasoning = |sent: &Value| sent["messages"][1].to_string().contains("reasoning");
     let sent: Vec<bool> = script.seen().iter().map(has_reasoning).collect();
     assert_eq!(sent, [false, false, true, true, false, false]);

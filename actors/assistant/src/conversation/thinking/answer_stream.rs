@@ -6,8 +6,6 @@ use parking_lot::Mutex;
 use troupe_protocol::conversation::ConversationEvent;
 use troupe_protocol::id::TurnId;
 
-use crate::chat::repetition::said_once;
-
 /// Longest answer, in bytes; a record has room for it.
 const ANSWER_BYTES_MAX: usize = 32 * 1024;
 /// The end of an answer that is longer.
@@ -24,7 +22,12 @@ pub(in crate::conversation) struct AnswerStream {
 impl AnswerStream {
     /// All that the model has written in this turn.
     pub fn said(&self) -> String {
-        said_once(&self.streamed.lock()).to_owned()
+        self.streamed.lock().clone()
+    }
+
+    /// Whether the person misses the end of what the model has written.
+    pub fn is_cut(&self) -> bool {
+        self.streamed.lock().ends_with(CUT)
     }
 
     pub fn bytes(&self) -> usize {
@@ -47,7 +50,7 @@ impl AnswerStream {
         }));
     }
 
-    /// Replaces the thoughts and the text of the last reply by the text alone. Watchers get the correct answer at the end of the turn.
+    /// Replaces what was streamed of the last reply by its text. Watchers get the correct answer at the end of the turn.
     pub fn replace_end(&self, kept_bytes: usize, text: &str) {
         let mut answer = self.streamed.lock();
         answer.truncate(kept_bytes);
@@ -63,10 +66,11 @@ fn append(answer: &mut String, piece: &str, begins: bool) -> String {
         true => format!("\n\n{piece}"),
         false => piece.to_owned(),
     };
-    let text = match answer.len() + text.len() > ANSWER_BYTES_MAX {
+    let room = ANSWER_BYTES_MAX.saturating_sub(answer.len());
+    let text = match text.len() > room {
         _ if answer.ends_with(CUT) => String::new(),
         false => text,
-        true => CUT.to_owned(),
+        true => text[..text.floor_char_boundary(room)].to_owned() + CUT,
     };
     answer.push_str(&text);
     text
@@ -75,6 +79,13 @@ fn append(answer: &mut String, piece: &str, begins: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_answer_in_one_piece_keeps_its_beginning() {
+        let mut answer = String::new();
+        append(&mut answer, &"ä".repeat(ANSWER_BYTES_MAX), true);
+        assert_eq!(answer, "ä".repeat(ANSWER_BYTES_MAX / 2) + CUT);
+    }
 
     #[test]
     fn thoughts_are_removed_from_the_end_of_an_answer() {

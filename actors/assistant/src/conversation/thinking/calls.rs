@@ -35,8 +35,14 @@ impl Thinking {
             bytes += values.to_string().len();
             let tool = attempt.tools.get(&name).cloned();
             let answer = if name == FIND_TOOLS {
-                Some(self.find_tools(&arguments, attempt).await)
+                Some(match &fault {
+                    Some(fault) => format!("The arguments are invalid: {fault}."),
+                    None => self.find_tools(&arguments, attempt).await,
+                })
             } else if bytes > ARGUMENTS_BYTES_MAX {
+                attempt.notes.push(format!(
+                    "a call was not made, because the arguments of one reply may have at most {ARGUMENTS_BYTES_MAX} bytes"
+                ));
                 Some(format!(
                     "The call was not made: the arguments of one reply may have {ARGUMENTS_BYTES_MAX} bytes. Make smaller calls, one after another."
                 ))
@@ -61,12 +67,11 @@ impl Thinking {
                 }
                 None
             } else {
-                refused.push(refusal(
-                    "",
-                    &name,
-                    values,
-                    Problem::new(Code::ToolNotFound, "no tool has this name"),
-                ));
+                let problem = match &fault {
+                    Some(fault) => Problem::new(Code::ArgumentsInvalid, fault.clone()),
+                    None => Problem::new(Code::ToolNotFound, "no tool has this name"),
+                };
+                refused.push(refusal("", &name, values, problem));
                 None
             };
             calls.push(Call {
@@ -132,8 +137,14 @@ impl Thinking {
         attempt
             .tools
             .require(&mut attempt.transcript.tools, &found, attempt.budget);
+        let matches = found.join(", ");
         found.retain(|name| attempt.transcript.tools.contains(name));
         let mut answer = match found.is_empty() {
+            true if !matches.is_empty() => {
+                let note = format!("the context of the language model has no room for the tools {matches}");
+                attempt.notes.push(note);
+                format!("These tools match, but your context has no room for their descriptions: {matches}")
+            }
             true => {
                 "No tool has these words. Search with other words in English, or name a server.".to_owned()
             }

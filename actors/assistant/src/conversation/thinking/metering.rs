@@ -1,4 +1,4 @@
-//! Every request to a model is admitted and counted, also one that the person cancels: providers charge for it.
+//! Every request to a model is admitted and counted, also one that fails or that the person cancels: providers charge for it.
 
 use std::pin::pin;
 
@@ -16,6 +16,8 @@ struct Running<'a> {
     model: &'a ChatClient,
     request: &'a ChatRequest,
     answered_bytes: usize,
+    /// By the attempts that have ended.
+    spent: TokenUsage,
     is_settled: bool,
 }
 
@@ -26,7 +28,8 @@ impl Drop for Running<'_> {
         };
         let tools = self.request.tools.iter().map(FunctionTool::bytes);
         let sent_bytes = self.request.messages.iter().map(bytes_of).chain(tools).sum();
-        let usage = TokenUsage::default().or_estimated(sent_bytes, self.answered_bytes);
+        let mut usage = TokenUsage::default().or_estimated(sent_bytes, self.answered_bytes);
+        usage.add(self.spent);
         meter.abandoned(&self.thinking.principal, &self.model.priced(usage));
     }
 }
@@ -48,22 +51,26 @@ impl Thinking {
             model,
             request,
             answered_bytes: 0,
+            spent: TokenUsage::default(),
             is_settled: false,
         };
         let mut tell = |text: &str| {
             running.answered_bytes += text.len();
             on_text(text);
         };
-        let replied = self.complete_traced(model, request, &mut tell).await;
+        let replied = self
+            .complete_traced(model, request, &mut tell, &mut running.spent)
+            .await;
+        running.is_settled = true;
         // A refusal costs nothing.
-        running.is_settled = replied.is_ok() || running.answered_bytes == 0;
-        let reply = replied?;
-        let usage = model.priced(reply.usage);
-        self.usage.lock().get_or_insert_default().add(&usage);
-        if let Some(meter) = meter {
-            meter.spent(&self.principal, &usage).await;
+        if running.spent != TokenUsage::default() {
+            let usage = model.priced(running.spent);
+            self.usage.lock().get_or_insert_default().add(&usage);
+            if let Some(meter) = meter {
+                meter.spent(&self.principal, &usage).await;
+            }
         }
-        Ok(reply)
+        Ok(replied?)
     }
 
     /// Makes the request a step of the question's trace.
@@ -72,11 +79,12 @@ impl Thinking {
         model: &ChatClient,
         request: &ChatRequest,
         on_text: &mut (dyn FnMut(&str) + Send),
+        spent: &mut TokenUsage,
     ) -> Result<ChatReply, EndpointError> {
         let traces = self.system.traces();
         let replied = pin!(async {
             traces.annotate("gen_ai.provider.name", || model.settings().service().provider());
-            let reply = model.complete(request, on_text, self.deadline).await?;
+            let reply = model.complete(request, on_text, spent, self.deadline).await?;
             if !reply.usage.is_estimate {
                 traces.annotate("gen_ai.usage.input_tokens", || reply.usage.input_tokens);
                 traces.annotate("gen_ai.usage.output_tokens", || reply.usage.output_tokens);

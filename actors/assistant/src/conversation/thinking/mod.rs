@@ -28,7 +28,7 @@ use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use troupe_protocol::access::Principal;
 use troupe_protocol::conversation::Turn;
-use troupe_protocol::error::Problem;
+use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::ConversationId;
 use troupe_protocol::language_model::ModelUsage;
 use troupe_protocol::routing::Candidate;
@@ -36,7 +36,8 @@ use troupe_protocol::routing::Candidate;
 use super::state::ModelReply;
 use super::storage::contents::Contents;
 use crate::chat::{
-    ChatClient, ChatMessage, ChatReply, ChatRequest, EndpointError, FunctionCall, FunctionTool, ToolChoice,
+    ChatClient, ChatMessage, ChatReply, ChatRequest, Ending, EndpointError, FunctionCall, FunctionTool,
+    ToolChoice,
 };
 use crate::responder::{Request, Responder, Response, Step};
 use crate::router::RouterHandle;
@@ -59,9 +60,9 @@ const TOOLS_SUGGESTED_MAX: usize = 8;
 const SHORTENED_MAX: u32 = 3;
 /// Summaries before one request. More than one are needed only for a long history, or after a change to a smaller model.
 const SUMMARIES_MAX: usize = 16;
-const UNFINISHED: &str = " …\n\n(The answer is incomplete: the language model took too long.)";
-const AT_TOKEN_LIMIT: &str = " …\n\n(The answer is incomplete: the language model reached its token limit.)";
-const FILTERED: &str = " …\n\n(The answer is incomplete: the provider's content filter stopped it.)";
+const WITHHELD: &str = "later requests to the language model leave out what the content filter refused";
+const FILTERED: &str = "the provider's content filter refused your message or a tool's result. Reword the message, or start a new conversation";
+const SUMMARY_INCOMPLETE: &str = "the summary is incomplete, so the language model may lack earlier details";
 const SUMMARISED: &str =
     "this conversation exceeds the context of the language model, which now reads a summary of its beginning";
 
@@ -100,6 +101,8 @@ struct Attempt<'a> {
     budget: Budget,
     tools: &'a Toolset,
     transcript: Transcript,
+    /// How many of its last entries no model has read yet.
+    new_entries: usize,
     /// The matches of the last search for tools.
     candidates: Vec<Candidate>,
     /// What this model could not read.
@@ -107,6 +110,12 @@ struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
+    /// Keeps what a content filter has refused out of later requests.
+    fn withhold(&mut self) {
+        self.transcript.withhold(self.new_entries);
+        self.notes.push(WITHHELD.to_owned());
+    }
+
     /// Notes what the person has written, and the model does not get in full.
     fn note_cuts(&mut self, briefing: &Briefing) {
         let bytes_max = self.budget.message_bytes();
@@ -132,6 +141,8 @@ enum Failure {
     Endpoint(#[from] EndpointError),
     #[error("returned an empty answer")]
     Empty,
+    #[error("returned no answer ({0})")]
+    Incomplete(Ending),
     /// The person has reached a limit.
     #[error("may not be asked")]
     Limited(Box<Problem>),
@@ -165,33 +176,47 @@ impl Thinking {
         let briefing = self.briefing(&tools);
         let mut failures = Vec::new();
         for model in &self.models {
+            let (mut context_tokens, streamed_bytes) = (model.context_tokens(), self.answer.bytes());
             for shortened in 0..=SHORTENED_MAX {
                 // The first refusal corrects the context. What is too long again has more tokens than it seems.
-                let budget = Budget::of(
-                    model.context_tokens(),
-                    self.tokens_max,
-                    shortened.saturating_sub(1),
-                );
+                let budget = Budget::of(context_tokens, self.tokens_max, shortened.saturating_sub(1));
                 let mut attempt = Attempt {
                     model,
                     budget,
                     tools: &tools,
                     transcript: stored.clone(),
+                    new_entries: 0,
                     candidates: Vec::new(),
                     notes: Vec::new(),
                 };
-                match self.step(&mut attempt, &briefing, may_call).await {
-                    Ok(response) => {
-                        *self.notes.lock() = attempt.notes;
-                        *self.page.lock() = Some(attempt.transcript.into_page());
-                        return response;
+                let response = match self.step(&mut attempt, &briefing, may_call).await {
+                    Ok(response) => response,
+                    // Neither another model nor the rules get what a filter has refused.
+                    Err(Failure::Endpoint(EndpointError::Filtered)) => {
+                        attempt.withhold();
+                        let problem = Problem::new(Code::ContentFiltered, FILTERED);
+                        let said = self.answer.said();
+                        Response::Limited { said, problem }
                     }
-                    Err(Failure::Endpoint(EndpointError::TooLong { .. })) if shortened < SHORTENED_MAX => {}
+                    Err(Failure::Endpoint(EndpointError::TooLong { tokens_max }))
+                        if shortened < SHORTENED_MAX =>
+                    {
+                        context_tokens = Some(tokens_max.min(model.context_tokens().unwrap_or(u32::MAX)));
+                        continue;
+                    }
                     Err(failure) => {
+                        if self.answer.bytes() > streamed_bytes {
+                            let note =
+                                format!("the text of the language model {} is incomplete", model.name());
+                            self.notes.lock().push(note);
+                        }
                         failures.push((model.name(), failure));
                         break;
                     }
-                }
+                };
+                self.notes.lock().extend(attempt.notes);
+                *self.page.lock() = Some(attempt.transcript.into_page());
+                return response;
             }
         }
         self.failed(failures)
@@ -202,7 +227,11 @@ impl Thinking {
         let mut failures = Vec::new();
         for model in &self.models {
             match self.ask(model, &request, &mut |_| ()).await {
-                Ok(reply) => return Response::Judged(consent::read(&reply.text)),
+                Ok(reply) if reply.ending == Ending::Complete => {
+                    return Response::Judged(consent::read(&reply.text));
+                }
+                // "APPROVE" may have been the beginning of another answer.
+                Ok(_) | Err(Failure::Endpoint(EndpointError::Filtered)) => return Response::Judged(None),
                 Err(failure) => failures.push((model.name(), failure)),
             }
         }
@@ -238,10 +267,19 @@ impl Thinking {
         briefing: &Briefing,
         may_call: bool,
     ) -> Result<Response, Failure> {
+        let known_entries = attempt.transcript.entries.len();
+        let of_last_reply = match attempt.transcript.entries.last() {
+            Some(Entry::Reply(reply)) => reply.note.clone(),
+            _ => None,
+        };
         let notes = self
             .catch_up(&mut attempt.transcript, attempt.tools, briefing, attempt.budget)
             .await;
         attempt.notes.extend(notes);
+        attempt.new_entries = attempt.transcript.entries.len() - known_entries;
+        if let Some(note) = of_last_reply {
+            attempt.transcript.add_note(&note);
+        }
         if let Some(limit) = &self.limit {
             attempt.transcript.add_note(&format!(
                 "You can call no further tools, because {limit}. Answer now: say what is done and what is not."
@@ -288,12 +326,12 @@ impl Thinking {
             }
             // A partial answer is more useful than none.
             Err(Failure::Endpoint(EndpointError::Late)) if !begins && self.deadline.remaining().is_zero() => {
-                let said = self.answer.said() + UNFINISHED;
+                let said = incomplete(&self.answer.said(), "the language model took too long");
                 return Ok(Response::Answered { said });
             }
             Err(failure) => return Err(failure),
         };
-        if reply.began_with_thoughts {
+        if reply.began_with_thoughts || reply.ending == Ending::Repetition {
             self.answer.replace_end(streamed_bytes, &reply.text);
         }
         self.replied(reply, fault, may_call, attempt).await
@@ -306,26 +344,43 @@ impl Thinking {
         may_call: bool,
         attempt: &mut Attempt<'_>,
     ) -> Result<Response, Failure> {
-        let said = self.answer.said();
+        let (said, ending) = (self.answer.said(), reply.ending);
+        attempt.notes.extend(reply.notes);
+        if ending == Ending::Filtered {
+            attempt.withhold();
+            let said = incomplete(&said, &ending.to_string());
+            return Ok(Response::Answered { said });
+        }
+        let is_whole = ending == Ending::Complete;
         // Signatures cover the calls, so they go with calls that are ignored.
         let native = reply.native.filter(|_| may_call || reply.calls.is_empty());
         let has_results = matches!(attempt.transcript.entries.last(), Some(Entry::Result { .. }));
         let (calls, thought) = if may_call && !reply.calls.is_empty() {
+            if !is_whole {
+                attempt
+                    .notes
+                    .push(format!("not every requested call was made, because {ending}"));
+            }
             self.wanted(reply.calls, fault, attempt).await
-        } else if reply.is_filtered {
-            (
-                Vec::new(),
-                Response::Answered {
-                    said: said + FILTERED,
-                },
-            )
         } else if reply.text.trim().is_empty() {
-            return has_results
-                .then_some(Response::Silent { said })
-                .ok_or(Failure::Empty);
-        } else {
-            let said = said + if reply.is_cut_off { AT_TOKEN_LIMIT } else { "" };
+            return match (is_whole, has_results) {
+                (false, _) => Err(Failure::Incomplete(ending)),
+                (true, true) => Ok(Response::Silent { said }),
+                (true, false) => Err(Failure::Empty),
+            };
+        } else if is_whole {
             (Vec::new(), Response::Answered { said })
+        } else {
+            let said = incomplete(&said, &ending.to_string());
+            (Vec::new(), Response::Answered { said })
+        };
+        let note = if is_whole {
+            let cut = "Your answer was too long, so the person did not get its end.";
+            self.answer.is_cut().then(|| cut.to_owned())
+        } else {
+            Some(format!(
+                "Your last reply is incomplete: {ending}. Only calls with a result were made."
+            ))
         };
         let tokens = reply.usage.input_tokens + reply.usage.output_tokens;
         attempt.transcript.entries.push(Entry::Reply(Reply {
@@ -333,6 +388,7 @@ impl Thinking {
             calls,
             native,
             tokens: (tokens > 0 && !reply.usage.is_estimate).then_some(tokens),
+            note,
         }));
         Ok(thought)
     }
@@ -387,17 +443,18 @@ impl Thinking {
                  may be needed. Call no tool.",
                 budget.summary_bytes() / 8
             )));
-            let reply = self.ask(model, &request, &mut |_| ()).await?;
-            let summary = match reply.text.trim() {
-                "" => "There is no summary. Ask the person for what you need to know.",
-                summary => summary,
+            let reply = match self.ask(model, &request, &mut |_| ()).await {
+                // The filter would refuse this part at each later message.
+                Err(Failure::Endpoint(EndpointError::Filtered)) => ChatReply::default(),
+                replied => replied?,
             };
             notes.push(SUMMARISED.to_owned());
-            transcript.summarise(
-                oldest,
-                &beginning(summary, budget.summary_bytes()),
-                self.question(),
-            );
+            let mut summary = beginning(reply.text.trim(), budget.summary_bytes());
+            if summary.is_empty() || reply.ending != Ending::Complete {
+                summary.push_str("\n[The summary is incomplete. Ask the person for what you need to know.]");
+                notes.push(SUMMARY_INCOMPLETE.to_owned());
+            }
+            transcript.summarise(oldest, &summary, self.question());
         }
         Ok(())
     }
@@ -424,4 +481,8 @@ impl Thinking {
         let note = format!("the built-in rules answered, because {}", causes.join(", and "));
         Response::Failed { said, note }
     }
+}
+
+fn incomplete(said: &str, why: &str) -> String {
+    format!("{said} …\n\n(The answer is incomplete: {why}.)")
 }

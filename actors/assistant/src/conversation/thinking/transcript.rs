@@ -14,6 +14,8 @@ use crate::tools::Arguments;
 /// Providers refuse requests with many more pictures, or with more bytes of them.
 const PICTURES_MAX: usize = 40;
 const PICTURES_BYTES_MAX: usize = 16 * 1024 * 1024;
+const WITHHELD: &str =
+    "[Left out, because the provider's content filter refused this part of the conversation.]";
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -36,6 +38,9 @@ pub struct Reply {
     pub native: Option<NativeReply>,
     /// The size of the request with this reply, as the endpoint counted it.
     pub tokens: Option<u64>,
+    /// What was cut of this reply. The model reads it with the next message or result.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -133,6 +138,20 @@ impl Transcript {
     pub fn add_note(&mut self, note: &str) {
         if let Some(Entry::Person(reading) | Entry::Result { reading, .. }) = self.entries.last_mut() {
             reading.text += &format!("\n\n[{note}]");
+        }
+    }
+
+    /// Empties so many of the last entries, which no page has yet, and ends the exchange. A content filter has refused them, and
+    /// would refuse each later request with them.
+    pub fn withhold(&mut self, entries: usize) {
+        self.entries.push(Entry::Reply(Reply::default()));
+        for entry in self.entries.iter_mut().rev().take(entries + 1) {
+            match entry {
+                Entry::Person(reading) | Entry::Result { reading, .. } => {
+                    (reading.text, reading.pictures) = (WITHHELD.to_owned(), Vec::new());
+                }
+                Entry::Reply(reply) => WITHHELD.clone_into(&mut reply.text),
+            }
         }
     }
 

@@ -3,24 +3,28 @@
 //! Servers differ in how they send tool calls: some leave out the index or the id, some send the arguments as an object
 //! instead of text, some the whole call at once, some the model's text with the call in it. All of that is read.
 
+use std::mem::take;
+
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::ending::{CALLS_MAX, Ending};
 use super::error::EndpointError;
 use super::native::{NativeReply, Parts};
-use super::repetition::Recent;
+use super::repetition::{Recent, said_once};
 use super::request::ChatRequest;
 use super::thoughts::{Said, Spoken};
 use super::written_calls::{self, Withholding};
 use crate::tools::Arguments;
 use troupe_models::endpoint::usage::TokenUsage;
+use troupe_protocol::openai::chat::tokens_of;
 
-/// Calls in one answer.
-pub(super) const CALLS_MAX: usize = 128;
 /// Repeated calls in one answer after which the model is stopped: small models go on with the same call until their context is full.
 const REPEATED_CALLS_MAX: usize = 3;
 /// Longest text of an answer, in bytes. Longer ones are cut.
 const TEXT_BYTES_MAX: usize = 64 * 1024;
+const CUT_ARGUMENTS: &str = "the reply reached its token limit within the arguments. Make a smaller call";
+const REASONING_DROPPED: &str = "the reasoning of the language model was too long to keep for its next reply";
 
 /// What the model said.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -32,10 +36,9 @@ pub struct ChatReply {
     pub usage: TokenUsage,
     /// What has to be sent back with this reply in later requests.
     pub native: Option<NativeReply>,
-    /// Whether the provider's content filter ended the reply.
-    pub is_filtered: bool,
-    /// Whether the server ended the reply at a token limit.
-    pub is_cut_off: bool,
+    pub ending: Ending,
+    /// What the model did not get of the request, or will not get back of the reply. For the person.
+    pub notes: Vec<String>,
     /// Whether it began with thoughts without an opening tag. `text` omits them, but they may have been handed on.
     pub began_with_thoughts: bool,
 }
@@ -48,15 +51,6 @@ pub struct FunctionCall {
     pub name: String,
     /// Its arguments; not yet held against its schema.
     pub arguments: Arguments,
-}
-
-impl ChatReply {
-    /// About how many bytes the model has written.
-    pub(super) fn bytes(&self) -> usize {
-        let of_call =
-            |call: &FunctionCall| call.name.len() + Value::Object(call.arguments.clone()).to_string().len();
-        self.text.len() + self.calls.iter().map(of_call).sum::<usize>()
-    }
 }
 
 /// A whole completion, or a piece of one.
@@ -123,15 +117,6 @@ struct PartialCall {
     signature: Option<Value>,
 }
 
-/// Why an answer ended.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ending {
-    Complete,
-    /// At the server's token limit.
-    CutOff,
-    Filtered,
-}
-
 /// An answer of which not all may have come.
 #[derive(Default)]
 pub(super) struct Assembly {
@@ -141,27 +126,14 @@ pub(super) struct Assembly {
     calls: Vec<PartialCall>,
     pub usage: TokenUsage,
     pub parts: Parts,
-    is_complete: bool,
-    is_cut_off: bool,
-    is_filtered: bool,
+    /// Why the provider ended the reply.
+    ending: Option<Ending>,
+    /// Why Troupe reads no further.
+    stopped: Option<Ending>,
     began_with_thoughts: bool,
     recent: Recent,
-    is_endless: bool,
-}
-
-/// Reads an answer that came in one piece.
-pub(super) fn whole(body: &[u8], request: &ChatRequest) -> Result<ChatReply, EndpointError> {
-    let mut assembly = Assembly::default();
-    let text = std::str::from_utf8(body).map_err(|error| EndpointError::Unexpected(error.to_string()))?;
-    assembly.take(text)?;
-    let is_complete = assembly.is_complete;
-    let reply = assembly.finish(request)?;
-    if !is_complete && reply.text.is_empty() && reply.calls.is_empty() {
-        return Err(EndpointError::Unexpected(
-            "neither text nor a tool call".to_owned(),
-        ));
-    }
-    Ok(reply)
+    /// Of thoughts, text and arguments.
+    written_bytes: usize,
 }
 
 impl Assembly {
@@ -172,30 +144,40 @@ impl Assembly {
         }
     }
 
+    /// Takes a chat completion that came in one piece. Nothing of it has to be withheld.
+    pub fn take_whole(&mut self, body: &[u8]) -> Result<(), EndpointError> {
+        self.spoken = Spoken::default();
+        let text = std::str::from_utf8(body).map_err(|error| EndpointError::Unexpected(error.to_string()))?;
+        self.take(text)?;
+        if !self.has_ended() && self.written_bytes == 0 && self.calls.is_empty() {
+            return Err(EndpointError::Unexpected(
+                "neither text nor a tool call".to_owned(),
+            ));
+        }
+        Ok(())
+    }
+
     /// Takes a piece of a chat completion and returns the text that it adds.
     pub fn take(&mut self, piece: &str) -> Result<Said, EndpointError> {
         let piece: Completion =
             serde_json::from_str(piece).map_err(|error| EndpointError::Unexpected(error.to_string()))?;
-        if let Some(said) = piece.error.filter(|said| !said.is_null()) {
-            return Err(EndpointError::in_stream(&said));
-        }
         if let Some(usage) = piece.usage {
             self.usage = usage;
+        }
+        if let Some(said) = piece.error.filter(|said| !said.is_null()) {
+            return Err(EndpointError::in_stream(&said));
         }
         let Some(choice) = piece.choices.into_iter().next() else {
             return Ok(Said::default());
         };
-        match choice.finish_reason.as_deref() {
-            Some("length") => self.end(Ending::CutOff),
-            Some("content_filter") => self.end(Ending::Filtered),
-            Some(_) => self.end(Ending::Complete),
-            None => {}
+        if let Some(reason) = choice.finish_reason.filter(|reason| !reason.is_empty()) {
+            self.end(Ending::named(&reason));
         }
         let Some(message) = choice.message else {
             return Ok(Said::default());
         };
         for call in message.tool_calls.unwrap_or_default() {
-            self.take_call(call)?;
+            self.take_call(call);
         }
         // Thoughts come by one of two names, or by both.
         let thoughts = ["reasoning_content", "reasoning"].map(|name| message.others.get(name)?.as_str());
@@ -219,6 +201,9 @@ impl Assembly {
         }
         let text = self.withholding.take(&said.text);
         self.text.push_str(&text);
+        if self.text.len() > TEXT_BYTES_MAX {
+            self.stopped.get_or_insert(Ending::TooLong);
+        }
         Said { text, ..said }
     }
 
@@ -228,80 +213,131 @@ impl Assembly {
         name: String,
         arguments: Value,
         signature: Option<Value>,
-    ) -> Result<(), EndpointError> {
+    ) {
         let (name, arguments) = (Some(name), Some(arguments));
         self.take_call(CallPiece {
             index: None,
             id,
             function: Some(FunctionPiece { name, arguments }),
             extra_content: signature,
-        })
+        });
     }
 
+    /// A later reason does not make a reply whole again.
     pub fn end(&mut self, ending: Ending) {
-        self.is_complete = true;
-        self.is_cut_off |= ending == Ending::CutOff;
-        self.is_filtered |= ending == Ending::Filtered;
+        if matches!(self.ending, None | Some(Ending::Complete)) {
+            self.ending = Some(ending);
+        }
     }
 
     /// Whether the endpoint has said why it ended.
-    pub fn is_complete(&self) -> bool {
-        self.is_complete
+    pub fn has_ended(&self) -> bool {
+        self.ending.is_some()
     }
 
     /// Whether the model repeats itself or writes too much, so that nothing useful will follow.
     pub fn is_endless(&self) -> bool {
-        self.is_endless || self.text.len() > TEXT_BYTES_MAX
+        self.stopped.is_some()
     }
 
     /// Takes note of something that the model writes, to notice repetitions.
     pub fn listen(&mut self, piece: &str) {
-        self.is_endless |= self.recent.repeats_with(piece);
+        self.written_bytes += piece.len();
+        if self.recent.repeats_with(piece) {
+            self.stopped.get_or_insert(Ending::Repetition);
+        }
     }
 
-    /// The answer as a whole. Its text begins with all that was returned before, without thoughts.
-    pub fn finish(mut self, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
-        let mut calls: Vec<FunctionCall> = Vec::with_capacity(self.calls.len());
-        // What a filter has ended is not carried out.
-        for (place, mut call) in self.calls.into_iter().enumerate().filter(|_| !self.is_filtered) {
-            let has_native_id = !call.id.is_empty() && calls.iter().all(|other| other.id != call.id);
-            if !has_native_id {
-                call.id = format!("call_{place}");
-            }
-            let signature = call.signature.take();
-            match call.finish() {
-                Ok(call) => {
-                    self.parts.ids.extend(has_native_id.then(|| call.id.clone()));
-                    self.parts
-                        .signatures
-                        .extend(signature.map(|signature| (call.id.clone(), signature)));
-                    calls.push(call);
-                }
-                // Only the last call is incomplete. The model can repeat it after the results of the others.
-                Err(_) if self.is_cut_off && !calls.is_empty() => break,
-                Err(error) => return Err(error),
-            }
+    /// The tokens that the provider charges for this reply to so many bytes of text, also if it failed.
+    pub fn paid(&self, sent_bytes: usize, error: Option<&EndpointError>) -> TokenUsage {
+        if self.written_bytes == 0 && error.is_some_and(EndpointError::is_free) {
+            return self.usage;
         }
-        // A model that begins with thoughts was still thinking when it was stopped.
-        if !self.is_cut_off && !self.is_endless {
-            self.text.push_str(&self.withholding.take(&self.spoken.rest()));
+        let mut usage = self.usage.or_estimated(sent_bytes, self.written_bytes);
+        // The last count comes with the ending.
+        let written = tokens_of(self.written_bytes as u64);
+        if !self.has_ended() && written > usage.output_tokens {
+            (usage.output_tokens, usage.is_estimate) = (written, true);
         }
-        let withheld = self.withholding.rest();
+        usage
+    }
+
+    /// The answer as a whole. Its text begins with all that was returned before, without thoughts and endless repetitions.
+    pub fn finish(&mut self, request: &ChatRequest) -> Result<ChatReply, EndpointError> {
+        let mut ending = match (self.ending.clone(), self.stopped.clone()) {
+            (Some(Ending::Complete), Some(of_calls)) if of_calls.keeps_calls() => of_calls,
+            (ending, stopped) => ending.or(stopped).unwrap_or(Ending::Missing),
+        };
+        let mut calls = Vec::new();
+        if ending.keeps_calls() {
+            calls = self.finish_calls(ending == Ending::TokenLimit)?;
+        } else {
+            // Signatures cover what is missing now.
+            self.parts = take(&mut self.parts).only_lessons();
+        }
+        match ending {
+            Ending::Repetition => self.text = said_once(&self.text).to_owned(),
+            // A model that begins with thoughts was still thinking when it was stopped.
+            Ending::TokenLimit | Ending::TooLong => {}
+            _ => self
+                .text
+                .push_str(&self.withholding.take(&take(&mut self.spoken).rest())),
+        }
+        let withheld = take(&mut self.withholding).rest();
         match written_calls::read(&withheld, self.text.trim().is_empty(), request) {
-            Some(written) if calls.is_empty() => calls = written,
+            Some(written) if calls.is_empty() && ending.keeps_calls() => calls = written,
             // Some servers send calls both ways.
             Some(_) => {}
             None => self.text.push_str(&withheld),
         }
+        if calls.len() > CALLS_MAX {
+            calls.truncate(CALLS_MAX);
+            ending = Ending::TooManyCalls;
+        }
+        let (requested, calls) = (calls.len(), without_repeated(calls));
+        if ending == Ending::Complete && calls.len() < requested {
+            ending = Ending::RepeatedCalls;
+        }
+        let mut notes = Vec::new();
+        if self.parts.is_too_large() {
+            self.parts = take(&mut self.parts).without_reasoning();
+            notes.push(REASONING_DROPPED.to_owned());
+        }
         Ok(ChatReply {
-            text: self.text,
-            calls: without_repeated(calls),
+            text: take(&mut self.text),
+            calls,
             usage: self.usage,
-            native: self.parts.into_reply(),
-            is_filtered: self.is_filtered,
-            is_cut_off: self.is_cut_off,
+            native: take(&mut self.parts).into_reply(),
+            ending,
+            notes,
             began_with_thoughts: self.began_with_thoughts,
         })
+    }
+
+    fn finish_calls(&mut self, is_cut_off: bool) -> Result<Vec<FunctionCall>, EndpointError> {
+        // A token limit costs only the last call. Without arguments, it may have been cut before the first one.
+        let is_cut = |last: &mut PartialCall| is_cut_off && (!last.is_whole() || last.arguments == "{}");
+        if let Some(cut) = self.calls.pop_if(is_cut)
+            && self.calls.is_empty()
+        {
+            return Err(EndpointError::Arguments {
+                function: cut.name,
+                detail: CUT_ARGUMENTS.to_owned(),
+            });
+        }
+        let mut calls: Vec<FunctionCall> = Vec::with_capacity(self.calls.len());
+        for (place, mut call) in take(&mut self.calls).into_iter().enumerate() {
+            if call.id.is_empty() || calls.iter().any(|other| other.id == call.id) {
+                call.id = format!("call_{place}");
+            } else {
+                self.parts.ids.push(call.id.clone());
+            }
+            if let Some(signature) = call.signature.take() {
+                self.parts.signatures.insert(call.id.clone(), signature);
+            }
+            calls.push(call.finish()?);
+        }
+        Ok(calls)
     }
 
     /// Whether the model repeats calls instead of ending its answer.
@@ -313,7 +349,7 @@ impl Assembly {
         self.calls.iter().enumerate().filter(is_repeated).count() >= REPEATED_CALLS_MAX
     }
 
-    fn take_call(&mut self, piece: CallPiece) -> Result<(), EndpointError> {
+    fn take_call(&mut self, piece: CallPiece) {
         let id = piece.id.unwrap_or_default();
         let function = piece.function.unwrap_or_default();
         let name = function.name.unwrap_or_default();
@@ -332,8 +368,8 @@ impl Assembly {
         let place = match self.calls.iter().rposition(goes_on) {
             Some(place) => place,
             None if self.repeats_calls() => {
-                self.is_endless = true;
-                return Ok(());
+                self.stopped = Some(Ending::RepeatedCalls);
+                return;
             }
             None if self.calls.len() < CALLS_MAX => {
                 self.calls.push(PartialCall {
@@ -343,9 +379,8 @@ impl Assembly {
                 self.calls.len() - 1
             }
             None => {
-                return Err(EndpointError::Unexpected(format!(
-                    "more than {CALLS_MAX} tool calls"
-                )));
+                self.stopped = Some(Ending::TooManyCalls);
+                return;
             }
         };
         let call = &mut self.calls[place];
@@ -363,9 +398,11 @@ impl Assembly {
                 self.listen(&text);
             }
             Some(Value::Null) | None => {}
-            Some(other) => call.arguments = other.to_string(),
+            Some(other) => {
+                call.arguments = other.to_string();
+                self.written_bytes += call.arguments.len();
+            }
         }
-        Ok(())
     }
 }
 
@@ -417,131 +454,4 @@ fn text_of(content: Value) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use serde_json::json;
-
-    use super::*;
-
-    fn assembled(deltas: &[Value]) -> ChatReply {
-        let mut assembly = Assembly::default();
-        for delta in deltas {
-            assembly
-                .take(&json!({"choices": [{"index": 0, "delta": delta}]}).to_string())
-                .unwrap();
-        }
-        assembly.finish(&ChatRequest::default()).unwrap()
-    }
-
-    fn calls(reply: &ChatReply) -> Vec<(&str, &str, String)> {
-        let shown = |call: &FunctionCall| Value::Object(call.arguments.clone()).to_string();
-        reply
-            .calls
-            .iter()
-            .map(|call| (call.id.as_str(), call.name.as_str(), shown(call)))
-            .collect()
-    }
-
-    #[test]
-    fn calls_are_put_together_by_their_index() {
-        let reply = assembled(&[
-            json!({"role": "assistant", "content": null, "tool_calls": [
-                {"index": 0, "id": "a", "type": "function", "function": {"name": "add", "arguments": ""}}]}),
-            json!({"tool_calls": [{"index": 0, "function": {"arguments": "{\"x\":"}}]}),
-            json!({"tool_calls": [{"index": 1, "id": "b", "function": {"name": "now"}}]}),
-            json!({"tool_calls": [{"index": 0, "function": {"arguments": "1}"}}]}),
-        ]);
-        assert_eq!(
-            calls(&reply),
-            [
-                ("a", "add", r#"{"x":1}"#.to_owned()),
-                ("b", "now", "{}".to_owned())
-            ]
-        );
-    }
-
-    #[test]
-    fn whole_calls_without_index_or_under_the_same_one_stay_apart() {
-        let call = |id, name| json!({"id": id, "function": {"name": name, "arguments": {"city": "Oslo"}}, "index": 0});
-        let same_index = assembled(&[
-            json!({"tool_calls": [call("a", "x")]}),
-            json!({"tool_calls": [call("b", "y")]}),
-        ]);
-        assert_eq!(same_index.calls.len(), 2);
-        let bare = |name| json!({"function": {"name": name, "arguments": {"city": "Oslo"}}});
-        let no_index = assembled(&[json!({"tool_calls": [bare("x"), bare("y")]})]);
-        assert_eq!(
-            calls(&no_index),
-            [
-                ("call_0", "x", r#"{"city":"Oslo"}"#.to_owned()),
-                ("call_1", "y", r#"{"city":"Oslo"}"#.to_owned())
-            ]
-        );
-    }
-
-    #[test]
-    fn whole_calls_with_the_same_index_and_no_id_stay_apart() {
-        let call = |arguments| json!({"tool_calls": [{"index": 0, "id": "", "function": {"name": "x", "arguments": arguments}}]});
-        let signed =
-            json!({"tool_calls": [{"index": 0, "extra_content": {"google": {"thought_signature": "s"}}}]});
-        let reply = assembled(&[call("{\"a\":"), call("1}"), signed, call("{\"a\":2}")]);
-        assert_eq!(
-            calls(&reply),
-            [
-                ("call_0", "x", r#"{"a":1}"#.to_owned()),
-                ("call_1", "x", r#"{"a":2}"#.to_owned())
-            ]
-        );
-        assert_eq!(
-            reply.native.unwrap().parts,
-            json!({"signatures": {"call_0": {"google": {"thought_signature": "s"}}}})
-        );
-    }
-
-    #[test]
-    fn a_repeated_call_counts_once_and_ends_the_answer() {
-        let piece = |place: usize| {
-            let call = json!({"index": place, "id": format!("id{place}"),
-                "function": {"name": "add_task", "arguments": "{\"title\": \"Milk\"}"}});
-            json!({"choices": [{"index": 0, "delta": {"tool_calls": [call]}}]}).to_string()
-        };
-        let mut assembly = Assembly::default();
-        let taken = (0..100).take_while(|place| {
-            assembly.take(&piece(*place)).unwrap();
-            !assembly.is_endless()
-        });
-        assert_eq!(taken.count(), REPEATED_CALLS_MAX + 1);
-        let reply = assembly.finish(&ChatRequest::default()).unwrap();
-        assert_eq!(
-            calls(&reply),
-            [("id0", "add_task", r#"{"title":"Milk"}"#.to_owned())]
-        );
-    }
-
-    #[test]
-    fn a_token_limit_costs_only_the_last_call() {
-        let body = |calls: Value| {
-            json!({"choices": [{"message": {"tool_calls": calls}, "finish_reason": "length"}]}).to_string()
-        };
-        let whole_call = json!({"id": "a", "function": {"name": "now", "arguments": "{\"city\": \"Oslo\"}"}});
-        let cut_call = json!({"id": "b", "function": {"name": "now", "arguments": "{\"city\": \"Ber"}});
-        let read = |calls| whole(body(calls).as_bytes(), &ChatRequest::default());
-        let reply = read(json!([whole_call, cut_call])).unwrap();
-        assert_eq!(calls(&reply), [("a", "now", r#"{"city":"Oslo"}"#.to_owned())]);
-        assert!(matches!(
-            read(json!([cut_call])),
-            Err(EndpointError::Arguments { .. })
-        ));
-    }
-
-    #[test]
-    fn what_is_no_json_object_is_named() {
-        let body = json!({"choices": [{"message": {"tool_calls": [
-            {"id": "1", "function": {"name": "add", "arguments": "{x: 1}"}}]}}]});
-        let error = whole(body.to_string().as_bytes(), &ChatRequest::default()).unwrap_err();
-        assert!(
-            error.to_string().starts_with("called add with invalid arguments"),
-            "{error}"
-        );
-    }
-}
+mod tests;
