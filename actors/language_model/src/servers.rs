@@ -349,7 +349,11 @@ pub async fn get<T: DeserializeOwned>(
 
 /// Sends a GET request and checks the status of the response. The timeout includes the body.
 async fn request(service: Service<'_>, url: Url, timeout: Duration) -> Result<reqwest::Response, GetError> {
-    let client = reqwest::Client::builder()
+    let mut builder = reqwest::Client::builder();
+    if troupe_protocol::address::is_on_this_machine(&url) {
+        builder = builder.no_proxy();
+    }
+    let client = builder
         .no_gzip()
         .timeout(timeout)
         .redirect(reqwest::redirect::Policy::none())

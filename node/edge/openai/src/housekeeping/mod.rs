@@ -13,7 +13,7 @@ mod transcript;
 
 use std::time::Duration;
 
-use troupe_assistant::chat::{ChatMessage, ChatRequest, ToolChoice};
+use troupe_assistant::chat::{ChatMessage, ChatRequest, Ending, ToolChoice};
 use troupe_protocol::{access::Principal, language_model::ModelUsage};
 use troupe_runtime::Deadline;
 
@@ -71,13 +71,16 @@ async fn by_model(
     let deadline = Deadline::within(MODEL_TIME_MAX);
     let meter = &state.meter;
     meter.admit(principal, model.name(), deadline).await.ok()?;
-    let replied = model.complete(&asked, &mut |_: &str| {}, deadline).await;
+    let mut spent = Default::default();
+    let replied = model
+        .complete(&asked, &mut |_: &str| {}, &mut spent, deadline)
+        .await;
+    let usage = model.priced(spent);
+    if usage.tokens() > 0 {
+        meter.spent(principal, &usage).await;
+    }
     match replied {
-        Ok(reply) => {
-            let usage = model.priced(reply.usage);
-            meter.spent(principal, &usage).await;
-            Some((reply.text, usage))
-        }
+        Ok(reply) => (reply.ending == Ending::Complete).then_some((reply.text, usage)),
         Err(error) => {
             tracing::debug!(%error, "the language model did not answer a background request; built-in rules answered");
             None
