@@ -8,6 +8,7 @@ mod embedding;
 mod forms;
 mod general_tools;
 mod index;
+mod jobs;
 mod language_model;
 mod model_loop;
 mod models;

@@ -25,6 +25,9 @@ pub enum Step {
     Calls(Vec<(&'static str, Value)>),
     /// Makes the call with which the last result says to read on.
     ReadsOn,
+    /// Chooses the reply. The function captures nothing, so it knows only what the request contains.
+    Reads(fn(&Value) -> Step),
+    Writes(String),
     Refuses(u16, &'static str),
     Hangs,
 }
@@ -38,7 +41,8 @@ pub fn calls(name: &'static str, arguments: Value) -> Step {
 struct Shared {
     steps: Mutex<VecDeque<Step>>,
     requests: Mutex<Vec<Value>>,
-    tool_calls: Mutex<Vec<String>>,
+    /// Each tool with its argument `n`.
+    tool_calls: Mutex<Vec<(String, Value)>>,
     context_tokens: u32,
     further_tools: usize,
 }
@@ -82,11 +86,28 @@ impl Script {
     }
 
     pub async fn connect(&self, node: &Node) {
+        self.add_lab(node).await;
+        self.connect_model(node).await;
+    }
+
+    pub async fn add_lab(&self, node: &Node) {
         let server = json!({ "name": "lab", "url": format!("{}/mcp", self.url) });
         node.api.post("/api/v1/servers", &server).await.ok();
-        node.cli(&["llm", "connect", &format!("{}/v1", self.url)])
-            .await
-            .ok();
+    }
+
+    pub async fn connect_model(&self, node: &Node) {
+        node.cli(&["llm", "connect", &self.model_url()]).await.ok();
+    }
+
+    pub fn model_url(&self) -> String {
+        format!("{}/v1", self.url)
+    }
+
+    /// Begins the next scenario: forgets all requests, calls and remaining steps.
+    pub fn restart(&self, steps: impl IntoIterator<Item = Step>) {
+        self.shared.requests.lock().unwrap().clear();
+        self.shared.tool_calls.lock().unwrap().clear();
+        *self.shared.steps.lock().unwrap() = steps.into_iter().collect();
     }
 
     pub fn then(&self, steps: impl IntoIterator<Item = Step>) {
@@ -103,7 +124,14 @@ impl Script {
 
     /// The tools that were called, in order.
     pub fn tool_calls(&self) -> Vec<String> {
-        self.shared.tool_calls.lock().unwrap().clone()
+        let calls = self.shared.tool_calls.lock().unwrap();
+        calls.iter().map(|(tool, _)| tool.clone()).collect()
+    }
+
+    /// The same with their arguments, such as `mail_report 1`.
+    pub fn made(&self) -> Vec<String> {
+        let calls = self.shared.tool_calls.lock().unwrap();
+        calls.iter().map(|(tool, n)| format!("{tool} {n}")).collect()
     }
 }
 
@@ -206,6 +234,7 @@ async fn complete(State(shared): State<Arc<Shared>>, Json(request): Json<Value>)
                 &request,
             )
         }
+        Step::Reads(choose) => reply(choose(&request), &request),
         step => reply(step, &request),
     }
 }
@@ -217,6 +246,7 @@ fn tokens(request: &Value) -> usize {
 fn reply(step: Step, request: &Value) -> Response {
     let message = match step {
         Step::Says(text) => json!({ "role": "assistant", "content": text }),
+        Step::Writes(text) => json!({ "role": "assistant", "content": text }),
         Step::Calls(calls) => {
             let place = request["messages"].as_array().unwrap().len();
             let call = |(number, (name, arguments)): (usize, (&str, Value))| {
@@ -232,7 +262,7 @@ fn reply(step: Step, request: &Value) -> Response {
             )
                 .into_response();
         }
-        Step::ReadsOn | Step::Hangs => unreachable!(),
+        Step::ReadsOn | Step::Reads(_) | Step::Hangs => unreachable!(),
     };
     let usage = json!({ "prompt_tokens": tokens(request), "completion_tokens": 10 });
     Json(json!({ "choices": [{ "message": message, "finish_reason": "stop" }], "usage": usage }))
@@ -273,7 +303,11 @@ async fn serve_tools(State(shared): State<Arc<Shared>>, Json(message): Json<Valu
                 message["params"]["name"].as_str().unwrap(),
                 &message["params"]["arguments"]["n"],
             );
-            shared.tool_calls.lock().unwrap().push(name.to_owned());
+            shared
+                .tool_calls
+                .lock()
+                .unwrap()
+                .push((name.to_owned(), n.clone()));
             let block = match name {
                 "list_samples" => json!({ "type": "text", "text": rows(n.as_u64().unwrap()) }),
                 "photograph_sample" => json!({ "type": "image", "mimeType": "image/png", "data": PIXEL }),

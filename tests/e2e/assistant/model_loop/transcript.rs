@@ -144,7 +144,9 @@ async fn the_model_summarises_the_oldest_part_near_the_end_of_its_context() {
     let node = script.node().await;
     script.then([Step::Says("Noted.")]);
     let first = node.ask("My seat is 14C.").await;
+    let is_summary = |request: &Value| request["tool_choice"] == "none";
     for number in 0..12 {
+        let requests_before = script.requests().len();
         script.then([Step::Says("Noted.")]);
         let answer = follow_up(
             &node,
@@ -152,10 +154,17 @@ async fn the_model_summarises_the_oldest_part_near_the_end_of_its_context() {
             &format!("Part {number}: {}", "so it goes. ".repeat(400)),
         )
         .await;
-        assert_eq!(answer["answer"], "Noted.", "{answer:#}");
+        let text = answer["answer"].as_str().unwrap();
+        if script.requests()[requests_before..].iter().any(is_summary) {
+            assert!(
+                text.starts_with("Noted.\n\n(Note: ") && text.contains("summary"),
+                "{text}"
+            );
+        } else {
+            assert_eq!(text, "Noted.");
+        }
     }
     let requests = script.requests();
-    let is_summary = |request: &Value| request["tool_choice"] == "none";
     let parts: Vec<&[Value]> = requests.split(is_summary).collect();
     assert!((2..=4).contains(&parts.len()), "{} summaries", parts.len() - 1);
     parts.iter().for_each(|part| assert_grow(part));

@@ -1,0 +1,10 @@
+//! Whole jobs in a chat: results as values, scripts, and approvals that pause a turn.
+
+mod approvals;
+mod chat;
+mod failover;
+mod model;
+mod office;
+mod regenerating;
+mod scripts;
+mod tokens;
