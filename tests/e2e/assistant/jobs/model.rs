@@ -209,10 +209,9 @@ pub fn invoice_totals() -> Vec<Step> {
             let supplier = word(&example, |word| word.starts_with("Suppl"));
             let total = word(&example, |word| word.starts_with("Total"));
             runs(&format!(
-                r#"const text = (value) => typeof value === "string" ? value : Object.values(value).join("\n");
-const totals = {{}};
-for (const line of text(await result("{listing}")).split("\n")) {{
-  const invoice = text(await call("files__read_text_file", {{ path: "{folder}/" + line.replace("[FILE] ", "") }}));
+                r#"const totals = {{}};
+for (const line of (await result("{listing}")).split("\n")) {{
+  const invoice = await call("files__read_text_file", {{ path: "{folder}/" + line.replace("[FILE] ", "") }});
   const supplier = invoice.match(/^{supplier}: (.+)$/m)[1];
   totals[supplier] = (totals[supplier] ?? 0) + Number(invoice.match(/^{total}: ([\d.]+)/m)[1]);
 }}
