@@ -126,8 +126,11 @@ pub(super) async fn run(
     let left = deadline.remaining();
     let time_max = left - REPORTED_WITHIN.min(left / 5);
     let ended = timeout(time_max, run.drive(process, code)).await;
-    run.report
-        .into_result(ended.unwrap_or(Err(ScriptError::Deadline)))
+    match ended.unwrap_or(Err(ScriptError::Deadline)) {
+        // The call record must not show a pause as a failure.
+        Err(ScriptError::Suspended) => said("The script waits for calls that have not been made yet."),
+        ended => run.report.into_result(ended),
+    }
 }
 
 /// One run of a script.

@@ -42,11 +42,12 @@ impl ConversationActor {
             ConversationMessage::UserInput { reply, .. } if self.current.is_some() => {
                 reply.send(Err(ConversationError::TurnInProgress(self.id)));
             }
+            // Without a number, a decision can only mean the first request of its turn.
             ConversationMessage::UserInput {
                 answers: Some(asked),
                 reply,
                 ..
-            } if !self.state.waits_for_approval(asked) => {
+            } if !self.state.waits_for_approval(asked, 0) => {
                 reply.send(Err(ConversationError::ApprovalNotPending(self.id)));
             }
             ConversationMessage::UserInput {
@@ -177,16 +178,17 @@ impl ConversationActor {
         reply: Answer<TurnId>,
         ctx: &Context<Self>,
     ) {
-        let request = self
-            .state
-            .open_request()
-            .filter(|request| Some(request.number) == decision.number);
-        let Some(request) = request.filter(|_| self.state.waits_for_approval(turn.turn_id)) else {
+        let is_pending = decision
+            .number
+            .is_some_and(|number| self.state.waits_for_approval(turn.turn_id, number));
+        let Some(request) = self.state.open_request().filter(|_| is_pending) else {
             // The first answer to a repeated request may have been lost.
-            reply.send(match self.state.is_decided_by(turn.correlation_id) {
-                true => Ok(turn.turn_id),
-                false => Err(ConversationError::ApprovalNotPending(self.id)),
-            });
+            reply.send(
+                match self.state.is_decided_by(turn.correlation_id, decision.number) {
+                    true => Ok(turn.turn_id),
+                    false => Err(ConversationError::ApprovalNotPending(self.id)),
+                },
+            );
             return;
         };
         let (calls, said) = (request.calls.len(), request.said.clone());

@@ -137,7 +137,11 @@ impl ConversationsHandle {
         let steps = trees.steps(at.conversation_id)?;
         let mut turns: Vec<&[FlowEvent]> = steps.chunk_by(|one, next| one.turn_id == next.turn_id).collect();
         let last = turns.iter().position(|turn| turn[0].turn_id == at.turn_id);
-        turns.truncate(last.map_or(0, |last| last + 1));
+        let later = turns.split_off(last.map_or(0, |last| last + 1));
+        let has_changed = later
+            .into_iter()
+            .flatten()
+            .any(|event| event.step.starts_change());
         let is_over = turns.last().and_then(|turn| turn.last());
         if !is_over.is_some_and(|step| matches!(step.step, FlowStep::AnswerReady { .. })) {
             return Err(ConversationError::TurnInProgress(at.conversation_id));
@@ -152,7 +156,7 @@ impl ConversationsHandle {
         for (count, turn) in (1..).zip(&turns[first..]) {
             let copies = turn.iter().cloned().map(|step| FlowEvent {
                 conversation_id: id,
-                step: without_approval(step.step, step.at),
+                step: without_approval(step.step, step.at, has_changed),
                 ..step
             });
             let copies: Vec<FlowEvent> = copies.collect();
@@ -169,13 +173,19 @@ impl ConversationsHandle {
     }
 }
 
-/// An approval counts once. In a copy, the request for it has expired, so a "yes" is asked for again.
-fn without_approval(step: FlowStep, at: Timestamp) -> FlowStep {
+/// An approval counts once. In a copy, the request for it has expired, so a "yes" is asked for again, with a warning if a
+/// later turn of the original `has_changed` something.
+fn without_approval(step: FlowStep, at: Timestamp, has_changed: bool) -> FlowStep {
     match step {
-        FlowStep::ApprovalRequested { calls, .. } => FlowStep::ApprovalRequested {
-            calls,
-            expires_at: at,
-        },
+        FlowStep::ApprovalRequested { mut calls, .. } => {
+            for call in &mut calls {
+                call.may_repeat |= has_changed && call.needs_approval;
+            }
+            FlowStep::ApprovalRequested {
+                calls,
+                expires_at: at,
+            }
+        }
         step => step,
     }
 }

@@ -23,8 +23,8 @@ use super::thinking::ResultId;
 use super::{ConversationMessage, ConversationsHandle};
 use crate::calls::{CallExtras, CallFailure};
 use crate::responder::PlannedCall;
-use crate::tools::general::{WAIT, WAIT_SECONDS_MAX, is_script};
-use crate::tools::{Arguments, SERVER_NAME};
+use crate::tools::Arguments;
+use crate::tools::general::{WAIT_SECONDS_MAX, is_script, is_wait};
 use troupe_runtime::{Context, Deadline};
 
 /// Longest wait for the content of the screen. Then the turn continues without it.
@@ -242,7 +242,7 @@ impl CallWork {
             ..self.extras.clone()
         };
         let result = self.call(extras).await?;
-        let Some((stage, mut planned)) = host.suspension()? else {
+        let Some((stage, mut planned)) = host.suspension(&result)? else {
             return Ok(Called::Result(result));
         };
         check(
@@ -290,7 +290,7 @@ impl CallWork {
 pub(super) fn wait_of(call: &ToolCall) -> Duration {
     let seconds = call.arguments["seconds"]
         .as_u64()
-        .filter(|_| call.server == SERVER_NAME && call.tool == WAIT);
+        .filter(|_| is_wait(&call.server, &call.tool));
     Duration::from_secs(seconds.unwrap_or(0).min(WAIT_SECONDS_MAX))
 }
 

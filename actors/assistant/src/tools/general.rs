@@ -17,6 +17,7 @@ const READ_CHARS_MAX: usize = 100_000;
 /// Turns that are found when no limit is named.
 pub(crate) const TURNS_DEFAULT: usize = 5;
 
+pub(crate) const CREATE_FILE: &str = "create_file";
 /// Longest wait of one call.
 pub(crate) const WAIT_SECONDS_MAX: u64 = 600;
 
@@ -38,6 +39,10 @@ pub fn tool<'a>(server: &str, name: &str) -> Option<&'a Arc<ToolDocument>> {
 /// Whether this is the tool that runs a script. In a conversation, the script itself changes nothing: each change is a call of its own.
 pub(crate) fn is_script(server: &str, tool: &str) -> bool {
     server == super::SERVER_NAME && tool == RUN_SCRIPT
+}
+
+pub(crate) fn is_wait(server: &str, tool: &str) -> bool {
+    server == super::SERVER_NAME && tool == WAIT
 }
 
 pub(super) fn descriptions() -> Vec<Value> {
@@ -74,7 +79,7 @@ fn for_reading() -> Vec<Value> {
         tool_of(
             "query_tables",
             "Query tables",
-            "Run one SQLite SELECT over all rows of the tables in the user's documents (CSV, sheets, others): sums, counts, \
+            "Run one SQLite SELECT over all rows of the tables in the user's documents (CSV, sheets, others) and in results (FROM r_…): sums, counts, \
              filters, joins. Omit sql to list the tables and their columns. _row is the row number. \
              Multiply by 1.0 before you divide integers.",
             json!({
@@ -98,7 +103,7 @@ fn for_reading() -> Vec<Value> {
             "Read a large result",
             "Read more of a tool result that was shortened.",
             json!({
-                "result": {"type": "string", "minLength": 1, "maxLength": 500, "description": "ID or link from the shortened result"},
+                "result": {"type": "string", "minLength": 1, "maxLength": 500, "description": "Name or link of the result"},
                 "offset": offset, "length": length,
             }),
             &["result"],
@@ -156,7 +161,7 @@ fn for_jobs() -> Vec<Value> {
             &["seconds"],
         ),
         tool_of(
-            "create_file",
+            CREATE_FILE,
             "Create a file",
             "Give the user a text file to download, such as CSV, Markdown or SVG.",
             json!({

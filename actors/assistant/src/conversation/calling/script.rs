@@ -12,11 +12,12 @@ use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use troupe_outbound::{ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
+use troupe_outbound::{SCRIPT_RESULTS_BYTES_MAX, ScriptCall, ScriptHost, ScriptOutcome, ScriptStart};
 use troupe_protocol::approval::Approval;
 use troupe_protocol::conversation::ToolCall;
 use troupe_protocol::error::Code;
 use troupe_protocol::routing::Route;
+use troupe_protocol::text::shortened;
 
 use super::approval::FORBIDDEN;
 use super::toolbox::TurnTools;
@@ -24,13 +25,14 @@ use crate::calls::{CallExtras, CallFailure};
 use crate::conversation::thinking::{ARGUMENTS_BYTES_MAX, Toolset, function_name};
 use crate::responder::{PlannedCall, Toolbox};
 use crate::tools::effect::may_change_something;
-use crate::tools::general::is_script;
-use crate::tools::{ToolDocument, schema};
+use crate::tools::general::{CREATE_FILE, WAIT, is_script};
+use crate::tools::{SERVER_NAME, ToolDocument, results, schema};
 
 const READS_AT_ONCE: usize = 8;
 /// Changes that are proposed together. Their steps share a write, and a person has to read them.
 const CHANGES_AT_ONCE: usize = 100;
 const CHANGES_BYTES_MAX: usize = 30 * 1024;
+const REASON_CHARS_MAX: usize = 500;
 const DIVERGED: &str = "the script made other calls when it continued, so it was stopped";
 
 /// What one stage has learnt.
@@ -51,6 +53,8 @@ struct Progress {
     stage: Stage,
     planned: Vec<PlannedCall>,
     has_diverged: bool,
+    /// The size of the results that the stage has read.
+    read_bytes: usize,
 }
 
 /// How a script's call is made.
@@ -104,10 +108,18 @@ impl StageHost {
     ///
     /// # Errors
     /// When the script did not repeat the calls of its earlier stages.
-    pub fn suspension(&self) -> Result<Option<(Stage, Vec<PlannedCall>)>, Box<CallFailure>> {
+    pub fn suspension(&self, result: &Value) -> Result<Option<(Stage, Vec<PlannedCall>)>, Box<CallFailure>> {
         let progress = std::mem::take(&mut *self.progress.lock());
         if progress.has_diverged {
             return Err(Box::new(CallFailure::not_done(Code::CallCancelled, DIVERGED)));
+        }
+        // Its own report would lack the changes of the earlier stages.
+        if !progress.known.is_empty() {
+            let detail = format!(
+                "the script could not continue: {}",
+                shortened(&results::of_result(result), REASON_CHARS_MAX)
+            );
+            return Err(Box::new(CallFailure::not_done(Code::CallCancelled, detail)));
         }
         Ok((!progress.planned.is_empty()).then_some((progress.stage, progress.planned)))
     }
@@ -118,6 +130,8 @@ impl StageHost {
             return Plan::Refused(reason);
         };
         let faults = schema::faults(&tool.input_schema.read(), &call.arguments);
+        // Only a call of the turn extends its time limit, or gives the person a file.
+        let needs_turn = &*tool.server == SERVER_NAME && [WAIT, CREATE_FILE].contains(&tool.name.as_str());
         match self.tools.policy.of(&tool) {
             _ if is_script(&tool.server, &tool.name) => {
                 Plan::Refused("a script cannot run a script".to_owned())
@@ -126,7 +140,7 @@ impl StageHost {
             _ if !faults.is_empty() => {
                 Plan::Refused(format!("{} ({})", faults.join("; "), Code::ArgumentsInvalid))
             }
-            Approval::Auto if !may_change_something(&tool) => Plan::Read(tool),
+            Approval::Auto if !may_change_something(&tool) && !needs_turn => Plan::Read(tool),
             _ if bytes_of(call) > ARGUMENTS_BYTES_MAX => Plan::Refused(format!(
                 "the arguments of a call that may change something may have {ARGUMENTS_BYTES_MAX} bytes; make smaller calls"
             )),
@@ -137,7 +151,10 @@ impl StageHost {
     /// The outcome of a call that changes nothing. The plan is made last, because rules may change while earlier calls run.
     async fn read(&self, call: ScriptCall) -> (u32, ScriptOutcome) {
         let checksum = checksum(&call);
+        let is_full = self.progress.lock().read_bytes > SCRIPT_RESULTS_BYTES_MAX;
         let result = match self.plan(&call) {
+            // The script ends at this limit once it has the outcomes.
+            _ if is_full => Err("the results of the script are too large".to_owned()),
             Plan::Refused(reason) => Err(reason),
             Plan::Change(_) => Err("the call now requires an approval; make it again".to_owned()),
             Plan::Read(tool) => {
@@ -164,6 +181,7 @@ impl StageHost {
                     .map_err(|failure| format!("{} ({})", failure.problem.detail, failure.problem.code))
             }
         };
+        self.progress.lock().read_bytes += result.as_ref().map_or(0, |result| result.to_string().len());
         let may_have_changed = false;
         (
             checksum,

@@ -13,7 +13,7 @@ use super::effect::Outcome;
 use super::wording;
 use super::{ConversationState, Effect, Running, RunningCall};
 use crate::responder::{Ending, PlannedCall};
-use crate::tools::general::is_script;
+use crate::tools::general::{is_script, is_wait};
 
 /// A longer message says more than yes or no.
 const REPLY_CHARS_MAX: usize = 200;
@@ -133,10 +133,12 @@ impl ConversationState {
         self.waiting.is_some()
     }
 
-    /// Whether the next message may approve what this turn has asked for.
-    pub fn waits_for_approval(&self, turn_id: TurnId) -> bool {
+    /// Whether this turn pauses at the request with this number.
+    pub fn waits_for_approval(&self, turn_id: TurnId, number: u32) -> bool {
         let asks = |turn: &Turn| turn.id == turn_id && turn.status == TurnStatus::ApprovalNeeded;
-        self.running.is_none() && self.turns.back().is_some_and(asks)
+        self.open_request()
+            .is_some_and(|request| request.number == number)
+            && self.turns.back().is_some_and(asks)
     }
 
     /// The request for approval at which the last turn pauses.
@@ -145,9 +147,9 @@ impl ConversationState {
         Some(&waiting.request)
     }
 
-    /// Whether this request has continued the last pause.
-    pub fn is_decided_by(&self, request: CorrelationId) -> bool {
-        self.decided_by == Some(request)
+    /// Whether this request has made the last decision, on the pause with this number.
+    pub fn is_decided_by(&self, request: CorrelationId, number: Option<u32>) -> bool {
+        self.decided_by == Some((request, number))
     }
 
     /// The person has decided, and the paused turn continues. Only when no turn is running.
@@ -182,7 +184,7 @@ impl ConversationState {
                 in_script,
                 ..call.proposed()
             };
-            if let Some(problem) = self.refusal(&proposed, call.approval, allowed.len()) {
+            if let Some(problem) = self.refusal(&proposed, call.approval, &allowed) {
                 refused.push((proposed, problem));
                 continue;
             }
@@ -272,11 +274,11 @@ impl ConversationState {
 }
 
 fn start(calls: Vec<ProposedCall>) -> Vec<Effect> {
-    // A read after a change must see that change. A call for which an operator requires an approval counts as a change.
+    // A read after a change or a wait must come after it. A call for which an operator requires an approval counts as a change.
     let may_change = |call: &ProposedCall| call.may_change || call.needs_approval;
-    let is_ordered = calls
-        .iter()
-        .any(|call| may_change(call) || is_script(&call.server, &call.tool));
+    let is_ordered = calls.iter().any(|call| {
+        may_change(call) || is_script(&call.server, &call.tool) || is_wait(&call.server, &call.tool)
+    });
     let started = calls.into_iter().enumerate().map(|(place, call)| {
         Effect::Write(FlowStep::McpCallStarted {
             may_change: Some(may_change(&call)),

@@ -103,44 +103,19 @@ impl ConversationState {
         match step {
             FlowStep::DocumentsAttached { attachments } => turn.attachments = attachments,
             FlowStep::RouteChosen { route } => add_route(turn, route),
-            FlowStep::ModelReplied {
-                text,
-                tokens,
-                usage,
-                notes,
-            } => {
-                if let Some(usage) = usage {
-                    turn.usage.get_or_insert_default().add(&usage);
-                }
-                turn.answer.clone_from(&text);
-                if let Some(running) = running {
-                    running.said = text;
-                    running.replies += 1;
-                    running.tokens += tokens;
-                    notes.into_iter().for_each(|note| running.note(note));
-                }
-            }
-            FlowStep::ApprovalRequested { calls, expires_at } => {
-                if let Some(running) = running {
-                    let (number, said) = (running.approvals, running.said.clone());
-                    turn.approval = Some(ApprovalRequest {
-                        calls,
-                        expires_at,
-                        number,
-                        said,
-                    });
-                    running.approvals += 1;
-                }
+            FlowStep::ModelReplied { .. } | FlowStep::ApprovalRequested { .. } => {
+                apply_to_replies(step, turn, running)
             }
             FlowStep::ApprovalDecided => {
-                turn.answer = turn
+                let (number, said) = turn
                     .approval
                     .take()
-                    .map(|request| request.said)
-                    .unwrap_or_default();
+                    .map(|request| (request.number, request.said))
+                    .unzip();
+                turn.answer = said.unwrap_or_default();
                 turn.status = TurnStatus::Calling;
                 turn.duration_ms = None;
-                self.decided_by = Some(correlation_id);
+                self.decided_by = Some((correlation_id, number));
             }
             FlowStep::McpCallRefused { .. }
             | FlowStep::McpCallStarted { .. }
@@ -172,6 +147,41 @@ impl ConversationState {
             }
             FlowStep::UserQueryReceived { .. } => {}
         }
+    }
+}
+
+/// What a model's reply or a request for approval changes.
+fn apply_to_replies(step: FlowStep, turn: &mut Turn, running: Option<&mut Running>) {
+    let Some(running) = running else {
+        return;
+    };
+    match step {
+        FlowStep::ModelReplied {
+            text,
+            tokens,
+            usage,
+            notes,
+        } => {
+            if let Some(usage) = usage {
+                turn.usage.get_or_insert_default().add(&usage);
+            }
+            turn.answer.clone_from(&text);
+            running.said = text;
+            running.replies += 1;
+            running.tokens += tokens;
+            notes.into_iter().for_each(|note| running.note(note));
+        }
+        FlowStep::ApprovalRequested { calls, expires_at } => {
+            let (number, said) = (running.approvals, running.said.clone());
+            turn.approval = Some(ApprovalRequest {
+                calls,
+                expires_at,
+                number,
+                said,
+            });
+            running.approvals += 1;
+        }
+        _ => {}
     }
 }
 

@@ -6,6 +6,7 @@ use troupe_protocol::error::{Code, Problem};
 
 use super::{ConversationState, RunningCall};
 use crate::conversation::calling::approval::FORBIDDEN;
+use crate::tools::general::is_wait;
 
 /// Equal calls in a row: with equal results, the next is refused; if none was made, the model has to answer.
 const REPEATS_MAX: usize = 3;
@@ -28,8 +29,13 @@ impl ConversationState {
         calls.filter(|call| !call.in_script).count()
     }
 
-    /// Why a call is not made. `beside` counts the calls that are made with it.
-    pub(super) fn refusal(&self, call: &ProposedCall, approval: Approval, beside: usize) -> Option<Problem> {
+    /// Why a call is not made. `before` are the calls of the same reply that precede it.
+    pub(super) fn refusal(
+        &self,
+        call: &ProposedCall,
+        approval: Approval,
+        before: &[ProposedCall],
+    ) -> Option<Problem> {
         let denied = Code::CallDenied.to_string();
         let is_denied = |made: &ToolCall| {
             made.problem
@@ -45,9 +51,9 @@ impl ConversationState {
             Some(Problem::new(Code::CallDenied, "the call was rejected before"))
         } else if call.in_script {
             None
-        } else if self.calls_counted() + beside >= self.limits.calls_max {
+        } else if self.calls_counted() + before.len() >= self.limits.calls_max {
             Some(Problem::new(Code::CallForbidden, self.calls_limit()))
-        } else if self.goes_in_circles(call) {
+        } else if self.goes_in_circles(call) && !before.iter().any(|call| is_wait(&call.server, &call.tool)) {
             let detail = format!(
                 "the same call had the same result {REPEATS_MAX} times in a row. To wait for a change, call troupe__wait first"
             );

@@ -200,8 +200,8 @@ pub struct ConversationState {
     running: Option<Running>,
     /// The calls that the next message may approve.
     waiting: Option<Waiting>,
-    /// The request that continued a paused turn last.
-    decided_by: Option<CorrelationId>,
+    /// The request that continued a paused turn last, and the number of that pause.
+    decided_by: Option<(CorrelationId, Option<u32>)>,
     limits: TurnLimits,
     /// Whether there is a language model to lead turns.
     has_model: bool,

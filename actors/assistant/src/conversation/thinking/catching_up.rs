@@ -17,13 +17,16 @@ use super::system_text::Briefing;
 use super::transcript::{Call, Entry, Position, Reply, Transcript};
 use crate::conversation::KeptResult;
 use crate::conversation::state::ConversationState;
-use crate::tools::general::is_script;
+use crate::tools::SERVER_NAME;
+use crate::tools::general::{RUN_SCRIPT, is_script};
 
 /// No result is cut to less, however many there are.
 const RESULT_BYTES_MIN: usize = 500;
 const NOT_APPROVED: &str = "The call was not made: the person did not approve it.";
 const NOT_MADE: &str =
     "The call was not made. If another call of this reply was invalid, correct it and make both again.";
+const SCRIPT_STOPPED: &str =
+    "The script has no result: the person did not approve its next calls, or withdrew the answer.";
 const WITHDRAWN: &str = "[The person has withdrawn this answer.]";
 const REPLACES: &str = "\n\n[This message replaces the previous one. The calls that were made for that one remain in effect: do not repeat \
     them unless the person asks for that.]";
@@ -50,6 +53,8 @@ struct Pairing<'a> {
     tools: &'a Toolset,
     /// The changes of a script whose result does not report them.
     unreported: Vec<String>,
+    /// Whether a script has run, but has no outcome for the model.
+    has_open_script: bool,
 }
 
 impl Thinking {
@@ -83,6 +88,7 @@ impl Thinking {
             }
             for (number, call) in (0..).zip(&turn.calls).skip(known.map_or(0, |known| known.calls)) {
                 if !is_in_transcript(turn, call) {
+                    pairing.has_open_script |= is_script(&call.server, &call.tool);
                     pairing.note_change(turn, call);
                     continue;
                 }
@@ -239,6 +245,7 @@ impl<'a> Pairing<'a> {
             budget,
             tools,
             unreported: Vec::new(),
+            has_open_script: false,
         }
     }
 
@@ -322,7 +329,10 @@ impl<'a> Pairing<'a> {
             .filter_map(|(_, outcome)| Some(outcome.as_ref()?.wanted_bytes()));
         let bytes_max = fair_share(lengths, self.budget.results_bytes()).max(RESULT_BYTES_MIN);
         let missing = if awaited_approval { NOT_APPROVED } else { NOT_MADE };
-        for (_, outcome) in self.open.drain(..) {
+        let has_open_script = std::mem::take(&mut self.has_open_script);
+        for (call, outcome) in self.open.drain(..) {
+            let has_run = has_open_script && call.name == function_name(SERVER_NAME, RUN_SCRIPT);
+            let missing = if has_run { SCRIPT_STOPPED } else { missing };
             let Outcome {
                 mut reading,
                 is_error,

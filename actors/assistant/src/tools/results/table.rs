@@ -205,7 +205,7 @@ fn cell_of(value: &Value) -> String {
 }
 
 /// A negative number is no formula.
-fn csv_cell(cell: &str) -> String {
+pub(crate) fn csv_cell(cell: &str) -> String {
     let is_part = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | ',' | 'e');
     match cell
         .strip_prefix('-')
