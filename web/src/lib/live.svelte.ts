@@ -3,6 +3,7 @@
 // what happened in between is gone and must be read again.
 import { socketHere } from "./address";
 import { get } from "./api";
+import { exactInteger } from "./approvals/arguments";
 import { backoffMs } from "./backoff";
 import type { LiveEvent } from "./types";
 
@@ -86,7 +87,8 @@ class Live {
     if (typeof data !== "string") return;
     let event: LiveEvent;
     try {
-      event = JSON.parse(data) as LiveEvent;
+      // A request for approval shows the exact arguments.
+      event = JSON.parse(data, data.includes('"approval":') ? exactInteger : undefined) as LiveEvent;
     } catch {
       return; // one unreadable event is not worth the connection
     }

@@ -11,6 +11,7 @@ it.each([
   [{ result: null, failed: true, problem: problem("T3003") }, "failed", "lost"],
   [{ result: null, failed: true, problem: problem("T3008") }, "failed", "cancelled"],
   [{ result: null, failed: false }, "calling", "running"],
+  [{ result: null, failed: false }, "approval_needed", "paused"],
   [{ result: null, failed: false }, "cancelled", "cancelled"],
   [{ result: null, failed: false }, "failed", "lost"],
 ] as const)("%j of a turn that is %s: %s", (call, turn, outcome) => {

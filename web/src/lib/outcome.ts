@@ -26,11 +26,12 @@ export function outcomeOfProblem(code: string): CallOutcome {
   return REFUSED.has(code) ? "refused" : "lost";
 }
 
-/** The outcome of a turn's call; "running" while there is none. */
-export function outcomeOf(call: Pick<ToolCall, "result" | "failed" | "problem">, turn: TurnStatus): CallOutcome | "running" {
+/** The outcome of a turn's call; "running" or "paused" while there is none. */
+export function outcomeOf(call: Pick<ToolCall, "result" | "failed" | "problem">, turn: TurnStatus): CallOutcome | "running" | "paused" {
   if (call.problem) return outcomeOfProblem(call.problem.code);
   if (call.result != null) return call.failed ? "tool_error" : "answered";
   if (turn === "routing" || turn === "calling") return "running";
+  if (turn === "approval_needed") return "paused";
   return turn === "cancelled" ? "cancelled" : "lost";
 }
 

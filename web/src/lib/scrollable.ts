@@ -1,10 +1,10 @@
-// Content that scrolls horizontally must be reachable by keyboard, but only while it does scroll.
+// Content that scrolls must be reachable by keyboard, but only while it does scroll.
 import type { Attachment } from "svelte/attachments";
 
 export function scrollable(label: string): Attachment<HTMLElement> {
   return (element) => {
     const check = () => {
-      const scrolls = element.scrollWidth > element.clientWidth + 1;
+      const scrolls = element.scrollWidth > element.clientWidth + 1 || element.scrollHeight > element.clientHeight + 1;
       if (scrolls) {
         element.tabIndex = 0;
         element.setAttribute("role", "group");

@@ -14,6 +14,11 @@ export function exactNumber(_key: string, value: unknown, context?: { source?: s
   return typeof value === "number" && written !== undefined && written !== String(value) && rawJSON ? rawJSON(written) : value;
 }
 
+/** The same for large integers only, where the other numbers are used for calculations. */
+export function exactInteger(key: string, value: unknown, context?: { source?: string }): unknown {
+  return Number.isInteger(value) && !Number.isSafeInteger(value) ? exactNumber(key, value, context) : value;
+}
+
 export type ShownArgument = { name: string; text: string; isJson: boolean };
 
 export function argumentsOf(value: unknown): ShownArgument[] {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { ToolCall } from "$lib/types";
-import { shareOf, summaryOf } from "./calls";
+import type { ProposedCall, ToolCall } from "$lib/types";
+import { allowableTools, shareOf, summaryOf, withoutBase64 } from "./calls";
 
 const call = (change: Partial<ToolCall>): ToolCall => ({ server: "time", tool: "now", arguments: {}, result: {}, failed: false, duration_ms: 20, ...change });
 const at = (ms: number) => new Date(Date.UTC(2026, 0, 1) + ms).toISOString();
@@ -28,4 +28,15 @@ it("tells the share of a call that is done", () => {
   expect(shareOf({ progress: 5, total: 4 })).toBe(1);
   expect(shareOf({ progress: 5 })).toBeNull();
   expect(shareOf(undefined)).toBeNull();
+});
+
+it("offers to allow only tools whose approval a conversation can replace", () => {
+  const proposed = (tool: string, change: Partial<ProposedCall> = {}) => ({ server: "s", tool, needs_approval: true, ...change }) as ProposedCall;
+  const calls = [proposed("a"), proposed("a"), proposed("b", { may_repeat: true }), proposed("c", { is_asked_each_time: true }), proposed("d", { needs_approval: false })];
+  expect(allowableTools(calls)).toEqual(["s/a"]);
+});
+
+it("shows no Base64 of a file", () => {
+  const result = { content: [{ type: "resource", resource: { mimeType: "application/pdf", blob: "QUJD" } }, { type: "audio", data: "QUJD" }] };
+  expect(JSON.stringify(withoutBase64({ result }))).not.toContain("QUJD");
 });

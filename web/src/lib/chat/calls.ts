@@ -1,17 +1,23 @@
-// The calls of a turn as one line. Pure.
+// What the chat shows of the calls of a turn. Pure.
+import { count, plural, size } from "$lib/format";
+import { contentOf, isObject } from "$lib/mcp";
 import { type CallOutcome, outcomeOf } from "$lib/outcome";
-import type { CallProgress, ToolCall, Turn } from "$lib/types";
+import { show } from "$lib/result/shape";
+import type { CallProgress, ProposedCall, ToolCall, Turn } from "$lib/types";
+import { visibleText } from "$lib/visible-text";
 
 export type CallSummary = {
   servers: string[];
   running: ToolCall[];
   /** What went wrong, the worst first; "answered" if nothing did. */
-  outcome: CallOutcome;
+  outcome: CallOutcome | "paused";
   /** From the start of the first call to the end of the last. */
   durationMs: number | null;
 };
 
-const WORST_FIRST: CallOutcome[] = ["lost", "tool_error", "refused", "cancelled"];
+const WORST_FIRST = ["lost", "tool_error", "refused", "cancelled", "paused"] as const;
+const BUILT_IN = "troupe";
+const PREVIEW_CHARS_MAX = 200;
 
 export function summaryOf(turn: Pick<Turn, "calls" | "status">): CallSummary {
   const outcomes = turn.calls.map((call) => outcomeOf(call, turn.status));
@@ -37,4 +43,61 @@ function durationOf(calls: ToolCall[]): number | null {
 export function shareOf(progress: CallProgress | undefined): number | null {
   if (!progress?.total || progress.total <= 0) return null;
   return Math.min(1, Math.max(0, progress.progress / progress.total));
+}
+
+/** The calls that may have changed something. Calls that wait behind a paused script have not begun. */
+export function changesOf(turn: Pick<Turn, "calls" | "status">): ToolCall[] {
+  return turn.calls.filter((call) => call.may_change && outcomeOf(call, turn.status) !== "paused");
+}
+
+/** Such as "send_mail on mail, add_note on crm (200 calls)". */
+export function countsOf(calls: Pick<ToolCall, "server" | "tool">[]): string {
+  const counts = new Map<string, number>();
+  for (const { server, tool } of calls) {
+    const name = `${tool} on ${server}`;
+    counts.set(name, (counts.get(name) ?? 0) + 1);
+  }
+  return [...counts].map(([name, calls]) => (calls > 1 ? `${name} (${count(calls)} calls)` : name)).join(", ");
+}
+
+/** The tools, as `SERVER/TOOL`, that can be allowed for the conversation in place of these approvals. */
+export function allowableTools(calls: ProposedCall[]): string[] {
+  const nameOf = ({ server, tool }: ProposedCall) => `${server}/${tool}`;
+  const excluded = new Set(calls.filter((call) => call.is_asked_each_time || call.may_repeat).map(nameOf));
+  return [...new Set(calls.filter((call) => call.needs_approval).map(nameOf))].filter((name) => !excluded.has(name));
+}
+
+function builtInArgument(call: ToolCall, tool: string, name: string): unknown {
+  return call.server === BUILT_IN && call.tool === tool && isObject(call.arguments) ? call.arguments[name] : undefined;
+}
+
+/** The code, if the call runs a script. */
+export function codeOf(call: ToolCall): string | null {
+  const code = builtInArgument(call, "run_script", "code");
+  return typeof code === "string" ? code : null;
+}
+
+/** Such as "waits 30 seconds", if the call only waits. */
+export function waitOf(call: ToolCall): string | null {
+  const seconds = builtInArgument(call, "wait", "seconds");
+  return typeof seconds === "number" ? `waits ${plural(seconds, "second")}` : null;
+}
+
+/** The beginning of the arguments, which tells calls of one tool apart. */
+export function previewOf(call: ToolCall): string {
+  if (codeOf(call) !== null || !isObject(call.arguments)) return "";
+  return waitOf(call) ?? visibleText(Object.values(call.arguments).map(show).join(", ").slice(0, PREVIEW_CHARS_MAX));
+}
+
+/** The result with a short text in place of each file. A picture stays if it is not among the files of the call. */
+export function withoutBase64({ result, files }: Pick<ToolCall, "result" | "files">): unknown {
+  if (!isObject(result) || !Array.isArray(result.content)) return result;
+  const parts = contentOf(result);
+  const content = result.content.map((part: unknown, index) => {
+    const file = isObject(part) && isObject(part.resource) ? part.resource : part;
+    if (!isObject(file) || (parts[index]?.kind === "image" && !files?.length)) return part;
+    const data = file.data ?? file.blob;
+    return typeof data === "string" ? { type: "text", text: `File: ${file.mimeType ?? "unknown type"}, ${size(Math.floor(data.length * 0.75))}` } : part;
+  });
+  return { ...result, content };
 }

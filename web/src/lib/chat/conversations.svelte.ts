@@ -1,11 +1,12 @@
 // The list of one's conversations, and the one that is open: read over HTTP, kept current over the live connection.
-import { del, get, patch, path, post } from "$lib/api";
+import { del, get, patch, path, post, ProblemError } from "$lib/api";
+import { exactInteger } from "$lib/approvals/arguments";
 import { live } from "$lib/live.svelte";
 import { poll } from "$lib/poll";
 import { Resource } from "$lib/resource.svelte";
-import type { ApprovalDecision, Conversation, ConversationPatch, ConversationSummary, FoundConversation, LiveEvent, NewConversation, Page, SayRequest, Turn } from "$lib/types";
+import type { ApprovalDecision, Conversation, ConversationPatch, ConversationSummary, FormReply, FoundConversation, LiveEvent, NewConversation, Page, SayAccepted, SayRequest, Turn } from "$lib/types";
 import { forgetDraft } from "./drafts";
-import { applyEvent, isFinal, mergeHistory, openTurn } from "./turns";
+import { afterReplacing, applyEvent, isFinal, mergeHistory, openTurn } from "./turns";
 
 const POLL_MS = 1_500;
 /** An unanswered question without news for this time is read again: the subscription may have begun after the last event. */
@@ -30,6 +31,12 @@ class ConversationList extends Resource<ConversationSummary[]> {
   async change(id: string, change: ConversationPatch): Promise<void> {
     const changed = await patch<ConversationSummary>(path`/conversations/${id}`, change);
     this.update((items) => items?.map((item) => (item.id === id ? changed : item)));
+  }
+
+  /** Changes the tools whose calls need no approval in a conversation. */
+  async changeAllowed(id: string, change: (tools: string[]) => string[]): Promise<void> {
+    const before = this.items.find((item) => item.id === id)?.allowed_tools ?? [];
+    await this.change(id, { allowed_tools: [...new Set(change(before))] });
   }
 
   /** Those whose title, questions or answers contain the text. */
@@ -68,10 +75,7 @@ export class OpenConversation {
   /** A message on its way that is not yet a turn. */
   sending = $state.raw<SayRequest | null>(null);
   /** The turns without those that the message on its way replaces. */
-  readonly shown = $derived.by(() => {
-    const replaced = this.sending?.replaces;
-    return replaced === undefined ? this.turns : this.turns.filter((turn) => turn.id < replaced);
-  });
+  readonly shown = $derived(afterReplacing(this.turns, this.sending?.replaces));
 
   readonly open = $derived(openTurn(this.turns));
 
@@ -82,6 +86,9 @@ export class OpenConversation {
   readonly #requests = new Set<Heard>();
   /** The time of the last event, or of the last request. */
   #newsAt = 0;
+  /** The number of the last request, and of the latest whose response was used. */
+  #requested = 0;
+  #used = 0;
 
   constructor(readonly id: string) {}
 
@@ -101,7 +108,7 @@ export class OpenConversation {
   async say(message: SayRequest): Promise<void> {
     this.sending = message;
     try {
-      await post(path`/conversations/${this.id}/messages`, message);
+      await this.#send(message, Intl.DateTimeFormat().resolvedOptions().timeZone);
     } catch (error) {
       this.sending = null;
       throw error;
@@ -110,16 +117,33 @@ export class OpenConversation {
     if (live.state !== "open") await this.#read();
   }
 
-  /** Approves or denies the calls that the last turn has asked for. */
-  async decide(turnId: string, approved: boolean): Promise<void> {
-    const decision: ApprovalDecision = { turn_id: turnId, approved };
-    await post(path`/conversations/${this.id}/approval`, decision);
+  /** Approves or rejects the calls at which the last turn pauses. Returns the turn that continues: a new one while older nodes run. */
+  async decide(decision: ApprovalDecision): Promise<string> {
+    const { turn_id } = await post<SayAccepted>(path`/conversations/${this.id}/approval`, decision);
+    if (live.state !== "open") await this.#read();
+    return turn_id;
+  }
+
+  /** Replies to the form of a server. */
+  async reply(reply: FormReply): Promise<void> {
+    await post(path`/conversations/${this.id}/form`, reply);
     if (live.state !== "open") await this.#read();
   }
 
   async stop(): Promise<void> {
     await post(path`/conversations/${this.id}/cancel`);
     if (live.state !== "open") await this.#read();
+  }
+
+  async #send(message: SayRequest, time_zone?: string): Promise<void> {
+    const request: SayRequest = { ...message, client: { time_zone, shows_forms: true } };
+    try {
+      await post(path`/conversations/${this.id}/messages`, request);
+    } catch (error) {
+      const isZoneUnknown = time_zone !== undefined && error instanceof ProblemError && error.status === 400 && error.message.includes("time_zone");
+      if (!isZoneUnknown) throw error;
+      await this.#send(message);
+    }
   }
 
   #show(): void {
@@ -130,10 +154,13 @@ export class OpenConversation {
 
   async #read(): Promise<void> {
     const heard: Heard = { turns: new Set(), summary: false };
+    const number = ++this.#requested;
     this.#requests.add(heard);
     this.#newsAt = performance.now();
     try {
-      const { history, ...summary } = await get<Conversation>(path`/conversations/${this.id}`);
+      const { history, ...summary } = await get<Conversation>(path`/conversations/${this.id}`, undefined, { reviver: exactInteger });
+      if (number < this.#used) return;
+      this.#used = number;
       this.#latest = mergeHistory(this.#latest, history, heard.turns);
       this.#show();
       if (history.length > 0) this.sending = null;
@@ -165,6 +192,8 @@ export class OpenConversation {
     if (event.event === "answer_chunk") this.#frame ||= requestAnimationFrame(() => this.#show());
     else this.#show();
     if (gap) void this.#read();
+    const asking = event.event === "turn_changed" ? event.turn.calls.find((call) => call.form) : undefined;
+    if (asking) this.announcement = `${asking.server} asks for your input`;
     if (event.event === "turn_ended" && isFinal(event.turn.status)) {
       this.announcement = `Answer: ${event.turn.answer.slice(0, 300) || event.turn.status}`;
     }

@@ -2,6 +2,7 @@
 import { saveFile } from "$lib/download";
 import { moment } from "$lib/format";
 import type { Conversation, Turn } from "$lib/types";
+import { changesOf, countsOf } from "./calls";
 
 export type Format = "markdown" | "json";
 
@@ -19,7 +20,9 @@ function ofTurn(turn: Turn): string {
   const question = turn.question.replace(/^/gm, "> ");
   const files = (turn.attachments ?? []).map(({ name }) => name).join(", ");
   const tools = [...new Set(turn.calls.map((call) => `${call.server}/${call.tool}`))].join(", ");
-  return [question, files && `*Files: ${files}*`, turn.answer, tools && `*Tools: ${tools}*`].filter(Boolean).join("\n\n");
+  const changes = countsOf(changesOf(turn));
+  const parts = [question, files && `*Files: ${files}*`, turn.answer, tools && `*Tools: ${tools}*`, changes && `*Changes: ${changes}*`];
+  return [turn.is_replaced && "*Replaced by a later question:*", ...parts].filter(Boolean).join("\n\n");
 }
 
 export function fileName(title: string, extension: string): string {

@@ -68,6 +68,31 @@ describe("a turn by wire", () => {
   });
 });
 
+describe("a turn that pauses for an approval", () => {
+  const approval = { calls: [], expires_at: "", number: 0, said: "One moment." };
+  const paused = turn("1", { status: "approval_needed", answer: "One moment.\n\nMay I call this tool?", approval });
+  const continued = turn("1", { status: "calling", answer: "One moment." });
+
+  it("continues after the model's words", () => {
+    const { turns, gaps } = play([{ event: "turn_changed", turn: continued }, chunk(11, " Sent.")], [paused]);
+    expect([turns[0]?.answer, gaps]).toEqual(["One moment. Sent.", 0]);
+  });
+
+  it("continues after a reconnect", () => expect(mergeHistory([paused], [continued])).toEqual([continued]));
+
+  it("ignores a history that an event has overtaken", () => {
+    expect(mergeHistory([continued], [paused], new Set(["1"]))).toEqual([continued]);
+    expect(mergeHistory([paused], [continued], new Set(["1"]))).toEqual([paused]);
+  });
+});
+
+it("keeps a replaced turn that may have changed something, and reads the conversation again", () => {
+  const before = [turn("1", { calls: [{ may_change: true } as ToolCall] }), turn("2")];
+  const { turns, gaps } = play([{ event: "turn_started", turn: turn("3", { replaces: "1" }) }], before);
+  expect(turns.map(({ id, is_replaced }) => [id, is_replaced])).toEqual([["1", true], ["3", undefined]]);
+  expect(gaps).toBe(1);
+});
+
 describe("mergeHistory", () => {
   it("keeps what arrived while the history was on its way", () => {
     const live = [turn("1", { answer: "It is noon", status: "calling" }), turn("2")];

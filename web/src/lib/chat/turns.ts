@@ -3,7 +3,7 @@ import type { ConversationEvent, ToolCall, Turn, TurnStatus } from "$lib/types";
 
 export type Applied = {
   turns: Turn[];
-  /** A piece of an answer is missing: the conversation must be read again. */
+  /** A piece of an answer is missing, or turns were replaced: the conversation must be read again. */
   gap: boolean;
 };
 
@@ -11,11 +11,12 @@ export function applyEvent(turns: Turn[], event: ConversationEvent): Applied {
   switch (event.event) {
     case "turn_started":
     case "turn_changed":
-      return { turns: put(turns, event.turn, keepLongerAnswer), gap: false };
+      return put(turns, event.turn, keepLongerAnswer);
     case "turn_ended":
-      return { turns: put(turns, event.turn, (_, next) => next), gap: false };
+      return put(turns, event.turn, (_, next) => next);
     case "answer_chunk": {
       const turn = turns.find((turn) => turn.id === event.turn_id);
+      if (turn && isFinal(turn.status)) return { turns, gap: false };
       if (!turn || event.offset > turn.answer.length) return { turns, gap: true };
       if (event.offset + event.text.length <= turn.answer.length) return { turns, gap: false }; // heard before
       const answer = turn.answer.slice(0, event.offset) + event.text;
@@ -34,7 +35,10 @@ export function mergeHistory(turns: Turn[], history: Turn[], heard: ReadonlySet<
   const merged = history.map((read) => {
     const known = turns.find((turn) => turn.id === read.id);
     if (!known) return read;
+    // A turn can leave a pause and enter another, so the status does not tell which is newer.
+    if (isPaused(read)) return heard.has(read.id) ? known : read;
     if (isFinal(read.status)) return read;
+    if (isPaused(known)) return heard.has(read.id) ? known : read;
     if (isFinal(known.status)) return known;
     return heard.has(read.id) ? keepLongerAnswer(read, known) : keepLongerAnswer(known, read);
   });
@@ -42,6 +46,11 @@ export function mergeHistory(turns: Turn[], history: Turn[], heard: ReadonlySet<
   return [...merged, ...turns.filter((turn) => turn.id > lastRead && !history.some((read) => read.id === turn.id))];
 }
 
+function isPaused(turn: Turn): boolean {
+  return turn.status === "approval_needed";
+}
+
+/** Whether the turn has ended, or pauses for an approval. */
 export function isFinal(status: TurnStatus): boolean {
   return status !== "routing" && status !== "calling";
 }
@@ -59,18 +68,29 @@ export function openTurn(turns: Turn[]): Turn | undefined {
   return turns.findLast((turn) => !isFinal(turn.status));
 }
 
-/** The turns before the one that is replaced; ids are in the order of time. */
-function without(turns: Turn[], replaced: string | undefined): Turn[] {
-  return replaced === undefined ? turns : turns.filter((turn) => turn.id < replaced);
+/** The answer without a request for approval. */
+export function wordsOf(turn: Turn): string {
+  return turn.approval ? turn.approval.said : turn.answer;
 }
 
-function put(turns: Turn[], turn: Turn, choose: (known: Turn, next: Turn) => Turn): Turn[] {
+/** The turns that stay when this one and all later ones are replaced. IDs are in the order of time. */
+export function afterReplacing(turns: Turn[], first: string | undefined): Turn[] {
+  if (first === undefined) return turns;
+  return turns.flatMap((turn) => {
+    if (turn.id < first || turn.is_replaced) return [turn];
+    return turn.calls.some((call) => call.may_change) ? [{ ...turn, is_replaced: true }] : [];
+  });
+}
+
+function put(turns: Turn[], turn: Turn, choose: (known: Turn, next: Turn) => Turn): Applied {
   const index = turns.findIndex((known) => known.id === turn.id);
-  if (index < 0) return [...without(turns, turn.replaces), turn];
-  return turns.with(index, choose(turns[index]!, turn));
+  // The node decides which of the replaced turns stay.
+  if (index < 0) return { turns: [...afterReplacing(turns, turn.replaces), turn], gap: turn.replaces !== undefined };
+  return { turns: turns.with(index, choose(turns[index]!, turn)), gap: false };
 }
 
 function keepLongerAnswer(known: Turn, next: Turn): Turn {
-  if (isFinal(next.status) || next.answer.length >= known.answer.length) return next;
+  // The answer of a paused turn ends with the request for approval, which the continued turn drops.
+  if (isPaused(known) || isFinal(next.status) || next.answer.length >= known.answer.length) return next;
   return { ...next, answer: known.answer };
 }

@@ -39,7 +39,7 @@ export async function similarPictures(id: string, signal?: AbortSignal): Promise
 }
 
 /** Whether browsers can display the document as a picture. */
-export function isShown({ media_type }: Document): boolean {
+export function isShown({ media_type }: Pick<Document, "media_type">): boolean {
   return /^image\/(png|jpeg|webp|gif|bmp)$/.test(media_type);
 }
 

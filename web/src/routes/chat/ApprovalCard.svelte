@@ -1,37 +1,56 @@
 <script lang="ts">
-  // Asks the person to approve calls that may change something.
+  // Asks the person to approve calls that may change something. Shows all that will be sent.
   import ShieldQuestion from "@lucide/svelte/icons/shield-question-mark";
+  import { SvelteSet } from "svelte/reactivity";
+  import { allowableTools } from "$lib/chat/calls";
   import { now } from "$lib/clock.svelte";
-  import { isObject } from "$lib/mcp";
-  import type { ApprovalRequest } from "$lib/types";
-  import Values from "../../components/Values.svelte";
+  import { count } from "$lib/format";
+  import type { ApprovalDecision, ApprovalRequest } from "$lib/types";
+  import ArgumentList from "../approvals/ArgumentList.svelte";
 
-  let { request, ondecide }: { request: ApprovalRequest; ondecide: (approved: boolean) => Promise<boolean> } = $props();
+  let { turnId, request, ondecide }: { turnId: string; request: ApprovalRequest; ondecide: (decision: ApprovalDecision, allowed: string[]) => Promise<boolean> } = $props();
 
+  const id = $props.id();
+  const rejected = new SvelteSet<number>();
   let deciding = $state(false);
+  const total = $derived(request.calls.length);
+  const chosen = $derived(request.calls.filter((_, index) => !rejected.has(index)));
   const expired = $derived(now() > Date.parse(request.expires_at));
-  const valuesOf = (given: unknown) => (isObject(given) ? Object.entries(given).map(([name, value]) => ({ name, value })) : []);
+  const allowable = $derived(expired ? [] : allowableTools(chosen));
 
-  async function decide(approved: boolean) {
+  async function decide(approved: boolean, allowed: string[] = []) {
     deciding = true;
-    // The decision starts the next turn, which replaces the card.
-    if (!(await ondecide(approved))) deciding = false;
+    const decision = { turn_id: turnId, number: request.number, approved, rejected: approved ? [...rejected] : [] };
+    // The card disappears when the turn continues.
+    if (!(await ondecide(decision, allowed))) deciding = false;
   }
 </script>
 
 <section class="panel border-warn/50 space-y-3 p-4 text-sm" aria-label="Approval">
-  <p class="flex items-center gap-2 font-semibold"><ShieldQuestion class="text-warn size-4 shrink-0" aria-hidden="true" />{request.calls.length === 1 ? "Call this tool?" : "Call these tools?"}</p>
+  <p class="flex items-center gap-2 font-semibold"><ShieldQuestion class="text-warn size-4 shrink-0" aria-hidden="true" />{total === 1 ? "Call this tool?" : `Make these ${count(total)} calls?`}</p>
   {#each request.calls as call, index (index)}
-    <div class="space-y-1.5">
-      <p class="break-words"><code class="font-mono text-xs font-semibold">{call.tool}</code> <span class="text-muted">on {call.server}{call.needs_approval ? "" : " (read-only)"}</span></p>
-      <Values values={valuesOf(call.arguments)} />
+    <div class={["space-y-1.5", index > 0 && "border-line border-t pt-3"]}>
+      <svelte:element this={total > 1 ? "label" : "p"} class="flex items-center gap-2">
+        {#if total > 1}
+          <input type="checkbox" class="size-4 shrink-0" disabled={deciding || expired} bind:checked={() => !rejected.has(index), (checked) => (checked ? rejected.delete(index) : rejected.add(index))} />
+        {/if}
+        <span class="min-w-0 break-words"><code class="font-mono text-xs font-semibold">{call.tool}</code> <span class="text-muted">on {call.server}{call.needs_approval || call.may_change ? "" : " (read-only)"}{call.in_script ? ", from a script" : ""}</span></span>
+      </svelte:element>
+      <ArgumentList value={call.arguments} whole />
+      {#if call.may_repeat}<p class="text-warn font-medium">This call may repeat a change that was already made.</p>{/if}
       {#if call.replaces}
         <p class="text-warn break-words">This call replaces the whole text of {call.replaces.file}{call.replaces.certain ? "" : " if the file exists"}.</p>
       {/if}
     </div>
   {/each}
   <div class="flex flex-wrap items-center gap-2">
-    <button type="button" class="btn btn-primary" disabled={deciding} onclick={() => decide(true)}>{expired ? "Renew request" : "Approve"}</button>
+    <button type="button" class="btn btn-primary" disabled={deciding || (chosen.length === 0 && !expired)} onclick={() => decide(true)}>
+      {expired ? "Renew request" : chosen.length < total ? `Approve ${count(chosen.length)} of ${count(total)}` : "Approve"}
+    </button>
     <button type="button" class="btn" disabled={deciding} onclick={() => decide(false)}>Reject</button>
+    {#if allowable.length > 0}
+      <button type="button" class="btn" disabled={deciding} aria-describedby="{id}-allow" onclick={() => decide(true, allowable)}>Allow in this chat</button>
+      <p id="{id}-allow" class="text-muted w-full text-xs break-words">“Allow in this chat” also approves all later calls of {allowable.join(", ")}, with any arguments.</p>
+    {/if}
   </div>
 </section>

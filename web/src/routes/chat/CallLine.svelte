@@ -1,14 +1,14 @@
 <script lang="ts">
   // The calls of a turn in one line, "time · 2 calls · 32 ms"; opened, each call, and why these tools were chosen.
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
-  import { shareOf, summaryOf } from "$lib/chat/calls";
+  import { shareOf, summaryOf, waitOf } from "$lib/chat/calls";
   import { now } from "$lib/clock.svelte";
   import { duration, percent, plural } from "$lib/format";
   import { session } from "$lib/session.svelte";
   import type { Turn } from "$lib/types";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import CallList from "./CallList.svelte";
   import RouteCard from "./RouteCard.svelte";
-  import ToolCard from "./ToolCard.svelte";
 
   let { turn }: { turn: Turn } = $props();
 
@@ -27,7 +27,7 @@
     {#if running}
       <span class="bg-accent animate-breathe size-2 shrink-0 rounded-full" aria-hidden="true"></span>
       <span class="min-w-0 truncate">
-        {running.server} · {summary.running.length > 1 ? `${summary.running.length} calls running` : running.tool} · <span class="tabular-nums">{seconds}&nbsp;s</span>{#if share !== null}{" · "}<span class="tabular-nums">{percent(Math.floor(share * 100) / 100)}</span>{/if}{#if running.progress?.message}{" · "}{running.progress.message}{/if}
+        {running.server} · {summary.running.length > 1 ? `${summary.running.length} calls running` : (waitOf(running) ?? running.tool)} · <span class="tabular-nums">{seconds}&nbsp;s</span>{#if share !== null}{" · "}<span class="tabular-nums">{percent(Math.floor(share * 100) / 100)}</span>{/if}{#if running.progress?.message}{" · "}{running.progress.message}{/if}
       </span>
       {#if share !== null}<progress class="h-1.5 w-20 shrink-0" max="1" value={share} aria-label="Progress of {running.tool}"></progress>{/if}
     {:else if turn.calls.length === 0}
@@ -39,7 +39,7 @@
   </summary>
   {#if open}
     <div class="pb-1">
-      {#each turn.calls as call, index (index)}<ToolCard {call} turn={turn.status} alone={turn.calls.length === 1} />{/each}
+      <CallList calls={turn.calls.filter((call) => call.script === undefined)} {turn} opensSingle />
       {#each routes as route, index (index)}<RouteCard {route} />{/each}
     </div>
   {/if}

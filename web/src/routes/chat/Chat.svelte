@@ -1,20 +1,25 @@
 <script lang="ts">
   import PanelLeft from "@lucide/svelte/icons/panel-left";
   import Plus from "@lucide/svelte/icons/plus";
+  import UserPen from "@lucide/svelte/icons/user-pen";
   import { untrack } from "svelte";
   import { link, push, replace } from "svelte-spa-router";
+  import { ProblemError } from "$lib/api";
   import { conversations, OpenConversation } from "$lib/chat/conversations.svelte";
+  import { forgetDraft, keepDraft, readDraft } from "$lib/chat/drafts";
   import { modelChoices } from "$lib/chat/models";
   import { isFinal } from "$lib/chat/turns";
   import { Attachments } from "$lib/documents/attachments.svelte";
   import { dropZone } from "$lib/documents/drop";
   import { toasts } from "$lib/toasts.svelte";
-  import type { ConversationPatch, SayRequest } from "$lib/types";
+  import type { ApprovalDecision, ConversationPatch, SayRequest } from "$lib/types";
   import { Listening } from "$lib/voice/listening.svelte";
   import { player } from "$lib/voice/player.svelte";
   import { voiceSettings } from "$lib/voice/settings.svelte";
+  import AllowedTools from "./AllowedTools.svelte";
   import Composer from "./Composer.svelte";
   import ConversationList from "./ConversationList.svelte";
+  import InstructionsDialog from "./InstructionsDialog.svelte";
   import ModelPicker from "./ModelPicker.svelte";
   import Thread from "./Thread.svelte";
   import ToolChoice from "./ToolChoice.svelte";
@@ -23,7 +28,11 @@
   let { params }: { params?: { id?: string | null } } = $props();
 
   const NEW = "new";
+  const CONVERSATION_FULL = "T5013";
   let listShown = $state(false);
+  let instructionsShown = $state(false);
+  /** The conversation that has refused a message because it is full. */
+  let fullId = $state<string | null>(null);
   // The conversation that this page has just created, until its address is open.
   let fresh = $state.raw<OpenConversation | null>(null);
 
@@ -39,6 +48,8 @@
   const listening = new Listening(heard, () => player.stop());
   /** The spoken question whose answer is read out. */
   let askedAloud = $state<string | null>(null);
+  /** The turn that was read out up to a request for approval. What follows the decision is read out, too. */
+  let pausedAloud = $state.raw<{ turnId: string; number?: number; said: string } | null>(null);
   let dropping = $state(false);
   let composer = $state<Composer>();
 
@@ -60,9 +71,14 @@
   });
   $effect(() => {
     const last = conversation?.turns.at(-1);
-    if (!last || conversation?.sending !== null || last.question !== askedAloud || !isFinal(last.status)) return;
+    if (!last || conversation?.sending !== null || !isFinal(last.status)) return;
+    const { id, answer, approval } = last;
+    const isContinued = pausedAloud?.turnId === id && (!approval || approval.number !== pausedAloud.number);
+    if (!isContinued && last.question !== askedAloud) return;
+    const said = isContinued ? (pausedAloud?.said ?? "") : "";
     askedAloud = null;
-    if (last.answer) untrack(() => player.play(last.id, last.answer));
+    pausedAloud = approval ? { turnId: id, number: approval.number, said: approval.said } : null;
+    untrack(() => player.play(id, answer.startsWith(said) ? answer.slice(said.length) : answer));
   });
 
   /** Whether all attached files have been processed. */
@@ -89,9 +105,18 @@
       await target.say(message);
       return true;
     } catch (error) {
-      toasts.failed("Message not sent", error);
+      if (conversation && error instanceof ProblemError && error.code === CONVERSATION_FULL) fullId = conversation.id;
+      else toasts.failed("Message not sent", error);
       return false;
     }
+  }
+
+  /** Opens a new conversation with the unsent message, the tools and the model of a full one. */
+  async function continueInNew(id: string) {
+    keepDraft(NEW, [readDraft(NEW), readDraft(id)].filter(Boolean).join("\n\n"));
+    forgetDraft(id);
+    forNew = { virtual_server: summary?.virtual_server, model: summary?.model };
+    await push("/chat");
   }
 
   /** Sends a question with the attached files. An edited question keeps its own files. */
@@ -126,9 +151,22 @@
     if (sent && voiceSettings.values.answersAloud) askedAloud = words;
   }
 
-  async function decide(turnId: string, approved: boolean): Promise<boolean> {
+  function revoke(id: string, tool: string) {
+    choiceStored = choiceStored
+      .then(() => conversations.changeAllowed(id, (tools) => tools.filter((other) => other !== tool)))
+      .catch((error: unknown) => toasts.failed("Tool is still allowed", error));
+  }
+
+  /** Sends a decision. The `allowed` tools need no further approval in this conversation. */
+  async function decide(decision: ApprovalDecision, allowed: string[]): Promise<boolean> {
+    const target = conversation;
+    if (!target) return false;
+    player.stop();
     try {
-      await conversation?.decide(turnId, approved);
+      await choiceStored;
+      if (allowed.length > 0) await conversations.changeAllowed(target.id, (tools) => [...tools, ...allowed]);
+      const turnId = await target.decide(decision);
+      if (turnId !== decision.turn_id && pausedAloud?.turnId === decision.turn_id) pausedAloud = { turnId, said: "" };
       return true;
     } catch (error) {
       toasts.failed("Decision not sent", error);
@@ -175,14 +213,30 @@
     {:else}
       <Welcome onask={ask} />
     {/if}
+    {#if conversation}
+      {@const id = conversation.id}
+      <div class="mx-auto w-full max-w-3xl shrink-0 px-3 md:px-6">
+        {#if fullId === id}
+          <div class="bg-warn-soft mb-2 flex flex-wrap items-center gap-2 rounded-lg p-3 text-sm" role="alert">
+            <p class="min-w-0 flex-1 basis-56">This conversation is full. Your message was not sent.</p>
+            <button type="button" class="btn" onclick={() => continueInNew(id)}>Continue in a new conversation</button>
+          </div>
+        {/if}
+        <AllowedTools tools={summary?.allowed_tools ?? []} onrevoke={(tool) => revoke(id, tool)} />
+      </div>
+    {/if}
     {#key conversation?.id ?? NEW}
       <Composer bind:this={composer} draftKey={conversation?.id ?? NEW} busy={conversation?.open !== undefined || conversation?.sending != null} {listening} {attachments} onready={filesRead} onsay={sayWithFiles} onstop={stop}>
         {#snippet choices()}
           <ToolChoice chosen={chosen && (chosen.virtual_server ?? null)} onchoose={(virtual_server) => choose({ virtual_server })} />
           <ModelPicker chosen={chosen && (chosen.model ?? null)} onchoose={(model) => choose({ model })} />
+          <button type="button" class="btn btn-quiet btn-small shrink-0" onclick={() => (instructionsShown = true)}>
+            <UserPen class="size-3.5" aria-hidden="true" /><span class="max-sm:sr-only">Instructions</span>
+          </button>
         {/snippet}
       </Composer>
     {/key}
     <p class="sr-only" aria-live="polite">{conversation?.announcement ?? ""}</p>
   </section>
 </div>
+{#if instructionsShown}<InstructionsDialog onclose={() => (instructionsShown = false)} />{/if}

@@ -2,7 +2,7 @@
   import ArrowDown from "@lucide/svelte/icons/arrow-down";
   import { tick, untrack } from "svelte";
   import type { OpenConversation } from "$lib/chat/conversations.svelte";
-  import type { SayRequest, Turn } from "$lib/types";
+  import type { ApprovalDecision, SayRequest, Turn } from "$lib/types";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
   import Question from "./Question.svelte";
@@ -14,7 +14,7 @@
     onsay,
     ondecide,
     onedit,
-  }: { conversation: OpenConversation; title: string; onsay: (message: SayRequest) => Promise<boolean>; ondecide: (turnId: string, approved: boolean) => Promise<boolean>; onedit: (turn: Turn) => void } = $props();
+  }: { conversation: OpenConversation; title: string; onsay: (message: SayRequest) => Promise<boolean>; ondecide: (decision: ApprovalDecision, allowed: string[]) => Promise<boolean>; onedit: (turn: Turn) => void } = $props();
 
   const NEAR_PX = 80;
   const ABOVE_PX = 16;
@@ -119,7 +119,7 @@
         <p class="text-center"><button type="button" class="btn btn-small" onclick={addEarlier}>Show earlier messages</button></p>
       {/if}
       {#each turns.slice(first) as turn (turn.id)}
-        <TurnView {turn} last={turn.id === lastId} {onsay} {ondecide} {onedit} />
+        <TurnView {turn} last={turn.id === lastId && !turn.is_replaced} {onsay} {ondecide} onreply={(reply) => conversation.reply(reply)} {onedit} />
       {/each}
       {#if conversation.sending !== null}
         <div class="flex justify-end"><Question text={conversation.sending.text} /></div>

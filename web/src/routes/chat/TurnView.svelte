@@ -6,15 +6,16 @@
   import { ACCOUNT_NEEDED, serversWithoutAccount } from "$lib/accounts/needed";
   import { here } from "$lib/address";
   import { piecesOf } from "$lib/chat/answer";
+  import { changesOf, countsOf } from "$lib/chat/calls";
   import { usageText } from "$lib/chat/models";
-  import { isFinal } from "$lib/chat/turns";
+  import { isFinal, wordsOf } from "$lib/chat/turns";
   import { now } from "$lib/clock.svelte";
   import { duration } from "$lib/format";
   import { featureOf } from "$lib/models";
   import { session } from "$lib/session.svelte";
   import { speech } from "$lib/voice/available.svelte";
   import { citationsOf, withoutSourceList } from "$lib/documents/citations";
-  import type { FoundPassage, SayRequest, Turn } from "$lib/types";
+  import type { ApprovalDecision, FormReply, FoundPassage, SayRequest, Turn } from "$lib/types";
   import Copy from "../../components/Copy.svelte";
   import Logo from "../../components/Logo.svelte";
   import Markdown from "../../components/Markdown.svelte";
@@ -26,34 +27,56 @@
   import ApprovalCard from "./ApprovalCard.svelte";
   import AttachmentChips from "./AttachmentChips.svelte";
   import CallLine from "./CallLine.svelte";
+  import CallList from "./CallList.svelte";
   import HeldCalls from "./HeldCalls.svelte";
   import ModelOffer from "./ModelOffer.svelte";
   import OfferForm from "./OfferForm.svelte";
+  import ProducedFiles from "./ProducedFiles.svelte";
   import Question from "./Question.svelte";
+  import Rows from "./Rows.svelte";
   import ScreenCard from "./ScreenCard.svelte";
+  import ServerForm from "./ServerForm.svelte";
   import Sources from "./Sources.svelte";
 
-  let { turn, last, onsay, ondecide, onedit }: { turn: Turn; last: boolean; onsay: (message: SayRequest) => Promise<boolean>; ondecide: (turnId: string, approved: boolean) => Promise<boolean>; onedit: (turn: Turn) => void } = $props();
+  type Props = {
+    turn: Turn;
+    last: boolean;
+    onsay: (message: SayRequest) => Promise<boolean>;
+    ondecide: (decision: ApprovalDecision, allowed: string[]) => Promise<boolean>;
+    onreply: (reply: FormReply) => Promise<void>;
+    onedit: (turn: Turn) => void;
+  };
+  let { turn, last, onsay, ondecide, onreply, onedit }: Props = $props();
 
   const SLOW_MS = 1_000;
+  const FIRST_CHANGES = 5;
   const final = $derived(isFinal(turn.status));
   const waiting = $derived(!final && turn.answer === "" && turn.calls.every((call) => call.failed || call.result !== null));
-  const waited = $derived(waiting ? now() - Date.parse(turn.at) : 0);
+  const waitsAfterCalls = $derived(waiting && turn.calls.length > 0);
+  /** The time of calls and of pauses does not count. */
+  const waitingSince = $derived(waitsAfterCalls ? Date.now() : Date.parse(turn.at));
+  const waited = $derived(waiting ? now() - waitingSince : 0);
+  const changes = $derived(changesOf(turn));
+  const withRows = $derived(final && !turn.is_replaced ? turn.calls.findLast((call) => call.table) : undefined);
+  const asking = $derived(final ? [] : turn.calls.flatMap(({ server, tool, form }) => (form ? [{ server, tool, form }] : [])));
   const sources = $derived(citationsOf(turn));
   const approval = $derived(last && turn.status === "approval_needed" ? turn.approval : undefined);
   const offers = $derived(last && final ? (turn.offers ?? []) : []);
   const withoutAccount = $derived(last && final ? serversWithoutAccount(turn.calls) : []);
   const feature = $derived(last && final ? featureOf(turn) : null);
   const isOnlyAccounts = $derived(withoutAccount.length > 0 && turn.status === "failed" && turn.calls.every((call) => call.problem?.code === ACCOUNT_NEEDED));
-  /** Above forms the first paragraph is enough: the rest names the same tools. Cards for approvals and accounts replace the answer. */
-  const answer = $derived(approval || isOnlyAccounts ? "" : offers.length > 0 ? (turn.answer.split("\n\n")[0] ?? "") : turn.answer);
+  /** Above forms the first paragraph is enough: the rest names the same tools. The card for accounts replaces the answer. */
+  const answer = $derived(isOnlyAccounts ? "" : offers.length > 0 ? (turn.answer.split("\n\n")[0] ?? "") : wordsOf(turn));
+  /** What is copied and read aloud. */
+  const text = $derived(approval ? turn.answer : wordsOf(turn));
   const pieces = $derived(final ? piecesOf(answer, turn.calls) : [{ text: answer }]);
   let opened = $state.raw<FoundPassage | null>(null);
 
   const askAgain = () => onsay({ text: turn.question, attachments: turn.attachments?.map(({ id }) => id), replaces: turn.id });
 </script>
 
-<article class={["-mx-2 space-y-3 px-2", !last && "skippable"]} aria-label="Question and answer">
+<article class={["-mx-2 space-y-3 px-2", !last && "skippable", turn.is_replaced && "text-muted border-line-strong rounded-xl border border-dashed py-3"]} aria-label="Question and answer">
+  {#if turn.is_replaced}<p class="text-xs font-medium">Replaced by a later question. Its changes were not undone.</p>{/if}
   {#if turn.attachments?.length}<AttachmentChips attachments={turn.attachments} />{/if}
   <div class="group flex items-center justify-end gap-1">
     {#if last && final}
@@ -69,6 +92,12 @@
     <div class="min-w-0 flex-1 space-y-2">
       {#if turn.screen}<ScreenCard screen={turn.screen} askedAt={turn.at} />{/if}
       {#if turn.calls.length > 0 || (final && turn.route && session.may("operator"))}<CallLine {turn} />{/if}
+      {#if changes.length > 0}
+        <div class="panel text-ink" role="group" aria-label="Changes">
+          <p class="px-3 pt-2 text-xs break-words"><span class="font-semibold">Calls that may change data</span>{#if changes.length > FIRST_CHANGES}: {countsOf(changes)}{/if}</p>
+          <CallList calls={changes} {turn} first={FIRST_CHANGES} />
+        </div>
+      {/if}
 
       {#if waiting}
         <p class="text-muted flex items-center gap-2 text-sm">
@@ -84,8 +113,15 @@
           <Markdown text={withoutSourceList(piece.text, sources)} sources={sources.length} oncite={(number) => (opened = sources[number - 1] ?? null)} />
         {/if}
       {/each}
+      <ProducedFiles files={turn.calls.flatMap((call) => call.files ?? [])} />
+      {#if withRows?.table}{#key withRows.table.name}<Rows table={withRows.table} tool={withRows.tool} />{/key}{/if}
       {#if final && sources.length > 0}<Sources passages={sources} onopen={(passage) => (opened = passage)} />{/if}
-      {#if approval}<ApprovalCard request={approval} ondecide={(approved) => ondecide(turn.id, approved)} />{/if}
+      {#if approval}
+        {#key approval.number}<ApprovalCard turnId={turn.id} request={approval} {ondecide} />{/key}
+      {:else if turn.approval}
+        <p class="text-muted text-sm break-words">Approval was requested for {countsOf(turn.approval.calls)}.</p>
+      {/if}
+      {#each asking as { server, tool, form } (form.id)}<ServerForm {server} {tool} {form} {onreply} />{/each}
       {#if withoutAccount.length > 0}<AccountCard servers={withoutAccount} askedAt={turn.at} onagain={askAgain} />{/if}
       {#each offers as offer, index (`${offer.server}/${offer.tool}`)}
         <OfferForm {offer} first={index === 0} name="offers-{turn.id}" onrun={(text) => onsay({ text })} />
@@ -101,7 +137,7 @@
             <a class="link" href={here(`/errors/${turn.problem.code}`)} target="_blank" rel="noreferrer">{turn.problem.code}: {turn.problem.title}</a>
           {/if}
           <span class="-ml-1.5 flex items-center">
-            {#if turn.answer}<Copy text={turn.answer} label="Copy answer" />{#if speech.speaks}<AnswerPlayer turnId={turn.id} text={turn.answer} />{/if}{/if}
+            {#if text && !turn.is_replaced}<Copy {text} label="Copy answer" />{#if speech.speaks}<AnswerPlayer turnId={turn.id} {text} />{/if}{/if}
             {#if last}
               <button type="button" class="btn btn-quiet btn-small btn-icon" aria-label="Regenerate answer" title="Regenerate answer" onclick={askAgain}><RefreshCw class="size-3.5" aria-hidden="true" /></button>
             {/if}
