@@ -116,8 +116,7 @@ test("a call that requires approval is made only after the approval", async () =
   assert.match(await card.innerText(), /convert_time on time/);
   await screenshot(page, "chat-approval");
   await card.getByRole("button", { name: "Approve" }).click();
-  const answered = page.getByRole("article", { name: "Question and answer" }).nth(1);
-  await answered.getByText(/\d\d:30 in Tokyo/).filter({ visible: true }).first().waitFor();
+  await asked.getByText(/\d\d:30 in Tokyo/).filter({ visible: true }).first().waitFor();
   await page.getByRole("region", { name: "Approval" }).waitFor({ state: "detached" });
   assertNoComplaints(page, "approval");
 });
@@ -126,9 +125,8 @@ test("a call that is not approved is not shown as failed", async () => {
   const page = await loggedIn(browser, node);
   const asked = await ask(page, "convert 14:30 from Europe/Berlin to Asia/Tokyo");
   await asked.getByRole("region", { name: "Approval" }).getByRole("button", { name: "Reject" }).click();
-  const refused = page.getByRole("article", { name: "Question and answer" }).nth(1);
-  await refused.getByText("refused", { exact: true }).waitFor();
-  assert.equal(await refused.getByText("failed", { exact: true }).count(), 0);
+  await asked.getByText("refused", { exact: true }).waitFor();
+  assert.equal(await asked.getByText("failed", { exact: true }).count(), 0);
   assertNoComplaints(page, "a call that is not approved");
 });
 

@@ -1,52 +1,22 @@
 // A language model is connected in the settings, and answers questions from then on.
 import assert from "node:assert/strict";
-import { createServer } from "node:http";
 import { after, before, test } from "node:test";
 import { assertAccessibleInBothThemes, assertNoComplaints, launch, loggedIn, screenshot } from "./support/browser.js";
+import { MODEL_KEY as KEY, ScriptedModel, calling } from "./support/model.js";
 import { TroupeNode, assertEventually, servers } from "./support/node.js";
-
-const KEY = "sk-browser-test";
 
 let node;
 let browser;
 let model;
 
-/** A model that passes the trial and asks for the time in Tokyo, or tells the last result. */
-class ScriptedModel {
-  static async start() {
-    const scripted = new ScriptedModel();
-    scripted.server = createServer((request, response) => void scripted.answer(request, response));
-    await new Promise((listening) => scripted.server.listen(0, "127.0.0.1", listening));
-    scripted.url = `http://127.0.0.1:${scripted.server.address().port}/v1`;
-    return scripted;
-  }
-
-  async answer(request, response) {
-    let body = "";
-    for await (const piece of request) body += piece;
-    const send = (status, value) => {
-      response.writeHead(status, { "content-type": "application/json" });
-      response.end(JSON.stringify(value));
-    };
-    if (request.headers.authorization !== `Bearer ${KEY}`) return send(401, { error: { message: "Incorrect API key" } });
-    if (request.method === "GET") return send(request.url === "/v1/models" ? 200 : 404, { data: [{ id: "scripted", context_length: 8192 }] });
-    const { messages, tools } = JSON.parse(body);
-    const last = messages.at(-1);
-    const name = tools?.map((tool) => tool.function.name).find((name) => /get_(weather|current_time)$/.test(name));
-    const values = name === "get_weather" ? { city: "Paris" } : { timezone: "Asia/Tokyo" };
-    const call = { id: "1", type: "function", function: { name, arguments: JSON.stringify(values) } };
-    const message = last.role === "user" && name ? { tool_calls: [call] } : { content: "The **model** says that it is evening." };
-    send(200, { choices: [{ message: { role: "assistant", ...message }, finish_reason: "stop" }], usage: { prompt_tokens: 3000, completion_tokens: 20 } });
-  }
-
-  stop() {
-    this.server.closeAllConnections();
-    this.server.close();
-  }
+/** Asks for the time in Tokyo, or tells the last result. */
+function reply(messages, tools) {
+  const name = tools.find((name) => name.endsWith("get_current_time"));
+  return messages.at(-1).role === "user" && name ? calling([name, { timezone: "Asia/Tokyo" }]) : { content: "The **model** says that it is evening." };
 }
 
 before(async () => {
-  model = await ScriptedModel.start();
+  model = await ScriptedModel.start(reply, 8192);
   node = await TroupeNode.start();
   await node.addServer("time", servers.time);
   browser = await launch();

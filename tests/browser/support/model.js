@@ -1,0 +1,41 @@
+// A language model behind the OpenAI API whose replies a test decides.
+import { createServer } from "node:http";
+
+export const MODEL_KEY = "sk-browser-test";
+
+/** A reply that calls functions, each given as `[name, arguments]`. */
+export function calling(...calls) {
+  return { tool_calls: calls.map(([name, values]) => ({ id: crypto.randomUUID(), type: "function", function: { name, arguments: JSON.stringify(values) } })) };
+}
+
+export class ScriptedModel {
+  /** `reply` returns the message for a request. The model passes Troupe's trial by itself. */
+  static async start(reply, contextTokens = 128_000) {
+    const scripted = Object.assign(new ScriptedModel(), { reply, contextTokens });
+    scripted.server = createServer((request, response) => void scripted.answer(request, response));
+    await new Promise((listening) => scripted.server.listen(0, "127.0.0.1", listening));
+    scripted.url = `http://127.0.0.1:${scripted.server.address().port}/v1`;
+    return scripted;
+  }
+
+  async answer(request, response) {
+    let body = "";
+    for await (const piece of request.setEncoding("utf8")) body += piece;
+    const send = (status, value) => {
+      response.writeHead(status, { "content-type": "application/json" });
+      response.end(JSON.stringify(value));
+    };
+    if (request.headers.authorization !== `Bearer ${MODEL_KEY}`) return send(401, { error: { message: "Incorrect API key" } });
+    if (request.method === "GET") return send(request.url === "/v1/models" ? 200 : 404, { data: [{ id: "scripted", context_length: this.contextTokens }] });
+    const { messages, tools = [] } = JSON.parse(body);
+    const names = tools.map((tool) => tool.function.name);
+    const isTrial = names.includes("get_weather") && messages.at(-1).role === "user";
+    const message = isTrial ? calling(["get_weather", { city: "Paris" }]) : this.reply(messages, names);
+    send(200, { choices: [{ message: { role: "assistant", ...message }, finish_reason: "stop" }], usage: { prompt_tokens: 3000, completion_tokens: 20 } });
+  }
+
+  stop() {
+    this.server.closeAllConnections();
+    this.server.close();
+  }
+}
