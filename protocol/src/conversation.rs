@@ -303,6 +303,8 @@ pub struct ResultRows {
 pub struct CallForm {
     /// ID of the form. Send it with the reply.
     pub id: String,
+    /// The server that asks. During a script, it differs from the server of the call.
+    pub server: String,
     /// What the server asks for.
     pub message: String,
     /// JSON Schema of the fields; absent if the server asks the user to open `url`.

@@ -146,7 +146,7 @@ impl CallWithForms<'_> {
         if asked != method::ELICITATION_CREATE {
             return Err(format!("the chat does not support {asked}"));
         }
-        let form = form_of(params.map_or("{}", RawValue::get))?;
+        let form = form_of(self.upstream.name().as_str(), params.map_or("{}", RawValue::get))?;
         let has_fields = form.schema.is_some();
         let reply = (self.asker)(form).await.ok_or("the form was not answered")?;
         let result = match (reply.accepted, has_fields) {
@@ -179,7 +179,7 @@ struct Elicitation {
 }
 
 /// The form for the parameters of `elicitation/create`, or why it cannot be shown.
-fn form_of(params: &str) -> Result<CallForm, String> {
+fn form_of(server: &str, params: &str) -> Result<CallForm, String> {
     if params.len() > FORM_BYTES_MAX {
         return Err(format!("the form has more than {FORM_BYTES_MAX} bytes"));
     }
@@ -187,6 +187,7 @@ fn form_of(params: &str) -> Result<CallForm, String> {
         serde_json::from_str(params).map_err(|error| format!("the form is invalid ({error})"))?;
     let mut form = CallForm {
         id: Ulid::generate().to_string(),
+        server: server.to_owned(),
         message: asked.message,
         schema: None,
         url: None,
@@ -208,17 +209,25 @@ mod tests {
 
     #[test]
     fn a_form_has_fields_or_a_web_address_and_a_bounded_size() {
-        let link =
-            |url: &str| form_of(&json!({ "mode": "url", "message": "Sign in", "url": url }).to_string());
+        let link = |url: &str| {
+            form_of(
+                "s",
+                &json!({ "mode": "url", "message": "Sign in", "url": url }).to_string(),
+            )
+        };
         let form = link("https://shop.example/sign-in").unwrap();
         assert_eq!(form.url.as_deref(), Some("https://shop.example/sign-in"));
         for url in ["javascript:void(0)", "file:///notes.txt", "sign-in"] {
             assert!(link(url).unwrap_err().contains("http or https"), "{url}");
         }
-        let fields =
-            |message: &str| form_of(&json!({ "message": message, "requestedSchema": {} }).to_string());
+        let fields = |message: &str| {
+            form_of(
+                "s",
+                &json!({ "message": message, "requestedSchema": {} }).to_string(),
+            )
+        };
         assert_eq!(fields("Who?").unwrap().schema, Some(json!({})));
         assert!(fields(&"a".repeat(FORM_BYTES_MAX)).is_err());
-        assert!(form_of(r#"{"message":"Who?"}"#).is_err());
+        assert!(form_of("s", r#"{"message":"Who?"}"#).is_err());
     }
 }

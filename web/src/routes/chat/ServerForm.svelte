@@ -9,7 +9,7 @@
   import { visibleText } from "$lib/visible-text";
   import SchemaField from "../../components/SchemaField.svelte";
 
-  let { server, tool, form, onreply }: { server: string; tool: string; form: CallForm; onreply: (reply: FormReply) => Promise<void> } = $props();
+  let { form, onreply }: { form: CallForm; onreply: (reply: FormReply) => Promise<void> } = $props();
 
   const { schema, url } = untrack(() => form);
   /** A request without fields is a confirmation. */
@@ -42,7 +42,7 @@
 </script>
 
 <form bind:this={element} class="panel border-accent/50 space-y-3 p-4 text-sm" onsubmit={accept} novalidate>
-  <p class="break-words"><span class="font-semibold">The server {server} asks for your input</span> <span class="text-muted">during a call of {tool}</span></p>
+  <p class="font-semibold break-words">The server {form.server} asks for your input</p>
   <p class="break-words whitespace-pre-wrap">{visibleText(form.message)}</p>
   {#if page}
     <p class="break-all">The page is on <strong>{page.host}</strong><span class="text-muted block font-mono text-xs">{page.href}</span></p>

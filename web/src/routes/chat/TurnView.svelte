@@ -58,7 +58,7 @@
   const waited = $derived(waiting ? now() - waitingSince : 0);
   const changes = $derived(changesOf(turn));
   const withRows = $derived(final && !turn.is_replaced ? turn.calls.findLast((call) => call.table) : undefined);
-  const asking = $derived(final ? [] : turn.calls.flatMap(({ server, tool, form }) => (form ? [{ server, tool, form }] : [])));
+  const forms = $derived(final ? [] : turn.calls.flatMap(({ form }) => form ?? []));
   const sources = $derived(citationsOf(turn));
   const approval = $derived(last && turn.status === "approval_needed" ? turn.approval : undefined);
   const offers = $derived(last && final ? (turn.offers ?? []) : []);
@@ -121,7 +121,7 @@
       {:else if turn.approval}
         <p class="text-muted text-sm break-words">Approval was requested for {countsOf(turn.approval.calls)}.</p>
       {/if}
-      {#each asking as { server, tool, form } (form.id)}<ServerForm {server} {tool} {form} {onreply} />{/each}
+      {#each forms as form (form.id)}<ServerForm {form} {onreply} />{/each}
       {#if withoutAccount.length > 0}<AccountCard servers={withoutAccount} askedAt={turn.at} onagain={askAgain} />{/if}
       {#each offers as offer, index (`${offer.server}/${offer.tool}`)}
         <OfferForm {offer} first={index === 0} name="offers-{turn.id}" onrun={(text) => onsay({ text })} />

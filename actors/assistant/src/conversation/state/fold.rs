@@ -59,7 +59,8 @@ impl ConversationState {
     fn mark_replaced(&mut self, first: TurnId) {
         for turn in self.turns.iter_mut().filter(|turn| turn.id >= first) {
             turn.is_replaced = true;
-            if turn.approval.take().is_some() {
+            if let Some(request) = turn.approval.take() {
+                turn.answer = request.said;
                 turn.status = TurnStatus::Cancelled;
             }
             self.waiting = None;
