@@ -30,6 +30,8 @@ pub(super) struct Candidate {
     pub ranked: Ranked,
     pub reading: Reading,
     fit: f32,
+    /// The part of the fit that does not come from the search.
+    reading_fit: f32,
     /// How far it is ahead of its best rival.
     lead: f32,
 }
@@ -79,9 +81,7 @@ impl Candidate {
         let count = |count: usize, max: usize| count.min(max) as f32;
         let flag = |flag: bool| f32::from(u8::from(flag));
         let is_deprecated = ranked.tool.description.to_lowercase().contains("deprecated");
-        let fit = 5.0 * ranked.score / best_score
-            - 0.8 * count(reading.unplaced_words, 8)
-            - 0.7 * count(reading.unsaid, 3)
+        let reading_fit = -0.8 * count(reading.unplaced_words, 8) - 0.7 * count(reading.unsaid, 3)
             + 0.3 * count(reading.named, 3)
             + 0.5 * flag(reading.named > 0 && reading.unsaid == 0)
             + 0.4 * count(reading.typed, 3)
@@ -90,11 +90,23 @@ impl Candidate {
             - flag(ranked.yields)
             - 1.5 * flag(is_deprecated);
         Self {
+            fit: 5.0 * ranked.score / best_score + reading_fit,
             ranked,
             reading,
-            fit,
+            reading_fit,
             lead: 0.0,
         }
+    }
+
+    /// Whether a tool of another server takes the whole message at least as well. The search then only compares the wording of
+    /// their descriptions, which does not tell whose data the person means.
+    fn is_matched_by(&self, other: &Self) -> bool {
+        other.ranked.tool.server != self.ranked.tool.server
+            && !other.ranked.yields
+            && other.is_named_if_built_in()
+            && self.reading.is_complete()
+            && other.reading.is_complete()
+            && other.reading_fit >= self.reading_fit
     }
 
     /// Works out how likely the tool is meant.
@@ -163,24 +175,19 @@ impl Choice {
             .collect();
         candidates.sort_by(|a, b| b.fit.total_cmp(&a.fit));
         let lead = |one: &Candidate| {
-            // For reading, a tool of the same name on another server will do as well.
-            let is_same = |other: &Candidate| {
-                one.ranked.tool.hints.read_only && other.ranked.tool.name == one.ranked.tool.name
-            };
             let is_rival = |other: &&Candidate| {
                 let (own, others) = (&one.reading, &other.reading);
                 // "What time is it?" names `get_time`, and neither names nor fills `convert_time`.
                 let is_weaker =
                     own.unsaid == 0 && others.unsaid > 0 && others.missing.len() > own.missing.len();
-                !std::ptr::eq(*other, one)
-                    && !is_same(other)
-                    && !is_weaker
-                    && (one.ranked.yields || !other.ranked.yields)
+                !std::ptr::eq(*other, one) && !is_weaker && (one.ranked.yields || !other.ranked.yields)
             };
-            candidates
-                .iter()
-                .find(is_rival)
-                .map_or(LEAD_MAX, |rival| one.fit - rival.fit)
+            let rival = candidates.iter().find(is_rival);
+            let lead = rival.map_or(LEAD_MAX, |rival| one.fit - rival.fit);
+            match candidates.iter().any(|other| one.is_matched_by(other)) {
+                true => lead.min(0.0),
+                false => lead,
+            }
         };
         let leads: Vec<f32> = candidates.iter().map(lead).collect();
         for (candidate, lead) in candidates.iter_mut().zip(leads) {
@@ -201,8 +208,9 @@ impl Choice {
             .filter(|one| one.is_near(is_alone, is_only))
             .take(OFFERED_TOOLS_MAX)
             .collect();
-        let fit_min = near.first().map_or(0.0, |best| best.fit - OFFERED_BEHIND_MAX);
-        near.retain(|one| one.fit >= fit_min);
+        if let Some(&best) = near.first() {
+            near.retain(|one| one.fit >= best.fit - OFFERED_BEHIND_MAX || best.is_matched_by(one));
+        }
         near
     }
 }

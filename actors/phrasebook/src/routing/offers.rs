@@ -43,16 +43,13 @@ pub fn ranked_route(choice: &Choice, chosen: &Candidate, decision: Decision) -> 
         ranked.confidence * 100.0
     );
     let tool = format!("{}/{}", ranked.tool.server, ranked.tool.name);
-    let mut why = match decision {
+    let why = match decision {
         Decision::Call => format!("{tool} is the best match ({scores})."),
         Decision::Ask => format!("{tool} matches ({scores}), but another tool matches about as well."),
         _ => {
             format!("{tool} is the closest match, but not close enough to call it without asking ({scores}).")
         }
     };
-    if !ranked.same_at.is_empty() {
-        why += &format!(" The same tool is available on {}.", ranked.same_at.join(", "));
-    }
     let others = choice
         .candidates
         .iter()
