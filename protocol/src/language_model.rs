@@ -1,8 +1,11 @@
 //! The language models that answer questions: connecting them for the whole cluster, and their usage.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::access::{ClearText, SecretName};
 use crate::api::stated;
 use crate::error::Problem;
 
@@ -70,6 +73,14 @@ pub struct LanguageModel {
     pub model: String,
     /// Whether an API key is stored for the endpoint.
     pub has_key: bool,
+    /// Name of the secret from which the API key is read, if the model refers to one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional, type = "string"))]
+    pub api_key_secret: Option<SecretName>,
+    /// Names of the further headers of each request.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<String>>"))]
+    pub header_names: Vec<String>,
     /// Whether `router.planner_url` in the node's configuration file sets the model. This model is the default on
     /// that node.
     pub is_from_file: bool,
@@ -246,6 +257,15 @@ pub struct ConnectLanguageModel {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub api_key: Option<String>,
+    /// In place of `api_key`: name of a secret that is read for each request, such as `vertex:token`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional, type = "string"))]
+    pub api_key_secret: Option<SecretName>,
+    /// Further headers of each request. Each value refers to a secret, such as `Bearer ${secret:NAME}`. If the field is
+    /// left out, the headers stored for the same URL are used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional, type = "Record<string, string>"))]
+    pub headers: Option<BTreeMap<String, ClearText>>,
     /// API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]

@@ -176,6 +176,9 @@ pub struct ModelSetup {
     /// Name of the secret with the API key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api_key_secret: Option<SecretName>,
+    /// Further headers of each request. Each value refers to a secret, such as `Bearer ${secret:NAME}`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, ClearText>,
     /// API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub api: Option<ModelApi>,

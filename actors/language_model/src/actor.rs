@@ -191,7 +191,11 @@ async fn prepared(
     key: &str,
     record: &LanguageModelRecord,
 ) -> Result<UsedModel, LanguageModelError> {
-    let api_key = match record.has_key {
+    // A source may be slow, so only requests ask it.
+    let is_in_source = record
+        .key_reference()
+        .is_some_and(|name| name.source_reference().is_some());
+    let api_key = match record.has_key && !is_in_source {
         true => Some(handle.api_key(key, record).await?),
         false => None,
     };

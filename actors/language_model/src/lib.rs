@@ -7,6 +7,7 @@
 //! - here: the handle, which connects and disconnects; `status`: what it shows; `meter`: tokens and cost for the limits
 //! - `actor`: tries models, and keeps the node on the connected ones
 //! - `record`: what is stored; `list`: the changes to it, pure; `storage`: reading and writing; `setup`: many changes as one batch
+//! - `references`: keys and headers that are read from secrets for each request
 //! - `servers`: where models are found; `trial`: one tool call before a model is stored; `context`: the context length
 //! - `error`: why a model was not connected, and what to do
 
@@ -16,6 +17,7 @@ mod error;
 mod list;
 mod meter;
 mod record;
+mod references;
 mod servers;
 mod setup;
 mod status;
@@ -37,6 +39,7 @@ use troupe_protocol::language_model::{
 
 use troupe_assistant::chat::connected::ConnectedModels;
 use troupe_assistant::chat::models::LanguageModels;
+use troupe_assistant::chat::sign_in::SignIn;
 use troupe_assistant::chat::{ChatClient, EndpointSettings, Service};
 use troupe_cluster::ClusterHandle;
 use troupe_limits::LimitsHandle;
@@ -49,6 +52,7 @@ use troupe_store::replicated::WRITE_WITHIN;
 
 pub use error::LanguageModelError;
 pub use record::open_trees;
+pub use references::secrets_in_use;
 pub use setup::ModelsDraft;
 
 use actor::{LanguageModelActor, LanguageModelMessage};
@@ -111,6 +115,8 @@ struct Wanted {
     /// `model` is empty if the endpoint's only model is meant.
     record: LanguageModelRecord,
     api_key: Option<SecretString>,
+    /// The request does not mention headers.
+    keeps_headers: bool,
     replaces_default: bool,
 }
 
@@ -261,7 +267,16 @@ impl LanguageModelHandle {
         };
         wanted.name = given(wanted.name);
         list::check(&wanted)?;
+        let api_key = given(wanted.api_key).map(SecretString::from);
+        if let Some(secret) = &wanted.api_key_secret {
+            self.check_reference("api_key_secret", secret)?;
+            if api_key.is_some() {
+                let detail = "give either `api_key` or `api_key_secret`, not both";
+                return Err(LanguageModelError::Invalid(detail.to_owned()));
+            }
+        }
         let wanted = Wanted {
+            keeps_headers: wanted.headers.is_none(),
             record: LanguageModelRecord {
                 url: servers::base_url(&wanted.url)?.into(),
                 model: given(wanted.model).unwrap_or_default(),
@@ -270,9 +285,11 @@ impl LanguageModelHandle {
                 name: wanted.name,
                 prices: wanted.prices,
                 context_override: wanted.context_override,
+                key_secret: wanted.api_key_secret.as_ref().map(ToString::to_string),
+                headers: self.checked_headers(&wanted.headers.unwrap_or_default())?,
                 ..LanguageModelRecord::default()
             },
-            api_key: given(wanted.api_key).map(SecretString::from),
+            api_key,
             replaces_default,
         };
         let wanted = Box::new(wanted);
@@ -291,14 +308,20 @@ impl LanguageModelHandle {
     /// Tries a model and stores it.
     async fn try_and_store(&self, wanted: Wanted) -> Result<(), LanguageModelError> {
         let mut record = wanted.record;
-        let api_key = match wanted.api_key {
-            Some(api_key) => Some(api_key),
-            None => self.stored_key_for(&record).await?,
-        };
-        record.has_key = api_key.is_some();
+        let mut api_key = wanted.api_key;
+        if api_key.is_none() && record.key_secret.is_none() {
+            api_key = self.keep_key(&mut record).await?;
+        }
+        if wanted.keeps_headers {
+            self.list()?.keep_headers(&mut record)?;
+        }
+        record.has_key = api_key.is_some() || record.key_secret.is_some();
+        let sign_in = self.sign_in(&record);
         if record.model.is_empty() {
             let url = servers::base_url(&record.url)?;
-            record.model = servers::only_model(Service::new(&url, record.api, api_key.as_ref())).await?;
+            let mut service = Service::new(&url, record.api, api_key.as_ref());
+            service.sign_in = sign_in.as_ref();
+            record.model = servers::only_model(service).await?;
         }
         record.name.take_if(|name| *name == record.model);
         if self.is_in_file(record.name()) {
@@ -307,7 +330,7 @@ impl LanguageModelHandle {
         if let Some(trial) = &mut self.seen.lock().trial {
             trial.model = Some(record.model.clone());
         }
-        let client = client_within(&record, api_key.clone(), trial::WITHIN)?;
+        let client = client_within(&record, api_key.clone(), sign_in, trial::WITHIN)?;
         let tried = trial::run(&client).await?;
         // Some servers report it only while the model is loaded.
         let context = context::read(&client).await;
@@ -331,16 +354,21 @@ impl LanguageModelHandle {
         Ok(())
     }
 
-    /// The API key of a stored model at the same URL, preferably of the same name. A key is sent to no other endpoint.
-    async fn stored_key_for(
+    /// The API key of a stored model at the same URL, preferably of the same name. A key is sent to no other endpoint. A reference
+    /// to a secret is copied into `wanted` instead.
+    async fn keep_key(
         &self,
-        wanted: &LanguageModelRecord,
+        wanted: &mut LanguageModelRecord,
     ) -> Result<Option<SecretString>, LanguageModelError> {
         let list = self.list()?;
         let mut records = list.in_order();
         records.retain(|(_, record)| record.has_key && record.url == wanted.url);
         records.sort_by_key(|(_, record)| record.name() != wanted.name());
         match records.first() {
+            Some((_, record)) if record.key_reference().is_some() => {
+                wanted.key_secret.clone_from(&record.key_secret);
+                Ok(None)
+            }
             Some((key, record)) => self.api_key(key, record).await.map(Some),
             None => Ok(None),
         }
@@ -370,13 +398,19 @@ impl LanguageModelHandle {
         api_key: Option<SecretString>,
     ) -> Result<Arc<ChatClient>, LanguageModelError> {
         let load = Duration::from_millis(record.load_ms).min(trial::WITHIN);
-        client_within(record, api_key, self.parts.timeout.max(load * 2))
+        client_within(
+            record,
+            api_key,
+            self.sign_in(record),
+            self.parts.timeout.max(load * 2),
+        )
     }
 }
 
 fn client_within(
     record: &LanguageModelRecord,
     api_key: Option<SecretString>,
+    sign_in: Option<SignIn>,
     timeout: Duration,
 ) -> Result<Arc<ChatClient>, LanguageModelError> {
     let ModelPrices {
@@ -386,6 +420,7 @@ fn client_within(
     } = record.prices.unwrap_or_default();
     let settings = EndpointSettings {
         api_key,
+        sign_in,
         name: record.name().to_owned(),
         api: record.api,
         extra: record.extra.clone(),

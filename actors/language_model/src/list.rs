@@ -84,6 +84,27 @@ impl ModelList {
         Ok(key)
     }
 
+    /// Gives a model the headers of a stored model at the same URL, preferably of the same name. Headers follow no model to
+    /// another URL.
+    pub fn keep_headers(&self, wanted: &mut LanguageModelRecord) -> Result<(), LanguageModelError> {
+        let former = self
+            .records
+            .values()
+            .find(|record| record.name() == wanted.name());
+        if former.is_some_and(|former| former.url != wanted.url && !former.headers.is_empty()) {
+            return Err(invalid(format!(
+                "the model `{}` has headers for its former URL; change the URL with `troupe llm add`, and \
+                 add --header or --no-headers",
+                wanted.name()
+            )));
+        }
+        let mut records = former.into_iter().chain(self.records.values());
+        if let Some(record) = records.find(|record| record.url == wanted.url) {
+            wanted.headers.clone_from(&record.headers);
+        }
+        Ok(())
+    }
+
     /// Removes a model. The fallback, or else another model, succeeds the default.
     pub fn remove(&mut self, name: &str) -> Result<(), LanguageModelError> {
         let key = self.key_of(name)?;

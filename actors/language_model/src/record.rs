@@ -1,6 +1,9 @@
 //! The replicated records about language models. Their API keys are in the vault.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
+use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_protocol::language_model::{ModelApi, ModelPrices};
 use troupe_store::{ReplicatedTree, Store};
 
@@ -33,6 +36,11 @@ pub(super) fn secret_of(key: &str) -> String {
         FIRST_KEY => "language-model/key".to_owned(),
         key => format!("language-model/{key}/key"),
     }
+}
+
+/// Whether [`secret_of`] gives such a name. That secret passes to the next model under the same key.
+pub(super) fn is_stored_key(secret: &str) -> bool {
+    secret.starts_with("language-model/")
 }
 
 /// What holds for all models.
@@ -80,14 +88,23 @@ pub struct LanguageModelRecord {
     /// The context length in tokens that holds whatever the endpoint reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub context_override: Option<u32>,
-    /// The secret with the API key, if a setup names one.
+    /// The secret with the API key, if an administrator names one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_secret: Option<String>,
+    /// Further headers of each request.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, SecretTemplate>,
 }
 
 impl LanguageModelRecord {
     pub fn name(&self) -> &str {
         self.name.as_deref().unwrap_or(&self.model)
+    }
+
+    /// The secret with the API key, unless the key is stored with a model. It is read for each request.
+    pub fn key_reference(&self) -> Option<SecretName> {
+        let name = self.key_secret.as_deref().filter(|name| !is_stored_key(name))?;
+        SecretName::new(name).ok()
     }
 
     /// The secret with the API key of this model, which is stored under this key.

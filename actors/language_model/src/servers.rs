@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep};
 use troupe_assistant::chat::{ChatClient, Outage, Service};
 use troupe_protocol::error::innermost;
 use troupe_protocol::language_model::{LanguageModelProvider, LocalModelServer, ModelApi};
+use troupe_runtime::Deadline;
 use url::Url;
 
 use crate::LanguageModelError;
@@ -45,6 +46,8 @@ pub const LOCAL_ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const REMOTE_ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long the status waits for the connected endpoint.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(2);
+/// The longest timeout of a source of secrets.
+const SIGN_IN_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a server may refuse to list its models while it loads one, as llama.cpp does.
 const LOADING_TIMEOUT: Duration = Duration::from_secs(60);
 pub const LOADING_PAUSE: Duration = Duration::from_secs(1);
@@ -165,12 +168,13 @@ pub async fn only_model(service: Service<'_>) -> Result<String, LanguageModelErr
 /// models is available.
 pub async fn problem_of(client: &ChatClient) -> Option<LanguageModelError> {
     let service = client.settings().service();
-    let failure = request(service, service.url("/models"), CHECK_TIMEOUT)
-        .await
-        .err();
+    let check = request(service, service.url("/models"), CHECK_TIMEOUT);
+    // A slow source of secrets says nothing about the endpoint.
+    let checked = tokio::time::timeout(2 * CHECK_TIMEOUT, check).await;
+    let failure = checked.ok().and_then(Result::err);
     client.checked(failure.as_ref().and_then(GetError::outage));
     match failure {
-        Some(failure @ GetError::Status(401)) => Some(failure.explained(service)),
+        Some(failure @ (GetError::Status(401) | GetError::SignIn(_))) => Some(failure.explained(service)),
         _ => Some(LanguageModelError::of_outage(client.outage()?, service.base_url)),
     }
 }
@@ -225,15 +229,26 @@ async fn list(service: Service<'_>, timeout: Duration) -> Result<Vec<ListedModel
 #[derive(Deserialize)]
 #[serde(untagged)]
 enum ModelList {
-    Object { data: Vec<ListedModel> },
-    Gemini { models: Vec<ListedModel> },
+    Object {
+        data: Vec<ListedModel>,
+    },
+    Gemini {
+        models: Vec<ListedModel>,
+    },
     Array(Vec<ListedModel>),
+    /// Programs in Go, such as Ollama, write an empty list as `null`. Only an object with this member matches.
+    Empty {
+        #[serde(rename = "data")]
+        _data: (),
+    },
 }
 
 impl ModelList {
     fn into_models(self) -> Vec<ListedModel> {
-        let (Self::Object { data: models } | Self::Gemini { models } | Self::Array(models)) = self;
-        models
+        match self {
+            Self::Object { data: models } | Self::Gemini { models } | Self::Array(models) => models,
+            Self::Empty { .. } => Vec::new(),
+        }
     }
 }
 
@@ -295,6 +310,8 @@ pub enum GetError {
     Unreachable(String),
     Status(u16),
     Unexpected(String),
+    /// The key or a header cannot be read. The text follows "the endpoint".
+    SignIn(String),
 }
 
 impl GetError {
@@ -307,15 +324,16 @@ impl GetError {
         match self {
             Self::Unreachable(detail) => Some(Outage::Unreachable(detail.clone())),
             Self::Status(status @ 502..=504) => Some(Outage::Status(*status)),
-            Self::Status(_) | Self::Unexpected(_) => None,
+            Self::Status(_) | Self::Unexpected(_) | Self::SignIn(_) => None,
         }
     }
 
     /// Why the models of an endpoint cannot be listed.
     fn explained(self, service: Service<'_>) -> LanguageModelError {
-        let (url, has_key) = (service.base_url.to_string(), service.key.is_some());
+        let (url, has_key) = (service.base_url.to_string(), service.has_credentials());
         let detail = match self {
             Self::Unreachable(detail) => return LanguageModelError::Unreachable { url, detail },
+            Self::SignIn(text) => return LanguageModelError::Endpoint(text),
             Self::Status(401 | 403) if !has_key => return LanguageModelError::KeyNeeded { url },
             Self::Status(status @ (401 | 403)) => {
                 let detail = format!("HTTP {status}");
@@ -359,11 +377,21 @@ async fn request(service: Service<'_>, url: Url, timeout: Duration) -> Result<re
         .redirect(reqwest::redirect::Policy::none())
         .build()
         .map_err(GetError::unreachable)?;
-    let request = service.authorized(client.get(url));
-    let response = request.send().await.map_err(GetError::unreachable)?;
-    match response.status() {
-        status if status.is_success() => Ok(response),
-        status => Err(GetError::Status(status.as_u16())),
+    let mut has_renewed = false;
+    loop {
+        let read = service.read_credentials(Deadline::within(SIGN_IN_TIMEOUT)).await;
+        let credentials = read.map_err(|error| GetError::SignIn(error.to_string()))?;
+        let service = Service {
+            credentials: credentials.as_ref(),
+            ..service
+        };
+        let request = service.authorized(client.get(url.clone()));
+        let response = request.send().await.map_err(GetError::unreachable)?;
+        match response.status() {
+            status if status.is_success() => return Ok(response),
+            status if !has_renewed && service.renew(status.as_u16()) => has_renewed = true,
+            status => return Err(GetError::Status(status.as_u16())),
+        }
     }
 }
 
@@ -438,6 +466,13 @@ mod tests {
                 "{list}"
             );
         }
+    }
+
+    #[test]
+    fn null_is_an_empty_list() {
+        let list = |text| serde_json::from_str::<ModelList>(text).map(ModelList::into_models);
+        assert!(list(r#"{"object": "list", "data": null}"#).unwrap().is_empty());
+        assert!(list(r#"{"error": "unknown path"}"#).is_err());
     }
 
     #[test]

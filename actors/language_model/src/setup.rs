@@ -44,6 +44,8 @@ impl ModelsDraft {
             model: None,
             name: Some(name.to_owned()),
             api_key: None,
+            api_key_secret: None,
+            headers: None,
             api: wanted.api,
             extra: Some(wanted.extra.clone()),
             prices: wanted.prices,
@@ -56,6 +58,7 @@ impl ModelsDraft {
             model,
             has_key: wanted.api_key_secret.is_some(),
             key_secret: wanted.api_key_secret.as_ref().map(ToString::to_string),
+            headers: self.handle.checked_headers(&wanted.headers)?,
             api: wanted.api,
             extra: wanted.extra.clone(),
             prices: wanted.prices,
@@ -100,6 +103,11 @@ fn setup_of(key: &str, record: &LanguageModelRecord) -> ModelSetup {
         api_key_secret: SecretName::new(record.secret(key))
             .ok()
             .filter(|_| record.has_key),
+        headers: record
+            .headers
+            .iter()
+            .map(|(name, value)| (name.clone(), value.as_str().into()))
+            .collect(),
         api: record.api,
         extra: record.extra.clone(),
         prices: record.prices,

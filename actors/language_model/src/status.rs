@@ -173,6 +173,8 @@ impl Seen {
             url: record.url.clone(),
             model: record.model.clone(),
             has_key: record.has_key,
+            api_key_secret: record.key_reference(),
+            header_names: record.headers.keys().cloned().collect(),
             is_from_file: false,
             context_tokens,
             context_override: record.context_override,

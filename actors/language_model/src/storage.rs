@@ -1,6 +1,7 @@
 //! Reads and writes the list of models, together with their API keys.
 
 use secrecy::SecretString;
+use troupe_assistant::chat::sign_in::SECRET_USER;
 use troupe_protocol::access::{SecretName, SecretTemplate};
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
@@ -10,8 +11,6 @@ use crate::list::ModelList;
 use crate::record::{LanguageModelRecord, SETTINGS_KEY, secret_of, settings_tree, tree};
 use crate::{LanguageModelError, LanguageModelHandle};
 
-/// Shown as the user of the secrets.
-const SECRET_USER: &str = "language-model";
 /// How often a change is decided while other nodes change the list.
 const ATTEMPTS_MAX: usize = 4;
 
@@ -39,7 +38,7 @@ impl LanguageModelHandle {
         Ok((list, batch))
     }
 
-    /// Changes the list for all nodes. Models that are gone or have no key any more lose their secrets.
+    /// Changes the list for all nodes. Models that are gone or no longer use their stored key lose their secrets.
     pub(super) async fn write(
         &self,
         change: impl Fn(&mut ModelList) -> Result<Option<NewKey>, LanguageModelError> + Send + Sync,
@@ -78,7 +77,9 @@ impl LanguageModelHandle {
             if record.is_none() {
                 models.remove_into(batch, key);
             }
-            if former.has_key && !record.is_some_and(|record| record.has_key) {
+            let mut remaining = after.records.iter();
+            let is_used = remaining.any(|(own, other)| other.has_key && other.secret(own) == secret_of(key));
+            if former.has_key && record != Some(former) && !is_used {
                 batch.append(self.parts.vault.forget(&SecretName::new(secret_of(key))?));
             }
         }

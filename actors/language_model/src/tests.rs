@@ -70,6 +70,8 @@ fn client_of(base_url: Url, model: &str, key: Option<&str>) -> Arc<ChatClient> {
             _ => Duration::from_secs(60),
         },
         prices: Prices::default(),
+        sign_in: None,
+        credentials: None,
     };
     ChatClient::new(settings).unwrap()
 }

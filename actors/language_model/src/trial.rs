@@ -122,9 +122,9 @@ async fn explained(error: EndpointError, settings: &EndpointSettings) -> Languag
     let says = |words: &[&str]| words.iter().any(|words| said.contains(words));
     let service = settings.service();
     if matches!(status, 401 | 403) || says(&["api key not valid", "invalid api key"]) {
-        return match service.key {
-            Some(_) => LanguageModelError::KeyRejected { url, detail },
-            None => LanguageModelError::KeyNeeded { url },
+        return match service.has_credentials() {
+            true => LanguageModelError::KeyRejected { url, detail },
+            false => LanguageModelError::KeyNeeded { url },
         };
     }
     if matches!(status, 402 | 429) {

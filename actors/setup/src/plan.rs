@@ -186,12 +186,18 @@ impl Setups {
             .catalogs
             .values()
             .flat_map(|catalog| catalog.headers.values());
-        let of_catalogs = headers
+        let of_headers = headers
+            .chain(
+                wanted
+                    .language_models
+                    .values()
+                    .flat_map(|model| model.headers.values()),
+            )
             .filter_map(|value| SecretTemplate::new(value.expose()).ok())
             .flat_map(|value| value.secrets());
         let named = of_guards
             .chain(of_models)
-            .chain(of_catalogs)
+            .chain(of_headers)
             .chain(draft.waiting.values().flatten().cloned());
         report.missing_secrets = named
             .filter(|secret| secret.source_reference().is_none() && !self.parts.sealer.contains(secret))

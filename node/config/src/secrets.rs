@@ -12,8 +12,10 @@ use super::{Bounded, Config, ConfigError, HOUR_MS, HttpUrl, MINUTE_MS, SECOND_MS
 const SERVICE_ACCOUNT_TOKEN: &str = "/var/run/secrets/kubernetes.io/serviceaccount/token";
 /// Names that begin with `mine/` are values of accounts.
 const NAME_OF_ACCOUNTS: &str = "mine";
+/// The path of the only secret of a command.
+const COMMAND_PATH: &str = "token";
 
-/// `[secrets.SOURCE]`. A source has `url`, `folder` or `environment`.
+/// `[secrets.SOURCE]`. A source has `url`, `folder`, `environment` or `command`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct SecretSourceConfig {
@@ -23,6 +25,8 @@ pub struct SecretSourceConfig {
     pub folder: String,
     /// Whether the secrets are environment variables of the node.
     pub environment: bool,
+    /// A program that prints a secret, and its arguments.
+    pub command: Vec<String>,
     /// Paths of the secrets that Troupe may read; a final `*` matches any characters.
     pub paths: Vec<String>,
     /// The namespace at the server; empty: none.
@@ -69,6 +73,7 @@ impl Default for SecretSourceConfig {
             url: HttpUrl::default(),
             folder: String::new(),
             environment: false,
+            command: Vec::new(),
             paths: Vec::new(),
             namespace: String::new(),
             ca_file: String::new(),
@@ -100,7 +105,10 @@ impl SecretSourceConfig {
         SourceSettings {
             name: name.to_owned(),
             place: self.place(),
-            paths: self.paths.clone(),
+            paths: match self.command.is_empty() {
+                true => self.paths.clone(),
+                false => vec![COMMAND_PATH.to_owned()],
+            },
             refresh: self.refresh_ms.millis(),
             stale_max: self.stale_ms_max.millis(),
             timeout: self.timeout_ms.millis(),
@@ -109,6 +117,12 @@ impl SecretSourceConfig {
     }
 
     fn place(&self) -> SourcePlace {
+        if let [program, arguments @ ..] = self.command.as_slice() {
+            return SourcePlace::Command {
+                program: program.clone(),
+                arguments: arguments.to_vec(),
+            };
+        }
         match self.url.get() {
             Some(url) => SourcePlace::VaultServer(Box::new(VaultServerSettings {
                 url,
@@ -150,9 +164,17 @@ impl SecretSourceConfig {
             self.url.get().is_some(),
             !self.folder.is_empty(),
             self.environment,
+            !self.command.is_empty(),
         ];
         if places.into_iter().filter(|is_set| *is_set).count() != 1 {
-            return Some(" must have exactly one of these settings: url, folder or environment".to_owned());
+            return Some(
+                " must have exactly one of these settings: url, folder, environment or command".to_owned(),
+            );
+        }
+        if !self.command.is_empty() {
+            let problem =
+                format!(".paths must be empty, because a command has only the path {COMMAND_PATH:?}");
+            return (!self.paths.is_empty()).then_some(problem);
         }
         if self.paths.is_empty() {
             let example = if self.environment {
@@ -283,6 +305,10 @@ mod tests {
             (
                 "[secrets.corp]\nfolder = \"/run/secrets\"\nenvironment = true\npaths = [\"*\"]",
                 "exactly one of these settings",
+            ),
+            (
+                "[secrets.login]\ncommand = [\"az\"]\npaths = [\"*\"]",
+                "only the path \"token\"",
             ),
             ("[secrets.env]\nenvironment = true", "such as [\"GITHUB_TOKEN\"]"),
             ("[secrets.env]\nenvironment = true\npaths = [\"a*b\"]", "\"a*b\""),

@@ -60,6 +60,8 @@ pub enum SecretSourceKind {
     Files,
     /// Environment variables of the node.
     Environment,
+    /// A command that prints a secret.
+    Command,
 }
 
 /// A secret source in lists, with its availability.
@@ -70,7 +72,7 @@ pub struct SecretSourceInfo {
     pub name: String,
     /// Type of the source.
     pub kind: SecretSourceKind,
-    /// URL or folder of the source; absent for environment variables.
+    /// URL, folder or program of the source; absent for environment variables.
     #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,

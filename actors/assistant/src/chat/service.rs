@@ -1,10 +1,14 @@
-//! Which API an endpoint has, and the URLs and headers of its requests. Pure.
+//! Which API an endpoint has, and the URLs and headers of its requests.
 
 use reqwest::RequestBuilder;
 use secrecy::{ExposeSecret, SecretString};
 use troupe_models::endpoint::below;
 use troupe_protocol::language_model::ModelApi;
+use troupe_runtime::Deadline;
 use url::Url;
+
+use super::error::EndpointError;
+use super::sign_in::{Credentials, SignIn};
 
 const ANTHROPIC_VERSION: &str = "2023-06-01";
 const AZURE_DOMAINS: [&str; 3] = [".azure.com", ".azure.us", ".azure.cn"];
@@ -15,6 +19,9 @@ pub struct Service<'a> {
     pub base_url: &'a Url,
     pub api: ModelApi,
     pub key: Option<&'a SecretString>,
+    pub sign_in: Option<&'a SignIn>,
+    /// What was read of `sign_in` for this request.
+    pub credentials: Option<&'a Credentials>,
 }
 
 impl<'a> Service<'a> {
@@ -24,7 +31,34 @@ impl<'a> Service<'a> {
     /// Without `api`, the API that the provider at this URL recommends.
     pub fn new(base_url: &'a Url, api: Option<ModelApi>, key: Option<&'a SecretString>) -> Self {
         let api = api.unwrap_or_else(|| recommended_api(base_url));
-        Self { base_url, api, key }
+        Self {
+            base_url,
+            api,
+            key,
+            sign_in: None,
+            credentials: None,
+        }
+    }
+
+    pub fn has_credentials(&self) -> bool {
+        self.key.is_some() || self.sign_in.is_some()
+    }
+
+    /// The value of `credentials` for the next request.
+    ///
+    /// # Errors
+    /// As [`SignIn::read`].
+    pub async fn read_credentials(&self, deadline: Deadline) -> Result<Option<Credentials>, EndpointError> {
+        match self.sign_in {
+            Some(sign_in) => sign_in.read(deadline).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    /// Discards credentials that this status refuses. Returns whether another attempt may get newer ones.
+    pub fn renew(&self, status: u16) -> bool {
+        let sent = self.sign_in.zip(self.credentials);
+        sent.is_some_and(|(sign_in, refused)| sign_in.renew(refused, status))
     }
 
     /// Whether the host is one of Azure's.
@@ -56,13 +90,13 @@ impl<'a> Service<'a> {
         below(&base, path)
     }
 
-    /// The request with the key and the API's version.
+    /// The request with the key, the API's version and the further headers.
     pub fn authorized(&self, request: RequestBuilder) -> RequestBuilder {
         let headers = self.headers().into_iter();
         headers.fold(request, |request, (name, value)| request.header(name, value))
     }
 
-    pub(super) fn headers(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn headers(&self) -> Vec<(String, String)> {
         // Anthropic lists its models only by its own API.
         let is_anthropic = [self.api, recommended_api(self.base_url)].contains(&ModelApi::Anthropic);
         let is_versioned = self
@@ -70,7 +104,8 @@ impl<'a> Service<'a> {
             .query_pairs()
             .any(|(name, _)| name == Self::API_VERSION);
         let is_openai = matches!(self.api, ModelApi::ChatCompletions | ModelApi::Responses);
-        let key = self.key.map(|key| key.expose_secret().to_owned());
+        let current = self.credentials.and_then(|read| read.key.as_ref());
+        let key = current.or(self.key).map(|key| key.expose_secret().to_owned());
         let bearer = key.as_ref().map(|key| format!("Bearer {key}"));
         let headers = [
             (is_openai, "authorization", bearer),
@@ -84,13 +119,23 @@ impl<'a> Service<'a> {
             ),
         ];
         let sent = headers.into_iter().filter(|(is_sent, ..)| *is_sent);
-        sent.filter_map(|(_, name, value)| Some((name, value?))).collect()
+        let mut sent: Vec<_> = sent
+            .filter_map(|(_, name, value)| Some((name.to_owned(), value?)))
+            .collect();
+        for (name, value) in self.credentials.iter().flat_map(|read| &read.headers) {
+            sent.retain(|(own, _)| own != name);
+            sent.push((name.clone(), value.expose_secret().to_owned()));
+        }
+        sent
     }
 }
 
 fn recommended_api(url: &Url) -> ModelApi {
     match (url.host_str(), url.path().trim_end_matches('/')) {
-        (Some("api.openai.com"), _) => ModelApi::Responses,
+        // Regions have hosts such as eu.api.openai.com.
+        (Some(host), _) if host == "api.openai.com" || host.ends_with(".api.openai.com") => {
+            ModelApi::Responses
+        }
         (Some("api.anthropic.com"), _) => ModelApi::Anthropic,
         (Some("generativelanguage.googleapis.com"), _) => ModelApi::Gemini,
         (_, "/openai/v1" | "/openai") if Service::is_azure(url) => ModelApi::Responses,
@@ -109,6 +154,12 @@ mod tests {
         for (base, api, models, header) in [
             (
                 "https://api.openai.com/v1",
+                ModelApi::Responses,
+                "/v1/models",
+                "authorization",
+            ),
+            (
+                "https://eu.api.openai.com/v1",
                 ModelApi::Responses,
                 "/v1/models",
                 "authorization",

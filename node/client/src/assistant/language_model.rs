@@ -10,6 +10,7 @@ use std::{
 use clap::{Args, Subcommand};
 use serde_json::{Map, Value};
 use troupe_protocol::{
+    access::SecretName,
     api::Page,
     language_model::{
         ConnectLanguageModel, LanguageModel, LanguageModelPatch, LanguageModelStatus, LocalModelServer,
@@ -20,6 +21,7 @@ use troupe_protocol::{
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::Output;
+use crate::servers::server::header_value;
 
 /// Interval at which the state of the model is polled.
 const LOADED_POLL: Duration = Duration::from_secs(2);
@@ -60,6 +62,16 @@ pub struct ConnectModelArgs {
     /// File with the API key [default: a prompt, if the provider requires a key].
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
+    /// Secret from which the nodes read the API key for each request, such as vertex:token.
+    #[arg(long, value_name = "NAME", conflicts_with = "key_file")]
+    key_secret: Option<SecretName>,
+    /// Further header, whose value refers to a secret: 'Authorization: Bearer ${secret:NAME}'. Can be repeated [default:
+    /// the headers of a connected model at the same URL].
+    #[arg(long, value_name = "NAME=VALUE", value_parser = header_value)]
+    header: Vec<(String, String)>,
+    /// Send no further headers.
+    #[arg(long, conflicts_with = "header")]
+    no_headers: bool,
     /// Name by which people choose the model [default: the name in --model].
     #[arg(long)]
     name: Option<String>,
@@ -188,7 +200,10 @@ async fn wanted(client: &Client, args: ConnectModelArgs) -> Result<ConnectLangua
         Some(url) => url,
         None => local_url(client).await?,
     };
+    let has_headers = !args.header.is_empty();
+    let headers = args.header.into_iter().map(|(name, value)| (name, value.into()));
     Ok(ConnectLanguageModel {
+        headers: (has_headers || args.no_headers).then(|| headers.collect()),
         name: args.name,
         api: args.api,
         extra: args.extra,
@@ -203,9 +218,11 @@ async fn wanted(client: &Client, args: ConnectModelArgs) -> Result<ConnectLangua
         context_override: args.context,
         api_key: match &args.key_file {
             Some(file) => Some(read_key(file)?),
+            None if args.key_secret.is_some() => None,
             None if needs_key(client, &url).await? && io::stdin().is_terminal() => Some(ask_key()?),
             None => None,
         },
+        api_key_secret: args.key_secret,
         url,
         model: args.model,
     })
@@ -314,6 +331,11 @@ fn model_in_words(model: &LanguageModel) -> String {
             .context_tokens
             .map(|tokens| format!(", context {tokens} tokens")),
         model.api.map(|api| format!(", API {api}")),
+        model
+            .api_key_secret
+            .as_ref()
+            .map(|name| format!(", key from the secret {name}")),
+        (!model.header_names.is_empty()).then(|| format!(", headers {}", model.header_names.join(" "))),
         model
             .extra
             .clone()

@@ -157,7 +157,9 @@ fn sources_in_words(sources: Vec<SecretSourceInfo>) -> String {
     for source in sources {
         let place = match source.kind {
             SecretSourceKind::Environment => "environment variables of the node".to_owned(),
-            SecretSourceKind::Vault | SecretSourceKind::Files => or_dash(source.location),
+            SecretSourceKind::Vault | SecretSourceKind::Files | SecretSourceKind::Command => {
+                or_dash(source.location)
+            }
         };
         let state = match source.error {
             None => "available".to_owned(),

@@ -237,7 +237,7 @@ pub(super) fn key_value(text: &str) -> Result<(String, String), String> {
 }
 
 /// `Name=value`, or `Name: value` as curl takes it.
-pub(super) fn header_value(text: &str) -> Result<(String, String), String> {
+pub(crate) fn header_value(text: &str) -> Result<(String, String), String> {
     match text.split_once([':', '=']) {
         Some((name, value)) if !name.is_empty() => {
             let is_curl = text[name.len()..].starts_with(':');

@@ -78,7 +78,12 @@ pub(super) fn build(
     let placement_child = placement.child(system, top.child("server_placement"));
     children.in_order.extend([upstreams_child, placement_child]);
     if !records.secret_sources.is_empty() {
-        let in_use = secrets_in_use(registry.clone(), guards.clone(), Arc::clone(&catalogs));
+        let in_use = secrets_in_use(
+            registry.clone(),
+            guards.clone(),
+            Arc::clone(&catalogs),
+            ground.store.clone(),
+        );
         let (path, sources) = (top.child("secret_sources"), records.secret_sources.clone());
         children
             .last
@@ -112,12 +117,22 @@ pub(super) fn build(
     })
 }
 
-/// The secrets to which servers, guards and catalogues refer.
-fn secrets_in_use(registry: RegistryHandle, guards: GuardsHandle, catalogs: Arc<Catalogs>) -> SecretsInUse {
+/// The secrets to which servers, guards, catalogues and language models refer.
+fn secrets_in_use(
+    registry: RegistryHandle,
+    guards: GuardsHandle,
+    catalogs: Arc<Catalogs>,
+    store: troupe_store::Store,
+) -> SecretsInUse {
     Arc::new(move || {
         let of_servers = registry.view().servers_by_secret().into_keys();
         let guards = guards.list().into_iter();
         let of_guards = guards.filter_map(|guard| guard.definition.webhook?.secret);
-        of_servers.chain(of_guards).chain(catalogs.secrets()).collect()
+        let of_models = troupe_language_model::secrets_in_use(&store);
+        of_servers
+            .chain(of_guards)
+            .chain(catalogs.secrets())
+            .chain(of_models)
+            .collect()
     })
 }

@@ -6,6 +6,7 @@ mod gemini_stand_in;
 mod llama_server;
 mod responses_stand_in;
 mod shop;
+mod sign_in;
 mod stand_in;
 
 use serde_json::{Value, json};

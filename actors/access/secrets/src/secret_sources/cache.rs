@@ -63,6 +63,17 @@ impl SecretCache {
         secret.value.clone()
     }
 
+    /// Forgets a value, unless the source gave it after this time.
+    pub fn refused(&mut self, name: &SecretName, read_at: Instant) {
+        if let Some(secret) = self
+            .secrets
+            .get_mut(name)
+            .filter(|secret| secret.read_at <= read_at)
+        {
+            secret.value = None;
+        }
+    }
+
     /// The secrets of a source for which it was last asked so long ago.
     pub fn due(&self, source: &str, now: Instant, every: Duration) -> Vec<SecretName> {
         let is_due = |(name, secret): &(&SecretName, &CachedSecret)| {

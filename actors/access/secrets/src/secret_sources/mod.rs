@@ -1,18 +1,19 @@
-//! Secrets that stay outside of Troupe: in HashiCorp Vault or OpenBao, in files, in environment variables.
+//! Secrets that stay outside of Troupe: in HashiCorp Vault or OpenBao, in files, in environment variables, or printed by a command.
 //!
-//! `cluster.toml` defines each source and the paths that may be read there. Entries of servers and guards, which only
+//! `cluster.toml` defines each source and the paths that may be read there. Entries of servers, guards and models, which only
 //! administrators write, refer to a secret as `${secret:SOURCE:PATH#FIELD}`. The [vault](crate::vault) resolves such references
 //! together with those to its own secrets.
 //!
 //! # Layout
 //! - here: [`SecretSources`], which reads secrets and remembers them; `cache`: the values in memory, pure
-//! - `source`: one source; `files`, `vault_server`: where it has its secrets; `value`: fields of a secret
+//! - `source`: one source; `command`, `files`, `vault_server`: where it has its secrets; `value`: fields of a secret
 //! - `refresh`: the actor that reads the secrets in use again, so that servers get changed values
 //! - `settings`, `error`
 //!
 //! State: cached. Values are in memory only. When a source does not answer, its last values are used for a bounded time.
 
 mod cache;
+mod command;
 mod error;
 mod files;
 mod refresh;
@@ -122,6 +123,11 @@ impl SecretSources {
             Err(failure) => Err(failure),
         };
         self.settle(name, source, read)
+    }
+
+    /// Discards a value that was read up to this time and then refused, so that the next read asks the source.
+    pub fn refused(&self, name: &SecretName, read_at: Instant) {
+        self.0.cache.lock().refused(name, read_at);
     }
 
     /// References whose secrets have another value from now on; `None` when changes were missed.

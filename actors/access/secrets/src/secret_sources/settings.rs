@@ -12,7 +12,7 @@ pub struct SourceSettings {
     pub place: SourcePlace,
     /// Paths that references may name; `*` at the end stands for any rest.
     pub paths: Vec<String>,
-    /// How often secrets in use are read again from a Vault server.
+    /// How often secrets in use are read again from a Vault server or a command.
     pub refresh: Duration,
     /// How long the last value is used while the source does not answer.
     pub stale_max: Duration,
@@ -39,6 +39,11 @@ pub enum SourcePlace {
     /// A folder with a file for each secret.
     Files(PathBuf),
     Environment,
+    /// A program that prints one secret.
+    Command {
+        program: String,
+        arguments: Vec<String>,
+    },
 }
 
 /// A server of HashiCorp Vault or OpenBao.

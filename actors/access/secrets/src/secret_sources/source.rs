@@ -15,7 +15,7 @@ use zeroize::Zeroizing;
 use super::refresh::REFRESH_EVERY;
 use super::settings::{SourcePlace, SourceSettings};
 use super::vault_server::VaultServer;
-use super::{SourceFailure, files, value};
+use super::{SourceFailure, command, files, value};
 
 pub(super) struct Source {
     pub settings: SourceSettings,
@@ -29,6 +29,7 @@ enum Place {
     VaultServer(Box<VaultServer>),
     Files(PathBuf),
     Environment,
+    Command { program: String, arguments: Vec<String> },
 }
 
 impl Source {
@@ -43,10 +44,18 @@ impl Source {
             }
             SourcePlace::Files(folder) => Place::Files(folder.clone()),
             SourcePlace::Environment => Place::Environment,
+            SourcePlace::Command { program, arguments } => Place::Command {
+                program: program.clone(),
+                arguments: arguments.clone(),
+            },
+        };
+        let requests_max = match place {
+            Place::Command { .. } => 1,
+            _ => settings.requests_max.max(1),
         };
         Ok(Self {
             place,
-            requests: Semaphore::new(settings.requests_max.max(1)),
+            requests: Semaphore::new(requests_max),
             logged: Mutex::default(),
             settings,
         })
@@ -60,7 +69,7 @@ impl Source {
     /// How often secrets in use are read again. Files are read with each round, and variables never change.
     pub fn read_every(&self) -> Duration {
         match self.place {
-            Place::VaultServer(_) => self.settings.refresh,
+            Place::VaultServer(_) | Place::Command { .. } => self.settings.refresh,
             Place::Files(_) => Duration::ZERO,
             Place::Environment => Duration::MAX,
         }
@@ -69,7 +78,7 @@ impl Source {
     /// How long a value is used without asking the source. As the actor reads secrets in use again, no server waits for that.
     pub fn current_for(&self) -> Duration {
         match self.place {
-            Place::VaultServer(_) => self.settings.refresh + 2 * REFRESH_EVERY,
+            Place::VaultServer(_) | Place::Command { .. } => self.settings.refresh + 2 * REFRESH_EVERY,
             Place::Files(_) | Place::Environment => Duration::ZERO,
         }
     }
@@ -78,6 +87,9 @@ impl Source {
     pub async fn permit(&self, deadline: Deadline) -> Result<SemaphorePermit<'_>, SourceFailure> {
         match timeout_at(deadline.instant(), self.requests.acquire()).await {
             Ok(Ok(permit)) => Ok(permit),
+            _ if matches!(self.place, Place::Command { .. }) => Err(SourceFailure::Unavailable(
+                "an earlier run of the command did not end in time".to_owned(),
+            )),
             Ok(Err(_)) | Err(_) => {
                 let reason = "too many requests to the source are running; retry later, or raise \
                               `requests_max` of the source in cluster.toml";
@@ -98,6 +110,9 @@ impl Source {
                 Place::VaultServer(server) => server.read(path, field, deadline).await,
                 Place::Files(folder) => value::of_text(&files::read(folder, path).await?, field),
                 Place::Environment => value::of_text(&variable(path)?, field),
+                Place::Command { program, arguments } => {
+                    value::of_text(&command::read(program, arguments).await?, field)
+                }
             }
         };
         in_time(deadline, read).await
@@ -125,6 +140,7 @@ impl Source {
             SourcePlace::VaultServer(server) => (SecretSourceKind::Vault, Some(server.url.to_string())),
             SourcePlace::Files(folder) => (SecretSourceKind::Files, Some(folder.display().to_string())),
             SourcePlace::Environment => (SecretSourceKind::Environment, None),
+            SourcePlace::Command { program, .. } => (SecretSourceKind::Command, Some(program.clone())),
         };
         SecretSourceInfo {
             name: self.settings.name.clone(),
@@ -147,6 +163,7 @@ impl Source {
                 })
             }
             Place::Environment => Ok(()),
+            Place::Command { program, arguments } => command::read(program, arguments).await.map(drop),
         }
     }
 
