@@ -60,10 +60,7 @@ pub fn measure(
                 query =
                     Query::new(text, texts.vectors(&vectors)).by_who_knows_languages(model.knows_languages());
             }
-            let ranked = selection::rank(&index, &query, RANKED_MAX, |_| true);
-            Ok::<_, BenchError>(selection::join_twins(ranked, |first, twin| {
-                !first.is_tied_with(twin)
-            }))
+            Ok::<_, BenchError>(selection::rank(&index, &query, RANKED_MAX, |_| true))
         })?;
         let is_right = |tool: &Arc<ToolDocument>| {
             line.tool.as_ref().is_none_or(|right| *right == tool.name)

@@ -158,16 +158,15 @@ impl RouterHandle {
         let ranked = self
             .ranked(question, principal, limit + RANKED_MAX, deadline)
             .await;
-        let mut ranked = selection::join_twins(ranked, |_, _| true);
+        let mut ranked = selection::join_twins(ranked);
         ranked.truncate(limit);
         ranked.iter().map(selection::Ranked::to_match).collect()
     }
 
     /// The tools among which one is chosen for a question, best first.
     pub async fn choices(&self, question: &str, principal: &Principal, deadline: Deadline) -> Vec<Ranked> {
-        let ranked = self.ranked(question, principal, RANKED_MAX, deadline).await;
-        // Where a call may change something, which of two accounts is meant is for the person to say.
-        selection::join_twins(ranked, |first, twin| !first.is_tied_with(twin))
+        // Twins stay apart: which of two accounts is meant is for the person to say.
+        self.ranked(question, principal, RANKED_MAX, deadline).await
     }
 
     /// Whether a tool uses this word.

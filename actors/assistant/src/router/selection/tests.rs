@@ -202,15 +202,14 @@ fn identical_tools_are_offered_once() {
     }
     let index = catalog.build(&Default::default());
     let ranked = rank(&index, &Query::new("delete the record", None), 5, |_| true);
-    let joined = join_twins(ranked.clone(), |_, _| true);
+    let joined = join_twins(ranked.clone());
     let of_alpha = joined.iter().find(|one| &*one.tool.server == "alpha").unwrap();
     assert_eq!(
         (joined.len(), of_alpha.same_at.as_slice()),
         (2, ["beta".into()].as_slice())
     );
-    let apart = join_twins(ranked, |first, twin| !first.is_tied_with(twin));
-    assert_eq!(apart.len(), 3, "which record is meant is for the person to say");
-    assert_eq!(decide(&apart), Decision::Ask);
+    assert_eq!(ranked.len(), 3, "which record is meant is for the person to say");
+    assert_eq!(decide(&ranked), Decision::Ask);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! What is done about tools that fit about equally well: the better standing goes first, and of twins one is offered.
 //!
-//! Two entries with the same tool may be two replicas or two accounts. For reading, either will do; before a change,
+//! Two entries with the same tool may be two replicas or two accounts. A search lists them once; before a call,
 //! the person chooses.
 
 use super::Ranked;
@@ -18,14 +18,11 @@ pub fn break_ties(ranked: &mut [Ranked], tool_prior: impl Fn(&ToolDocument) -> f
     ranked.sort_by(|a, b| b.score.total_cmp(&a.score));
 }
 
-/// Of tools that are the same but for their server leaves the first and notes the others with it, if they `may` be left
-/// out for it.
-pub fn join_twins(ranked: Vec<Ranked>, may: impl Fn(&Ranked, &Ranked) -> bool) -> Vec<Ranked> {
+/// Of tools that are the same but for their server leaves the first and notes the others with it.
+pub fn join_twins(ranked: Vec<Ranked>) -> Vec<Ranked> {
     let mut joined: Vec<Ranked> = Vec::with_capacity(ranked.len());
     for one in ranked {
-        let first = joined
-            .iter_mut()
-            .find(|first| are_twins(&first.tool, &one.tool) && may(first, &one));
+        let first = joined.iter_mut().find(|first| are_twins(&first.tool, &one.tool));
         match first {
             Some(first) => first.same_at.push(one.tool.server.clone()),
             None => joined.push(one),
