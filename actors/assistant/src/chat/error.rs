@@ -38,6 +38,9 @@ pub enum EndpointError {
     /// The client cannot be made.
     #[error("cannot create the HTTP client ({0})")]
     Client(String),
+    /// The key or a header cannot be read.
+    #[error("got no request ({0})")]
+    SignIn(String),
     /// No connection, or one that was lost.
     #[error("did not respond ({0})")]
     Unreachable(String),
@@ -121,6 +124,18 @@ impl EndpointError {
 
     /// The same error without the API key, which some endpoints repeat.
     pub(super) fn without_key(mut self, key: &str) -> Self {
+        // The detail is shortened, so it may have only the beginning of a long token.
+        if let Self::Status {
+            status,
+            body,
+            retry_after,
+            ..
+        } = &self
+            && key.len() >= KEY_BYTES_MIN
+            && body.contains(key)
+        {
+            self = Self::refused(*status, body.replace(key, "…").as_bytes(), *retry_after);
+        }
         if let Self::Status { detail, body, .. } = &mut self
             && key.len() >= KEY_BYTES_MIN
         {

@@ -7,7 +7,8 @@
 //! - [`connected`], [`models`]: the models of a node, with the default and the fallback
 //! - [`request`]: what is asked; `dialogue`: in the order that every API accepts; `parameters`: JSON Schemas that every endpoint
 //!   accepts; `picture`: pictures that every provider accepts. Pure
-//! - `service`: which API an endpoint has; `completions`: Chat Completions; `own_apis`: Responses, Anthropic and Gemini
+//! - `service`: which API an endpoint has; [`sign_in`]: keys and headers from secrets
+//! - `completions`: Chat Completions; `own_apis`: Responses, Anthropic and Gemini
 //! - [`reply`]: what is answered, put together from its pieces; `native`: what goes back to the provider; `thoughts`: what is no part
 //!   of the answer; `written_calls`: calls within its text; `repetition`: answers without an end; `ending`: why it ended. Pure
 //! - `listener`: hands text on
@@ -32,6 +33,7 @@ mod repetition;
 pub mod reply;
 pub mod request;
 mod service;
+pub mod sign_in;
 mod thoughts;
 mod written_calls;
 
@@ -60,6 +62,7 @@ use adaptation::{Attempt, Habits};
 use context::{KnownContext, Limit};
 use dialogue::Dialogue;
 use listener::Listener;
+use sign_in::{Credentials, SignIn};
 use thoughts::Spoken;
 use troupe_models::endpoint::usage::{Account, EndpointTotals, Prices, TokenUsage};
 use troupe_runtime::Deadline;
@@ -80,6 +83,9 @@ pub struct EndpointSettings {
     pub base_url: Url,
     pub model: String,
     pub api_key: Option<SecretString>,
+    pub sign_in: Option<SignIn>,
+    /// What was read of `sign_in`; only the copy for one attempt has it.
+    pub credentials: Option<Credentials>,
     /// How long the endpoint may be silent.
     pub timeout: Duration,
     /// What its tokens cost.
@@ -99,6 +105,8 @@ impl EndpointSettings {
             base_url,
             model: model.to_owned(),
             api_key: None,
+            sign_in: None,
+            credentials: None,
             timeout,
             prices: Prices::default(),
             name: model.to_owned(),
@@ -108,7 +116,11 @@ impl EndpointSettings {
     }
 
     pub fn service(&self) -> Service<'_> {
-        Service::new(&self.base_url, self.api, self.api_key.as_ref())
+        Service {
+            sign_in: self.sign_in.as_ref(),
+            credentials: self.credentials.as_ref(),
+            ..Service::new(&self.base_url, self.api, self.api_key.as_ref())
+        }
     }
 
     fn add_extra(&self, body: &mut Map<String, Value>) {
@@ -301,10 +313,15 @@ impl ChatClient {
         let (began, api) = (Instant::now(), self.settings.service().api);
         let (mut retries, mut changes, mut has_told) = (0, 0, false);
         let mut attempt = Attempt::first(request, &self.origin, self.settings.takes_json_schema());
+        let (mut settings, mut has_renewed) = (self.settings.clone(), false);
         let error = loop {
             if attempt.offered.is_empty() && !request.tools.is_empty() {
                 break EndpointError::NoFunction;
             }
+            settings.credentials = match self.settings.service().read_credentials(deadline).await {
+                Ok(credentials) => credentials,
+                Err(error) => break error,
+            };
             let asked = Asked {
                 request,
                 dialogue: Dialogue::of(request, &self.origin, &attempt),
@@ -318,7 +335,7 @@ impl ChatClient {
             let spoken = Spoken::after(self.began_with_thoughts.load(Ordering::Relaxed));
             let mut listener = Listener::new(spoken, &mut tell);
             listener.assembly.parts.lessons = attempt.lessons.clone();
-            let heard = timeout_at(deadline.instant(), self.ask(&asked, &mut listener)).await;
+            let heard = timeout_at(deadline.instant(), self.ask(&settings, &asked, &mut listener)).await;
             let answer = heard
                 .unwrap_or(Err(EndpointError::Late))
                 .and_then(|()| listener.finish(request));
@@ -336,6 +353,14 @@ impl ChatClient {
             self.account.add_tokens(usage, self.settings.prices);
             if has_told {
                 break error;
+            }
+            if !has_renewed
+                && error
+                    .status()
+                    .is_some_and(|status| settings.service().renew(status))
+            {
+                has_renewed = true;
+                continue;
             }
             if let Some(limit) = error.context_limit(text_bytes) {
                 break self.too_long(limit);
@@ -355,16 +380,20 @@ impl ChatClient {
             retries += 1;
             self.account.retried();
         };
+        let error = match &settings.credentials {
+            Some(credentials) => credentials.hidden_in(error),
+            None => error,
+        };
         Err(self.failed(request, error, began.elapsed()))
     }
 
-    async fn ask(&self, asked: &Asked<'_>, listener: &mut Listener<'_>) -> Result<(), EndpointError> {
+    async fn ask(&self, settings: &EndpointSettings, asked: &Asked<'_>, listener: &mut Listener<'_>) -> Result<(), EndpointError> {
         // Boxed, because callers would otherwise have room for both in their futures.
         match self.settings.service().api {
             ModelApi::ChatCompletions => {
-                Box::pin(completions::ask(&self.client, &self.settings, asked, listener)).await
+                Box::pin(completions::ask(&self.client, settings, asked, listener)).await
             }
-            _ => Box::pin(own_apis::ask(&self.own_apis, &self.settings, asked, listener)).await,
+            _ => Box::pin(own_apis::ask(&self.own_apis, settings, asked, listener)).await,
         }
     }
 
