@@ -387,7 +387,12 @@ impl ChatClient {
         Err(self.failed(request, error, began.elapsed()))
     }
 
-    async fn ask(&self, settings: &EndpointSettings, asked: &Asked<'_>, listener: &mut Listener<'_>) -> Result<(), EndpointError> {
+    async fn ask(
+        &self,
+        settings: &EndpointSettings,
+        asked: &Asked<'_>,
+        listener: &mut Listener<'_>,
+    ) -> Result<(), EndpointError> {
         // Boxed, because callers would otherwise have room for both in their futures.
         match self.settings.service().api {
             ModelApi::ChatCompletions => {
