@@ -9,6 +9,7 @@ use troupe_runtime::Deadline;
 use super::server::{BuiltinServices, failure, stopping};
 use crate::conversation::{KeptResult, ResultError, is_result_name};
 use crate::documents::{DocumentError, QueryError, ResultTables};
+use crate::tools::results::data::link_of_guard;
 
 /// Results that one statement may name.
 const RESULTS_MAX: usize = 64;
@@ -36,12 +37,8 @@ pub(super) async fn kept(
         .ok_or_else(stopping)?;
     let mut link = name.trim().to_owned();
     let kept = conversations.kept_result(&link, principal).await;
-    // A guard leaves the beginning of the text, and a link to the whole result.
     if let Ok(KeptResult::Whole(result)) = &kept {
-        result["content"][1]["uri"]
-            .as_str()
-            .unwrap_or_default()
-            .clone_into(&mut link);
+        link = link_of_guard(result).unwrap_or_default();
     }
     let linked = upstreams.kept_result(&link, principal, deadline).await;
     if let Some(result) = linked.and_then(|text| serde_json::from_str(&text).ok()) {

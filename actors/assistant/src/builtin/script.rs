@@ -18,10 +18,8 @@ use tokio::process::Child;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 use troupe_outbound::{LocalCall, ScriptHost};
-use troupe_policy::guards;
 use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
-use troupe_protocol::mcp::names;
 use troupe_runtime::Deadline;
 use troupe_script::engine::{self, Sender};
 use troupe_script::messages::{Answer, Message, Start, Want};
@@ -32,7 +30,7 @@ use super::calculator::hidden_command;
 use super::server::{BuiltinServices, failure, read, refused, said};
 use super::{files, results};
 use crate::documents::parser_process::limit_process;
-use crate::tools::results::value_of;
+use crate::tools::results::data::{link_of_guard, value_of};
 
 /// The command of the program that runs a script; hidden from people.
 pub const COMMAND: &str = "run-script";
@@ -223,17 +221,6 @@ fn failure_of(result: &Value) -> Option<String> {
         Value::String(text) => text,
         value => value.to_string(),
     })
-}
-
-/// The link to the whole result, if a guard has shortened this one.
-fn link_of_guard(result: &Value) -> Option<String> {
-    let mut links = result["content"]
-        .as_array()?
-        .iter()
-        .filter_map(|block| block["uri"].as_str());
-    let is_exposed = |uri: &str| names::split_uri(uri).is_some_and(|(_, own)| guards::is_kept(&own));
-    let link = links.find(|uri| guards::is_kept(uri) || is_exposed(uri))?;
-    Some(link.to_owned())
 }
 
 /// Waits, unless the call would time out first.

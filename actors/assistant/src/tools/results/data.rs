@@ -1,6 +1,8 @@
 //! A result as the value that a model expects from its text. Pure; large results take time.
 
 use serde_json::{Value, json};
+use troupe_policy::guards;
+use troupe_protocol::mcp::names;
 
 use super::{only_value, python};
 
@@ -37,6 +39,14 @@ pub fn value_of(result: &Value) -> Value {
 
 pub fn blocks(result: &Value) -> &[Value] {
     result["content"].as_array().map_or(&[], Vec::as_slice)
+}
+
+/// The link to the whole result, if a guard has shortened this one.
+pub fn link_of_guard(result: &Value) -> Option<String> {
+    let mut links = blocks(result).iter().filter_map(|block| block["uri"].as_str());
+    let is_exposed = |uri: &str| names::split_uri(uri).is_some_and(|(_, own)| guards::is_kept(&own));
+    let link = links.find(|uri| guards::is_kept(uri) || is_exposed(uri))?;
+    Some(link.to_owned())
 }
 
 pub(super) fn has_files(result: &Value) -> bool {

@@ -39,7 +39,8 @@ pub struct TableText {
 impl TableText {
     /// `value` is the value of the result.
     pub fn of(result: &Value, value: &Value) -> Option<Self> {
-        if is_error(result) {
+        // A guard leaves only the first rows.
+        if is_error(result) || data::link_of_guard(result).is_some() {
             return None;
         }
         let mut files: Vec<Vec<u8>> = data::blocks(result).iter().filter_map(csv_file).collect();
