@@ -175,9 +175,8 @@ impl Gateway {
             script: script.as_ref(),
         };
         exchange.task_tool = self.check_task(&exchange, params.as_deref())?;
-        let is_of_one_era = client.era == server_era;
         let may_tell_of_tasks =
-            is_of_one_era && tasks::may_tell_of_tasks(&method, &client, params.as_deref());
+            client.era == server_era && tasks::may_tell_of_tasks(&method, &client, params.as_deref());
         let reply = match (client.era, server_era, session) {
             (Era::Legacy, Era::Modern, Some(session)) => {
                 let of_task = self.task_of_modern(&exchange, &session, params.as_deref());

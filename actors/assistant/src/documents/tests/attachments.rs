@@ -87,7 +87,7 @@ async fn a_sheet_is_queried_while_its_vectors_are_computed() {
     let deadline = Deadline::within(PATIENCE);
     let summed = bed
         .documents
-        .query("SELECT sum(Fee) FROM fees", &[], &ada, deadline)
+        .query("SELECT sum(Fee) FROM fees", &[], Vec::new(), &ada, deadline)
         .await;
     assert_eq!(summed.unwrap().0.rows, [[json!(21.75)]]);
 }

@@ -237,6 +237,7 @@ async fn answer(
             let (sender, notifications) = mpsc::channel(NOTIFICATIONS_MAX);
             let (to, questions) = QuestionsTo::channel(profile_of(&connection_key, &client));
             let options = CallOptions {
+                script: None,
                 deadline,
                 principal: principal.0.map(Arc::new),
                 task_tool: None,
