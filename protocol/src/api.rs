@@ -14,7 +14,6 @@ use crate::record::UnreadableRecord;
 use crate::routing::{IndexProgress, ModelStatus, PlannerKind};
 use crate::server::StatusCounts;
 
-pub(crate) use conversation::stated;
 pub use conversation::{
     ApprovalDecision, AskRequest, ConversationPatch, FormReply, NewConversation, OwnInstructions,
     SayAccepted, SayRequest,

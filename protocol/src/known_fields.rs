@@ -73,6 +73,15 @@ impl<'de> Deserializer<'de> for FieldsOnly {
     }
 }
 
+/// Distinguishes `null` from an absent field.
+pub(crate) fn stated<'de, T, D>(value: D) -> Result<Option<Option<T>>, D::Error>
+where
+    T: Deserialize<'de>,
+    D: Deserializer<'de>,
+{
+    Option::deserialize(value).map(Some)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

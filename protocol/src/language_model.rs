@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::access::{ClearText, SecretName};
-use crate::api::stated;
 use crate::error::Problem;
+use crate::known_fields::stated;
 
 /// The connected language models, and services that offer others.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -216,7 +216,8 @@ impl Actor for LanguageModelActor {
             "follow the language models",
             nudge(changes, ctx.mailbox().clone(), || LanguageModelMessage::Changed),
         );
-        ctx.send_after(Duration::ZERO, LanguageModelMessage::Changed);
+        // Conversations start next, and must not continue their turns without the model.
+        self.use_connected(None, ctx).await?;
         self.read_contexts_after(Duration::ZERO, ctx);
         Ok(())
     }

@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use crate::conversation::ChatClientInfo;
 use crate::document::DocumentId;
 use crate::id::TurnId;
+use crate::known_fields::stated;
 use crate::server::ServerName;
 
 /// A question to the assistant.
@@ -154,13 +155,4 @@ pub struct ConversationPatch {
     #[serde(default)]
     #[cfg_attr(test, ts(optional))]
     pub allowed_tools: Option<Vec<String>>,
-}
-
-/// Distinguishes `null` from an absent field.
-pub(crate) fn stated<'de, T, D>(value: D) -> Result<Option<Option<T>>, D::Error>
-where
-    T: Deserialize<'de>,
-    D: serde::Deserializer<'de>,
-{
-    Option::deserialize(value).map(Some)
 }

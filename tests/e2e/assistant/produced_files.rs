@@ -153,7 +153,7 @@ async fn a_model_writes_files_until_the_quota_is_reached() {
     ]);
     let answer = node.ask("write the totals").await;
     let (made, results) = (files(&answer), texts(&script.last_request(), "tool"));
-    let csv = "\u{feff}item,amount\n'=A1,-2\nTür,44\n";
+    let csv = "\u{feff}item,amount\r\n'=A1,-2\r\nTür,44\r\n";
     assert_eq!(download(&node.api, &made[0]).await, csv.as_bytes());
     assert_eq!(download(&node.api, &made[1]).await, drawing.as_bytes());
     assert_eq!(made[1]["media_type"], "image/svg+xml");

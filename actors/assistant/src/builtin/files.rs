@@ -20,9 +20,8 @@ use troupe_runtime::Deadline;
 
 use super::server::{BuiltinServices, failure, refused, stopping};
 use crate::documents::file_name;
-use crate::tools::results::table::csv_cell;
+use crate::tools::results::table::for_spreadsheets;
 
-const BYTE_ORDER_MARK: &str = "\u{feff}";
 /// The characters of a file name that are escaped in its address.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
 
@@ -83,35 +82,6 @@ pub fn create(arguments: CreateFile) -> Value {
         "blob": STANDARD.encode(bytes),
     });
     json!({ "content": [{ "type": "text", "text": said }, { "type": "resource", "resource": resource }] })
-}
-
-/// A CSV file in which text stays text, and the number of cells that were changed for this.
-fn for_spreadsheets(text: &str) -> Result<(Vec<u8>, usize), csv::Error> {
-    let text = text.trim_start_matches(BYTE_ORDER_MARK);
-    let separator = troupe_reading::separator_of(text) as u8;
-    let mut reader = csv::ReaderBuilder::new()
-        .delimiter(separator)
-        .has_headers(false)
-        .flexible(true)
-        .from_reader(text.as_bytes());
-    // Without the mark, Excel does not read the file as UTF-8.
-    let (mut file, mut formulas) = (BYTE_ORDER_MARK.as_bytes().to_vec(), 0);
-    let mut writer = csv::WriterBuilder::new()
-        .delimiter(separator)
-        .flexible(true)
-        .from_writer(&mut file);
-    for row in reader.records() {
-        let mut cells = Vec::new();
-        for cell in &row? {
-            let written = csv_cell(cell);
-            formulas += usize::from(written != cell);
-            cells.push(written);
-        }
-        writer.write_record(&cells)?;
-    }
-    writer.flush()?;
-    drop(writer);
-    Ok((file, formulas))
 }
 
 /// Reads a resource as the caller: rules, limits, guards and the record apply to it as to a client's `resources/read`.
@@ -193,16 +163,6 @@ fn reader_of(
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
-
-    #[test]
-    fn text_in_a_csv_file_stays_text() {
-        let (file, formulas) = for_spreadsheets("who;sum\n\"=1+1\";-3,50\n+49 30;-A1\n\"a;b\";-1e3").unwrap();
-        let expected = "\u{feff}who;sum\n'=1+1;-3,50\n'+49 30;'-A1\n\"a;b\";-1e3\n";
-        assert_eq!(
-            (String::from_utf8(file).unwrap().as_str(), formulas),
-            (expected, 3)
-        );
-    }
 
     #[test]
     fn a_name_is_that_of_a_text_file() {

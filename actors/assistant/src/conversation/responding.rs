@@ -250,7 +250,7 @@ pub(super) async fn check(
 }
 
 /// After a restart the servers come back one by one; a question that is routed at once would find none.
-async fn wait_for_servers(router: &RouterHandle) {
+pub(super) async fn wait_for_servers(router: &RouterHandle) {
     let until = tokio::time::Instant::now() + INDEX_WITHIN;
     while router.status().progress.servers <= 1 && tokio::time::Instant::now() < until {
         tokio::time::sleep(Duration::from_millis(100)).await;

@@ -14,7 +14,7 @@ use troupe_protocol::id::{ConversationId, TurnId};
 use super::actor::ConversationActor;
 use super::calling::files::keep_files;
 use super::calling::script::{Stage, StageHost};
-use super::responding::check;
+use super::responding::{check, wait_for_servers};
 use super::results::keeping::{Keeping, with_whole_result};
 use super::shared::ConversationContext;
 use super::state::{CallResult, Glance};
@@ -50,6 +50,8 @@ struct ScriptSoFar {
     turns: Vec<TurnId>,
     /// The number of the turn's next step.
     step: usize,
+    /// Whether the turn was interrupted.
+    is_resumed: bool,
 }
 
 enum Called {
@@ -135,6 +137,7 @@ impl ConversationActor {
             made: made.map(|(number, call)| (number, call.clone())).collect(),
             turns: standing.map(|turn| turn.id).collect(),
             step: self.state.steps_written(),
+            is_resumed: self.current.as_ref().is_some_and(|current| current.is_resumed),
         }
     }
 }
@@ -213,6 +216,9 @@ impl CallWork {
     /// Runs a script until it ends, or waits for calls that the turn has to make.
     async fn run_stage(&self, script: ScriptSoFar) -> Result<Called, Box<CallFailure>> {
         let (conversation, contents) = (self.conversation, &self.shared.trees.contents);
+        if script.is_resumed {
+            wait_for_servers(&self.shared.services.router).await;
+        }
         let is_further = !script.made.is_empty();
         let stages = match is_further {
             true => self.stages(&script.turns)?,

@@ -1,6 +1,7 @@
 //! What the first pass over the rows of a table finds. Pure.
 
 use std::borrow::Cow;
+use std::collections::HashSet;
 
 use rusqlite::types::Value;
 
@@ -8,6 +9,7 @@ use super::columns::{Column, ColumnType, Tally};
 use super::database::Layout;
 use crate::tables::groups;
 use crate::tables::notation::Notation;
+use crate::tables::remarks::Remark;
 use crate::tables::rows::{Row, sampled};
 use crate::tables::totals::{Entry, Totals};
 
@@ -25,6 +27,8 @@ pub struct Survey {
     names: Vec<String>,
     /// Of the rows that are no totals.
     tallies: Vec<Tally>,
+    /// The places of the columns that are marked as text.
+    texts: HashSet<usize>,
     pub totals: Totals,
     /// How many of the first columns name a group only in its first row.
     pub groups: usize,
@@ -52,6 +56,7 @@ impl Survey {
             if held.len() * widest > HELD_CELLS_MAX {
                 survey.add(&std::mem::take(&mut held), widest, false);
             }
+            survey.texts.extend(row.places_of(Remark::Text));
             held.push(row);
         }
         survey.add(&held, widest.min(COLUMNS_MAX), true);
@@ -71,7 +76,10 @@ impl Survey {
     pub fn columns(&self) -> Vec<Column> {
         let tallies = self.tallies.iter().enumerate();
         tallies
-            .map(|(at, tally)| tally.column(&self.name(at), self.notation()))
+            .map(|(at, tally)| match self.texts.contains(&at) {
+                true => Column::text(None),
+                false => tally.column(&self.name(at), self.notation()),
+            })
             .collect()
     }
 

@@ -19,6 +19,8 @@ pub enum Remark<'a> {
     /// The cell's formula sums up cells of its column.
     SumsColumn,
     HiddenRow,
+    /// The cell would lose something as a number, so its column is text.
+    Text,
 }
 
 impl<'a> Remark<'a> {
@@ -28,6 +30,7 @@ impl<'a> Remark<'a> {
             Self::Value(value) => cell.extend(["=", value]),
             Self::SumsColumn => cell.push_str("sum"),
             Self::HiddenRow => cell.push_str("hidden"),
+            Self::Text => cell.push_str("text"),
         }
         cell.push(END);
     }
@@ -36,6 +39,7 @@ impl<'a> Remark<'a> {
         match text {
             "sum" => Some(Self::SumsColumn),
             "hidden" => Some(Self::HiddenRow),
+            "text" => Some(Self::Text),
             text => text.strip_prefix('=').map(Self::Value),
         }
     }

@@ -46,6 +46,16 @@ impl<'a> Row<'a> {
         remarks(self.line).filter(|own| *own == remark).count()
     }
 
+    /// The places of its cells that have this remark.
+    pub fn places_of(&self, remark: Remark<'_>) -> Vec<usize> {
+        if self.count(remark) == 0 {
+            return Vec::new();
+        }
+        let cells = cells(self.line).into_iter().enumerate();
+        let marked = cells.filter(|(_, cell)| remarks(cell).any(|own| own == remark));
+        marked.map(|(at, _)| at).collect()
+    }
+
     pub fn is_hidden(&self) -> bool {
         self.count(Remark::HiddenRow) > 0
     }

@@ -167,7 +167,10 @@ pub const RULES: &[Rule] = &[
     rule("DELETE", "/api/v1/conversations/{id}", USER),
     rule("POST", "/api/v1/conversations/{id}/messages", USER),
     rule("POST", "/api/v1/conversations/{id}/approval", USER),
+    rule("POST", "/api/v1/conversations/{id}/form", USER),
     rule("POST", "/api/v1/conversations/{id}/cancel", USER),
+    rule("GET", "/api/v1/instructions", USER),
+    rule("PUT", "/api/v1/instructions", USER),
     // limits and the record of calls
     rule("GET", "/api/v1/call-records", ADMIN_OR_AUDITOR),
     rule("GET", "/api/v1/call-records/export", ADMIN_OR_AUDITOR),

@@ -1,7 +1,9 @@
 //! How a session is set.
 
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+use crate::known_fields::stated;
 
 /// Sample rate of all audio in a session.
 pub const SAMPLE_RATE_HZ: u32 = 24_000;
@@ -186,9 +188,4 @@ pub struct AudioOutputChange {
     pub voice: Option<Value>,
     /// Speed from 0.25 to 1.5.
     pub speed: Option<f32>,
-}
-
-/// Distinguishes `null` from an absent member.
-fn stated<'de, T: Deserialize<'de>, D: Deserializer<'de>>(given: D) -> Result<Option<Option<T>>, D::Error> {
-    Option::deserialize(given).map(Some)
 }

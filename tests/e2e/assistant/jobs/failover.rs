@@ -1,12 +1,12 @@
-//! A script that waits for an approval outlives its node, and makes each approved change once.
+//! Turns and scripts outlive their node, and make each approved change once.
 
 use serde_json::{Value, json};
 use troupe_tests::cluster::SETTLED_WITHIN;
-use troupe_tests::conversation::open_at;
+use troupe_tests::conversation::{ended_turn, open_at};
 use troupe_tests::{Api, Cluster, ClusterOptions, eventually};
 
 use super::chat::{Chat, approval, changes, last_result, proposed, runs};
-use crate::model_loop::script::{Script, Step, assert_grow, texts, wait_found};
+use crate::model_loop::script::{Script, Step, assert_grow, calls, texts, wait_found};
 
 const THREE_MAILS: &str = r#"
     await call("lab__weigh_sample", { n: 1 });
@@ -110,4 +110,23 @@ async fn a_paused_script_continues_on_another_node_and_repeats_no_change() {
     assert_eq!(changes(&history), APPROVED);
     assert_recorded(&chat.api, "mail_report", 2).await;
     assert_recorded(&chat.api, "list_samples", 1).await;
+}
+
+#[tokio::test]
+async fn the_model_continues_its_turn_after_a_restart_of_the_only_node() {
+    let script = Script::start(200_000, 0).await;
+    let mut node = script.node().await;
+    let weigh = calls("lab__weigh_sample", json!({ "n": 1 }));
+    script.restart([weigh, Step::Hangs, Step::Says("It is heavy.")]);
+    let id = Chat::open(&node.api).await.id;
+    let path = format!("/api/v1/conversations/{id}/messages");
+    node.api.post(&path, &json!({ "text": "Weigh it." })).await.ok();
+    eventually("the model has the result", SETTLED_WITHIN, async || {
+        (script.requests().len() == 2).then_some(())
+    })
+    .await;
+    node.kill().await;
+    node.start_again().await;
+    let turn = ended_turn(&node.api, &id).await;
+    assert_eq!(turn["answer"], "It is heavy.", "{turn:#}");
 }

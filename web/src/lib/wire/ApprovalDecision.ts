@@ -11,4 +11,13 @@ turn_id: string,
 /**
  * `true` makes the calls; `false` rejects them.
  */
-approved: boolean, };
+approved: boolean, 
+/**
+ * `approval.number` of the turn. With it, the same turn continues. Without it, the decision is a message that begins the
+ * next turn.
+ */
+number?: number, 
+/**
+ * Positions in `approval.calls`, from 0, of calls that are rejected although the others are approved. Requires `number`.
+ */
+rejected?: Array<number>, };

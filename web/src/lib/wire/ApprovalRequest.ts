@@ -12,4 +12,12 @@ calls: Array<ProposedCall>,
 /**
  * Expiry of the request. After this time, Troupe asks for approval again.
  */
-expires_at: string, };
+expires_at: string, 
+/**
+ * Number of the request within its turn, from 0. Send it with the decision.
+ */
+number: number, 
+/**
+ * The part of the answer that precedes the request.
+ */
+said: string, };

@@ -23,6 +23,15 @@ name?: string,
  */
 api_key?: string, 
 /**
+ * In place of `api_key`: name of a secret that is read for each request, such as `vertex:token`.
+ */
+api_key_secret?: string, 
+/**
+ * Further headers of each request. Each value refers to a secret, such as `Bearer ${secret:NAME}`. If the field is
+ * left out, the headers stored for the same URL are used.
+ */
+headers?: Record<string, string>, 
+/**
  * API of the endpoint. Default: that of the provider at `url`, otherwise `chat_completions`.
  */
 api?: ModelApi, 

@@ -19,4 +19,8 @@ virtual_server?: string | null,
 /**
  * Name of the language model that the conversation uses; `null` for the default model.
  */
-model?: string | null, };
+model?: string | null, 
+/**
+ * All tools whose calls need no approval in this conversation, as `SERVER/TOOL`.
+ */
+allowed_tools?: Array<string>, };

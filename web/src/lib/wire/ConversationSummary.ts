@@ -35,4 +35,8 @@ virtual_server?: string,
 /**
  * Name of the language model that the conversation uses; absent for the default model.
  */
-model?: string, };
+model?: string, 
+/**
+ * Tools that the user has allowed for this conversation, as `SERVER/TOOL`. Their calls need no approval.
+ */
+allowed_tools?: Array<string>, };

@@ -23,6 +23,14 @@ model: string,
  */
 has_key: boolean, 
 /**
+ * Name of the secret from which the API key is read, if the model refers to one.
+ */
+api_key_secret?: string, 
+/**
+ * Names of the further headers of each request.
+ */
+header_names?: Array<string>, 
+/**
  * Whether `router.planner_url` in the node's configuration file sets the model. This model is the default on
  * that node.
  */

@@ -36,4 +36,16 @@ may_change?: boolean,
 /**
  * The text that the call replaces.
  */
-replaces?: ReplacedText, };
+replaces?: ReplacedText, 
+/**
+ * Whether a script makes the call.
+ */
+in_script?: boolean, 
+/**
+ * Whether the call may repeat a change: its tool was called for a replaced turn, or an equal call has an unknown outcome.
+ */
+may_repeat?: boolean, 
+/**
+ * Whether an access rule requires an approval of each call, so that `allowed_tools` does not apply.
+ */
+is_asked_each_time?: boolean, };

@@ -14,7 +14,7 @@ name: string,
  */
 kind: SecretSourceKind, 
 /**
- * URL or folder of the source; absent for environment variables.
+ * URL, folder or program of the source; absent for environment variables.
  */
 location?: string, 
 /**

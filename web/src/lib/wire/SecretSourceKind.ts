@@ -3,4 +3,4 @@
 /**
  * Type of a secret source.
  */
-export type SecretSourceKind = "vault" | "files" | "environment";
+export type SecretSourceKind = "vault" | "files" | "environment" | "command";

@@ -351,6 +351,9 @@ impl ConversationState {
             return Vec::new();
         };
         script.is_begun = false;
+        if let Some(running) = self.running.as_mut() {
+            running.note_replaced(&planned.iter().map(PlannedCall::proposed).collect::<Vec<_>>());
+        }
         self.propose(planned, true, at)
     }
 

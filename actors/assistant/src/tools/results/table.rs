@@ -1,6 +1,6 @@
 //! The rows of a result, as the Markdown in which documents keep their tables. Pure; large results take time.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -22,6 +22,7 @@ const TITLES_MAX: usize = 2;
 const NAME_BYTES_MAX: usize = 100;
 /// Length of the note with the fields beside the rows.
 const FIELDS_CHARS_MAX: usize = 600;
+const BYTE_ORDER_MARK: &str = "\u{feff}";
 const TRUNCATED: &str = "The result is truncated: it has only the first rows of its source.";
 const BOOLEANS: &str = "true and false are 1 and 0.";
 
@@ -34,6 +35,16 @@ pub struct TableText {
     pub is_truncated: bool,
     /// What a reader of the rows must know.
     pub notes: Vec<String>,
+    original: Original,
+}
+
+/// The cells as the result has them. Markdown loses line breaks, and spaces at the ends.
+#[derive(Debug, Default)]
+enum Original {
+    #[default]
+    Markdown,
+    Csv(String),
+    Records(Vec<Vec<String>>),
 }
 
 impl TableText {
@@ -66,19 +77,24 @@ impl TableText {
         tables.pop().filter(|_| tables.is_empty())
     }
 
-    /// The only table with its cells as the result writes them. Excel reads UTF-8 only after a byte order mark.
+    /// The only table with its cells as the result writes them.
     pub fn as_csv(&self) -> Option<Vec<u8>> {
         let (names, rows) = self.only_table()?;
-        let mut writer = csv::WriterBuilder::new()
-            .flexible(true)
-            .terminator(csv::Terminator::CRLF)
-            .from_writer("\u{feff}".as_bytes().to_vec());
-        for line in names.lines().chain(rows.lines()) {
-            let row = cells(line);
-            let row = row.iter().map(|cell| csv_cell(before_remarks(cell)));
-            writer.write_record(row).ok()?;
-        }
-        writer.into_inner().ok()
+        let written = match &self.original {
+            Original::Csv(text) => for_spreadsheets(text),
+            Original::Records(rows) => csv_of(rows, b','),
+            Original::Markdown => {
+                let row = |line| {
+                    cells(line)
+                        .iter()
+                        .map(|cell| before_remarks(cell).to_owned())
+                        .collect()
+                };
+                let rows: Vec<Vec<String>> = names.lines().chain(rows.lines()).map(row).collect();
+                csv_of(&rows, b',')
+            }
+        };
+        written.ok().map(|(file, _)| file)
     }
 
     fn of_text(text: &str) -> Option<Self> {
@@ -104,7 +120,10 @@ impl TableText {
     }
 
     fn of_csv(file: Vec<u8>) -> Option<Self> {
-        let mut table = Self::default();
+        let mut table = Self {
+            original: String::from_utf8(file.clone()).map_or(Original::Markdown, Original::Csv),
+            ..Self::default()
+        };
         let read = troupe_reading::read(Kind::Csv, None, file, &mut |part| {
             match part {
                 Part::Text(text) => table.markdown.push_str(&text),
@@ -173,27 +192,54 @@ impl TableText {
         let (mut markdown, mut has_booleans) = (String::new(), false);
         push_row(&mut markdown, names.iter().copied());
         push_rule(&mut markdown, names.len());
+        let mut records = vec![names.iter().map(|name| (*name).to_owned()).collect()];
+        let mut numerals = Numerals::default();
         for row in rows {
+            records.push(row.iter().copied().map(text_of).collect());
             has_booleans |= row.iter().any(|value| value.is_boolean());
-            let row: Vec<String> = row.into_iter().map(cell_of).collect();
-            push_row(&mut markdown, row.iter().map(String::as_str));
+            let mut cells: Vec<String> = row.iter().copied().map(cell_of).collect();
+            for (column, (value, cell)) in row.into_iter().zip(&mut cells).enumerate() {
+                if value.as_str().is_some_and(|text| numerals.is_lossy(column, text)) {
+                    Remark::Text.push_to(cell);
+                }
+            }
+            push_row(&mut markdown, cells.iter().map(String::as_str));
         }
         Self {
             markdown,
             layout: Layout::Records,
             is_truncated: false,
             notes: Vec::from_iter(has_booleans.then(|| BOOLEANS.to_owned())),
+            original: Original::Records(records),
         }
+    }
+}
+
+/// The strings of a table that read as numbers, by column and number. Servers often write amounts so.
+#[derive(Default)]
+struct Numerals<'v>(HashMap<(usize, u64), &'v str>);
+
+impl<'v> Numerals<'v> {
+    /// Whether the number would lose something: the sign of a phone number, or the difference between the versions 1.1 and 1.10.
+    fn is_lossy(&mut self, column: usize, text: &'v str) -> bool {
+        let Ok(number) = text.parse::<f64>() else {
+            return false;
+        };
+        text.starts_with('+') || *self.0.entry((column, number.to_bits())).or_insert(text) != text
+    }
+}
+
+fn text_of(value: &Value) -> String {
+    match value {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
     }
 }
 
 /// Numbers get a stored value as in a workbook, because the point of 1.125 could separate thousands.
 fn cell_of(value: &Value) -> String {
-    let mut cell = match value {
-        Value::Null => String::new(),
-        Value::String(text) => text.clone(),
-        other => other.to_string(),
-    };
+    let mut cell = text_of(value);
     disarm(&mut cell);
     let stored = match value {
         Value::Bool(truth) => Some(f64::from(u8::from(*truth))),
@@ -205,8 +251,43 @@ fn cell_of(value: &Value) -> String {
     cell
 }
 
+/// A CSV file in which text stays text, and the number of cells that were changed for this.
+pub(crate) fn for_spreadsheets(text: &str) -> Result<(Vec<u8>, usize), csv::Error> {
+    let text = text.trim_start_matches(BYTE_ORDER_MARK);
+    let separator = troupe_reading::separator_of(text) as u8;
+    let mut reader = csv::ReaderBuilder::new()
+        .delimiter(separator)
+        .has_headers(false)
+        .flexible(true)
+        .from_reader(text.as_bytes());
+    let rows: Vec<Vec<String>> = reader.deserialize().collect::<Result<_, _>>()?;
+    csv_of(&rows, separator)
+}
+
+/// As [`for_spreadsheets`], for these rows. Excel reads UTF-8 only after a byte order mark.
+fn csv_of(rows: &[Vec<String>], separator: u8) -> Result<(Vec<u8>, usize), csv::Error> {
+    let (mut file, mut formulas) = (BYTE_ORDER_MARK.as_bytes().to_vec(), 0);
+    let mut writer = csv::WriterBuilder::new()
+        .delimiter(separator)
+        .flexible(true)
+        .terminator(csv::Terminator::CRLF)
+        .from_writer(&mut file);
+    for row in rows {
+        let cells: Vec<String> = row.iter().map(|cell| csv_cell(cell)).collect();
+        formulas += cells
+            .iter()
+            .zip(row)
+            .filter(|(written, cell)| written != cell)
+            .count();
+        writer.write_record(&cells)?;
+    }
+    writer.flush()?;
+    drop(writer);
+    Ok((file, formulas))
+}
+
 /// A negative number is no formula.
-pub(crate) fn csv_cell(cell: &str) -> String {
+fn csv_cell(cell: &str) -> String {
     let is_part = |letter: char| letter.is_ascii_digit() || matches!(letter, '.' | ',' | 'e');
     match cell
         .strip_prefix('-')
@@ -326,6 +407,34 @@ mod tests {
         ]);
         let sql = "SELECT sum(kg), sum(paid), max(tags ->> 'a') FROM t";
         assert_eq!(rows(&text.to_string(), sql), json!([[1002.25, 2, "[x](y)"]]));
+    }
+
+    #[test]
+    fn strings_stay_text_if_numbers_would_lose_something() {
+        let text = json!([
+            { "version": "1.1", "phone": "+4930123", "fee": "9.50" },
+            { "version": "1.10", "phone": "+4930124", "fee": "10.25" },
+        ]);
+        let sql = "SELECT count(DISTINCT version), min(phone), max(fee) FROM t";
+        assert_eq!(rows(&text.to_string(), sql), json!([[2, "+4930123", 10.25]]));
+    }
+
+    #[test]
+    fn an_export_keeps_line_breaks_and_spaces() {
+        for text in [r#"[{"a":"one\ntwo","b":" x "}]"#, "a,b\n\"one\ntwo\", x \n3,4"] {
+            let file = String::from_utf8(table(text).unwrap().as_csv().unwrap()).unwrap();
+            assert!(file.starts_with("\u{feff}a,b\r\n\"one\ntwo\", x \r\n"), "{file}");
+        }
+    }
+
+    #[test]
+    fn text_in_a_csv_file_stays_text() {
+        let (file, formulas) = for_spreadsheets("who;sum\n\"=1+1\";-3,50\n+49 30;-A1\n\"a;b\";-1e3").unwrap();
+        let expected = "\u{feff}who;sum\r\n'=1+1;-3,50\r\n'+49 30;'-A1\r\n\"a;b\";-1e3\r\n";
+        assert_eq!(
+            (String::from_utf8(file).unwrap().as_str(), formulas),
+            (expected, 3)
+        );
     }
 
     #[test]

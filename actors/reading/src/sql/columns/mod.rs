@@ -63,7 +63,7 @@ pub struct Column {
 }
 
 impl Column {
-    fn text(flaw: Option<String>) -> Self {
+    pub(super) fn text(flaw: Option<String>) -> Self {
         Self {
             kind: ColumnType::Text,
             misfits: 0,

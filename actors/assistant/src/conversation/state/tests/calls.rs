@@ -136,7 +136,7 @@ fn a_call_that_needs_approval_is_made_after_a_yes_and_only_once() {
     let mut denied = played.crashed();
     let effects = denied.say("no");
     assert!(
-        matches!(effects.as_slice(), [Effect::Call { number }] if played.tool(*number) == "now"),
+        matches!(effects.as_slice(), [Effect::Call { number }] if denied.tool(*number) == "now"),
         "{effects:?}"
     );
     denied.call_answered(0, "21:30");

@@ -1,1 +1,0 @@
-import{f as e,h as t,l as n,n as r,u as i}from"./session.svelte-D-_d4rLS.js";var a=500,o={list:(e,t)=>i(`/virtual`,{search:e,limit:a},t),detail:(t,n)=>i(e`/virtual/${t}`,void 0,n),put:(n,r)=>t(e`/virtual/${n}`,r),remove:t=>n(e`/virtual/${t}`)},s=e=>r.addressOf(e.path);export{o as n,s as t};

@@ -1,1 +1,0 @@
-import{Mt as e}from"./session.svelte-D-_d4rLS.js";import{pt as t}from"./index-Ch9dltEO.js";import{l as n}from"./Problem-CarAbzgr.js";function r(r,i){let a=new n,o=()=>void a.load(i);return e(()=>{o();let e=typeof r==`number`?r:r();if(e!==null)return t(e,o,a)}),Object.assign(a,{read:o})}export{r as t};

@@ -1,1 +1,0 @@
-function e(e){return t=>{let n=new ResizeObserver(()=>{t.scrollWidth>t.clientWidth+1?(t.tabIndex=0,t.setAttribute(`role`,`group`),t.setAttribute(`aria-label`,`${e}, scrollable`)):(t.removeAttribute(`tabindex`),t.removeAttribute(`role`),t.removeAttribute(`aria-label`))});return n.observe(t),t.firstElementChild&&n.observe(t.firstElementChild),()=>n.disconnect()}}export{e as t};
