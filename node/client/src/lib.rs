@@ -5,7 +5,7 @@
 //!
 //! # Layout
 //! - [`servers`], [`access`], [`cluster`], [`assistant`], [`mcp_clients`]: the commands, one file per family
-//! - `target`: the flags that select a node; [`client`]: finds the node and its key, and sends requests
+//! - `target`: the flags that select a node; `header_option`: `--header`; [`client`]: finds the node and its key, and sends requests
 //! - [`error`]: error messages and exit codes; [`output`]: tables and text for people, JSON for programs
 //! - [`unknown_names`], `tool_details`: warnings about names and arguments that match nothing
 //! - [`program`], [`text_file`]: for commands that edit configuration files of other programs
@@ -15,6 +15,7 @@ pub mod assistant;
 pub mod client;
 pub mod cluster;
 pub mod error;
+mod header_option;
 pub mod mcp_clients;
 pub mod output;
 pub mod program;

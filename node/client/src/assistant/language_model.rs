@@ -20,8 +20,8 @@ use troupe_protocol::{
 
 use crate::client::Client;
 use crate::error::CliError;
+use crate::header_option::header_value;
 use crate::output::Output;
-use crate::servers::server::header_value;
 
 /// Interval at which the state of the model is polled.
 const LOADED_POLL: Duration = Duration::from_secs(2);

@@ -28,6 +28,7 @@ use troupe_protocol::{
 use super::held_tools;
 use crate::client::Client;
 use crate::error::CliError;
+use crate::header_option::header_value;
 use crate::output::{Output, counted, or_dash};
 use crate::{Readers, unknown_names};
 use start::{WaitArgs, status_in_words, wait_for_start, wait_for_test};
@@ -233,18 +234,6 @@ pub(super) fn key_value(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
         _ => Err("expected NAME=VALUE".to_owned()),
-    }
-}
-
-/// `Name=value`, or `Name: value` as curl takes it.
-pub(crate) fn header_value(text: &str) -> Result<(String, String), String> {
-    match text.split_once([':', '=']) {
-        Some((name, value)) if !name.is_empty() => {
-            let is_curl = text[name.len()..].starts_with(':');
-            let value = if is_curl { value.trim_start() } else { value };
-            Ok((name.to_owned(), value.to_owned()))
-        }
-        _ => Err("expected NAME=VALUE or \"NAME: VALUE\"".to_owned()),
     }
 }
 
@@ -560,17 +549,5 @@ mod tests {
         assert_eq!(decoded(&utf_16.collect::<Vec<u8>>()).unwrap(), "{\"é\": 1}");
         assert_eq!(decoded("é".as_bytes()).unwrap(), "é");
         assert_eq!(decoded(b"caf\xe9"), None);
-    }
-
-    #[test]
-    fn headers_are_written_with_either_sign() {
-        for (text, name, value) in [
-            ("Authorization: Bearer a=b", "Authorization", "Bearer a=b"),
-            ("Authorization=Bearer a:b", "Authorization", "Bearer a:b"),
-            ("X-Empty=", "X-Empty", ""),
-        ] {
-            assert_eq!(header_value(text), Ok((name.to_owned(), value.to_owned())));
-        }
-        assert!(header_value("Authorization").is_err() && header_value(": x").is_err());
     }
 }

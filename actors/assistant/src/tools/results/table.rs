@@ -421,9 +421,15 @@ mod tests {
 
     #[test]
     fn an_export_keeps_line_breaks_and_spaces() {
-        for text in [r#"[{"a":"one\ntwo","b":" x "}]"#, "a,b\n\"one\ntwo\", x \n3,4"] {
+        for text in [
+            r#"[{"name":"one\ntwo","note":" x ","kg":1}]"#,
+            "name,note,kg\n\"one\ntwo\", x ,1\nrope,y,2\n",
+        ] {
             let file = String::from_utf8(table(text).unwrap().as_csv().unwrap()).unwrap();
-            assert!(file.starts_with("\u{feff}a,b\r\n\"one\ntwo\", x \r\n"), "{file}");
+            assert!(
+                file.starts_with("\u{feff}name,note,kg\r\n\"one\ntwo\", x ,1\r\n"),
+                "{file}"
+            );
         }
     }
 

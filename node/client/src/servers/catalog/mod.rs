@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use troupe_protocol::server::catalog::{Catalog, InstallRequest, NewCatalog, OFFICIAL_REGISTRY};
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 
-use super::server::{decoded, header_value, read_input};
+use super::server::{decoded, read_input};
 use crate::client::Client;
 use crate::error::CliError;
+use crate::header_option::header_value;
 use crate::output::Output;
 
 /// Longer than the node takes to read a registry, or to install packages.

@@ -8,7 +8,7 @@ use troupe_protocol::server::{Accounts, ClearText, OpenApiSource, ServerPatch, S
 use super::{
     accounts,
     grpc::GrpcArgs,
-    header_value, key_value, local_files, openapi_document,
+    key_value, local_files, openapi_document,
     placement::PlacementArgs,
     process::ProcessArgs,
     sharing,
@@ -17,6 +17,7 @@ use super::{
 };
 use crate::client::Client;
 use crate::error::CliError;
+use crate::header_option::header_value;
 use crate::output::Output;
 use crate::{Readers, unknown_names};
 
