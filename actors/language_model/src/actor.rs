@@ -216,8 +216,7 @@ impl Actor for LanguageModelActor {
             "follow the language models",
             nudge(changes, ctx.mailbox().clone(), || LanguageModelMessage::Changed),
         );
-        // Conversations start next, and must not continue their turns without the model.
-        self.use_connected(None, ctx).await?;
+        ctx.send_after(Duration::ZERO, LanguageModelMessage::Changed);
         self.read_contexts_after(Duration::ZERO, ctx);
         Ok(())
     }

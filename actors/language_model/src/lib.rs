@@ -41,7 +41,7 @@ use troupe_assistant::chat::connected::ConnectedModels;
 use troupe_assistant::chat::models::LanguageModels;
 use troupe_assistant::chat::sign_in::SignIn;
 use troupe_assistant::chat::{ChatClient, EndpointSettings, Service};
-use troupe_cluster::ClusterHandle;
+use troupe_cluster::{ClusterHandle, RefreshView};
 use troupe_limits::LimitsHandle;
 use troupe_models::endpoint::usage::{EndpointTotals, Prices};
 use troupe_policy::PolicyHandle;
@@ -120,6 +120,18 @@ struct Wanted {
     replaces_default: bool,
 }
 
+fn refresher(mailbox: Mailbox<LanguageModelMessage>) -> RefreshView {
+    Arc::new(move || {
+        let mailbox = mailbox.clone();
+        Box::pin(async move {
+            let deadline = Deadline::within(REFRESH_TIMEOUT);
+            let refresh = |reply| LanguageModelMessage::Refresh { tried: None, reply };
+            // A node that is late uses the models as soon as it has read the records.
+            let _ = mailbox.ask(refresh, deadline).await;
+        })
+    })
+}
+
 /// The handle, and the actor at `path`.
 pub fn actor(
     system: &System,
@@ -127,16 +139,7 @@ pub fn actor(
     parts: LanguageModelParts,
 ) -> (LanguageModelHandle, ChildSpec) {
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
-    let refreshed = mailbox.clone();
-    parts.cluster.refresh_with(Arc::new(move || {
-        let mailbox = refreshed.clone();
-        Box::pin(async move {
-            let deadline = Deadline::within(REFRESH_TIMEOUT);
-            let refresh = |reply| LanguageModelMessage::Refresh { tried: None, reply };
-            // A node that is late uses the models as soon as it has read the records.
-            let _ = mailbox.ask(refresh, deadline).await;
-        })
-    }));
+    parts.cluster.refresh_with(refresher(mailbox.clone()));
     // The first question may come before the actor has read the records.
     parts.connected.connect(LanguageModels {
         all: parts.from_file.iter().cloned().collect(),
@@ -372,6 +375,11 @@ impl LanguageModelHandle {
             Some((key, record)) => self.api_key(key, record).await.map(Some),
             None => Ok(None),
         }
+    }
+
+    /// What brings this node's models up to date with the records that it has applied.
+    pub fn refresher(&self) -> RefreshView {
+        refresher(self.mailbox.clone())
     }
 
     /// Keeps the error of a trial for the status.

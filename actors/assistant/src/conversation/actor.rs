@@ -285,11 +285,21 @@ impl ConversationActor {
             self.shared.trees.linearize().await?;
         }
         let services = &self.shared.services;
+        let unfinished = self.shared.trees.unfinished_of(self.id)?;
+        if let Some(refresh) = services
+            .for_model
+            .refresh
+            .as_ref()
+            .filter(|_| unfinished.is_some())
+        {
+            // After a restart, the node may only now have applied the record of the model that leads the turn.
+            refresh().await;
+        }
         self.state = ConversationState::rebuild(self.shared.trees.steps(self.id)?).within(
             services.settings.limits,
             services.router.language_models().is_any(),
         );
-        let Some(unfinished) = self.shared.trees.unfinished_of(self.id)? else {
+        let Some(unfinished) = unfinished else {
             if let Err(error) = self.repair_summary().await {
                 tracing::warn!(conversation = %self.id, %error, "cannot update the summary of the conversation; the next turn updates it");
             }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use troupe_assistant::chat::connected::ConnectedModels;
 use troupe_assistant::conversation::{
-    ConversationServices, ConversationsHandle, model_services::ModelServices,
+    ConversationServices, ConversationsHandle,
+    model_services::{IntroductionLookup, ModelServices},
 };
 use troupe_assistant::documents::ProducedFiles;
 use troupe_assistant::router::{RouterHandle, outcomes::Outcomes};
@@ -84,6 +85,7 @@ pub(super) fn build(
     )?;
     let (documents, documents_child) = documents::build(config, ground, &router, &vision)?;
     let calculator = builtin::calculator();
+    let introduction = introductions::lookup(registry.clone(), upstreams, store);
     let services = ConversationServices {
         store: ground.store.clone(),
         router: router.clone(),
@@ -98,11 +100,7 @@ pub(super) fn build(
             file_bytes_max: config.documents.file_bytes_max.count(),
         })),
         for_tools: builtin::for_tools(&documents, &calculator),
-        for_model: ModelServices {
-            attachments: Some(Arc::new(documents.clone())),
-            meter: Some(Arc::new(language_model.clone())),
-            introduction: Some(introductions::lookup(registry.clone(), upstreams, store)),
-        },
+        for_model: for_model(&documents, &language_model, introduction),
     };
     let (conversations, conversations_child) =
         ConversationsHandle::build(system, top.child("conversations"), services)?;
@@ -138,6 +136,19 @@ pub(super) fn build(
         documents,
         conversations,
     })
+}
+
+fn for_model(
+    documents: &DocumentsHandle,
+    models: &LanguageModelHandle,
+    introduction: IntroductionLookup,
+) -> ModelServices {
+    ModelServices {
+        attachments: Some(Arc::new(documents.clone())),
+        meter: Some(Arc::new(models.clone())),
+        introduction: Some(introduction),
+        refresh: Some(models.refresher()),
+    }
 }
 
 fn language_model(

@@ -6,6 +6,9 @@ use troupe_protocol::error::{Code, Problem};
 use super::sight::Sight;
 use super::{ConversationState, Effect, RunningCall};
 
+const WITHOUT_MODEL: &str =
+    "the language model was not available after an interruption, so the request may be unfinished";
+
 impl ConversationState {
     /// The node stopped in the middle of a turn: continues where that is safe, and otherwise reports the interruption.
     /// `waits_for_approval` is true for a call that still waited for an approver. The call was not made, so it is made now.
@@ -13,6 +16,9 @@ impl ConversationState {
         let (Some(running), Some(turn)) = (self.running.as_mut(), self.turns.back()) else {
             return Vec::new();
         };
+        if turn.usage.is_some() && !self.has_model {
+            running.note(WITHOUT_MODEL.to_owned());
+        }
         if let Sight::Wanted(glance) = running.sight {
             return vec![Effect::Look(glance)];
         }

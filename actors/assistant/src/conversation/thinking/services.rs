@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures::future::BoxFuture;
+use troupe_cluster::RefreshView;
 use troupe_protocol::access::Principal;
 use troupe_protocol::document::Attachment;
 use troupe_protocol::error::Problem;
@@ -17,6 +18,8 @@ pub struct ModelServices {
     pub attachments: Option<Arc<dyn AttachmentReader>>,
     pub meter: Option<Arc<dyn TokenMeter>>,
     pub introduction: Option<IntroductionLookup>,
+    /// Brings the node's models up to date with the records that it has applied.
+    pub refresh: Option<RefreshView>,
 }
 
 /// What the server of this name says about itself.
