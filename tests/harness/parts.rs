@@ -294,7 +294,7 @@ fn client(script: &str) -> String {
     tests_folder().join("clients").join(script).display().to_string()
 }
 
-/// Checks the Helm chart and the manifests in `docs/kubernetes`.
+/// Checks the Helm chart and the manifests in `deploy/kubernetes`.
 pub fn kubernetes_manifests() -> Option<CommandLine> {
     let script = tests_folder()
         .join("../.ci/package/manifests")

@@ -1,4 +1,4 @@
-//! A real Prometheus that scrapes nodes with the settings and alert rules of `docs/monitoring`.
+//! A real Prometheus that scrapes nodes with the settings and alert rules of `deploy/monitoring`.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub struct Prometheus {
 }
 
 fn documented(file: &str) -> String {
-    let path = format!("{}/../docs/monitoring/{file}", env!("CARGO_MANIFEST_DIR"));
+    let path = format!("{}/../deploy/monitoring/{file}", env!("CARGO_MANIFEST_DIR"));
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 

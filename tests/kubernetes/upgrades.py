@@ -10,7 +10,8 @@ from pathlib import Path
 from control_plane import CACHE, MACHINES, ZONE, ControlPlane
 
 ROOT = Path(__file__).resolve().parents[2]
-CHART = "docs/kubernetes/troupe"
+CHART = "deploy/kubernetes/troupe"
+RELEASED_CHART = "docs/kubernetes/troupe"
 GOOD, FAULTY = '[log]\nformat = "json"\n', '[log]\nformt = "json"\n'
 PROXY = "TROUPE_UPSTREAM_SANDBOX_PROXY"
 DIGEST = "sha256:" + "0" * 64
@@ -172,7 +173,7 @@ def scaling_restarts_no_pod_and_keeps_the_volumes(release: Release) -> None:
 
 
 def the_released_chart_is_upgraded_and_restored(release: Release) -> None:
-    release.apply({"settings": GOOD}, chart=release.plane.folder / CHART)
+    release.apply({"settings": GOOD}, chart=release.plane.folder / RELEASED_CHART)
     release.rolled_out()
     secret, claims = release.get("secrets/troupe-join")["data"], ids(release.get("persistentvolumeclaims")["items"])
     assert "troupe-check-settings" in release.apply({"settings": FAULTY}, "--reuse-values", fails=True)
@@ -195,7 +196,7 @@ def main() -> None:
     parser.add_argument("released", help="commit of the last release")
     arguments = parser.parse_args()
     with ControlPlane(arguments.troupe.resolve()) as plane:
-        archive = subprocess.run(["git", "archive", arguments.released, CHART], cwd=ROOT, check=True, stdout=subprocess.PIPE)
+        archive = subprocess.run(["git", "archive", arguments.released, RELEASED_CHART], cwd=ROOT, check=True, stdout=subprocess.PIPE)
         subprocess.run(["tar", "x"], cwd=plane.folder, input=archive.stdout, check=True)
         plane.start()
         new, old = Release(plane, "new"), Release(plane, "old")

@@ -54,7 +54,7 @@ fn the_table_lists_exactly_the_metrics() {
 #[test]
 fn alert_rules_and_dashboard_use_metrics_that_exist() {
     let known = known_metrics();
-    let dashboard: Value = serde_json::from_str(&read("docs/monitoring/dashboard.json")).expect("JSON");
+    let dashboard: Value = serde_json::from_str(&read("deploy/monitoring/dashboard.json")).expect("JSON");
     let panels = dashboard["panels"].as_array().expect("panels");
     for panel in panels {
         let targets = panel["targets"].as_array().expect("targets");
@@ -66,7 +66,7 @@ fn alert_rules_and_dashboard_use_metrics_that_exist() {
             assert!(unknown.is_empty(), "{}: {unknown:?}", panel["title"]);
         }
     }
-    let rules = read("docs/monitoring/alerts.yaml");
+    let rules = read("deploy/monitoring/alerts.yaml");
     let used = metrics_in(&rules);
     assert!(panels.len() > 10 && used.len() > 7, "{used:?}");
     let unknown: Vec<_> = used.difference(&known).collect();

@@ -1,4 +1,4 @@
-# Rendered from the Helm chart in docs/kubernetes/troupe with its default values. docs/kubernetes.md explains how to install it.
+# Rendered from the Helm chart in deploy/kubernetes/troupe with its default values. docs/kubernetes.md explains how to install it.
 # Written by .ci/package/manifests --write
 ---
 # Maintenance stops one node at a time, so that a majority stays.
