@@ -179,3 +179,28 @@ async fn an_import_keeps_the_paths_and_the_choice_of_tools() {
             .contains(folder)
     );
 }
+
+/// The connection and the health check each hear of a change by a message of their own.
+#[tokio::test]
+async fn a_check_after_a_change_waits_for_the_new_connection() {
+    let node = Node::start().await;
+    node.cli(&["server", "add", "one", "--", "false"]).await.ok();
+    let starter = "node/upstreams/.starter";
+    node.cli(&["actor", "suspend", starter]).await.ok();
+
+    let set = [
+        "server",
+        "set",
+        "one",
+        "--require-online",
+        "--",
+        "python3",
+        SERIAL,
+    ];
+    let resuming = async {
+        node.wait_status("one", "testing").await;
+        node.cli(&["actor", "resume", starter]).await.ok();
+    };
+    let (changed, ()) = tokio::join!(node.cli(&set), resuming);
+    assert!(changed.ok().contains("online"));
+}

@@ -67,6 +67,8 @@ pub(super) struct Prober {
     next_waiters: Vec<Reply<Arc<HealthReport>>>,
     /// The server was changed or restarted during a probe, whose outcome no longer counts.
     is_outdated: bool,
+    /// The server was changed or restarted since the last probe began.
+    is_reconfigured: bool,
 }
 
 impl Prober {
@@ -85,6 +87,7 @@ impl Prober {
             waiters: Vec::new(),
             next_waiters: Vec::new(),
             is_outdated: false,
+            is_reconfigured: false,
         }
     }
 }
@@ -157,7 +160,12 @@ impl Prober {
         self.timer = None;
         self.waiters.append(&mut self.next_waiters);
         let (name, ground) = (self.name.clone(), Arc::clone(&self.ground));
+        let is_reconfigured = std::mem::take(&mut self.is_reconfigured);
         ctx.spawn_to_self("probe", async move {
+            if is_reconfigured {
+                // Otherwise the probe may report the former connection, or its last error.
+                ground.reach.follow_entry(&name).await;
+            }
             // The semaphore is never closed; the time spent waiting for it is not the server's.
             let mut permit = ground.probes.acquire().await.ok();
             let probing = start_and_probe(&*ground.reach, &name, ground.settings.probe_timeout);
@@ -341,6 +349,7 @@ impl Prober {
     fn reconfigured(&mut self, ctx: &Context<Self>) {
         self.judge = Judge::new(self.ground.settings.slow_from);
         self.is_outdated = self.is_probing;
+        self.is_reconfigured = true;
         self.ground.board.update(&self.name, None, |report| {
             let kept = HealthReport {
                 status: HealthStatus::Testing,

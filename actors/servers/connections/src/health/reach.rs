@@ -54,6 +54,11 @@ pub struct Failure {
 
 /// How a server is reached, and its log.
 pub trait Reach: Send + Sync + 'static {
+    /// Waits until the connection follows the server's current entry.
+    fn follow_entry<'a>(&'a self, _: &'a ServerName) -> BoxFuture<'a, ()> {
+        Box::pin(async {})
+    }
+
     /// Starts a server, unless it is running.
     fn start<'a>(&'a self, _: &'a ServerName, _: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async { Ok(()) })
@@ -76,6 +81,10 @@ pub trait Reach: Send + Sync + 'static {
 }
 
 impl Reach for UpstreamsHandle {
+    fn follow_entry<'a>(&'a self, name: &'a ServerName) -> BoxFuture<'a, ()> {
+        Box::pin(self.follow_entry(name))
+    }
+
     fn start<'a>(&'a self, name: &'a ServerName, deadline: Deadline) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(
             self.get(name, deadline)

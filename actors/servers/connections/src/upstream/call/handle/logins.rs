@@ -1,4 +1,4 @@
-//! OAuth logins at servers, and the replacement of connections after a login or for a restart.
+//! OAuth logins at servers, and the replacement of connections after a login, a restart or a change.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,10 +13,12 @@ use super::UpstreamsHandle;
 use crate::upstream::call::pooled_server::PooledServer;
 use crate::upstream::credentials::inline_secrets::TextResolver;
 use crate::upstream::credentials::oauth::{CompletedLogin, LoginError, LoginOwner};
-use crate::upstream::messages::UpstreamMessage;
+use crate::upstream::messages::{StarterMessage, UpstreamMessage};
 
-/// Timeout for closing the old connection after a login.
+/// Timeout for closing the old connection.
 const RECONNECT_WITHIN: Duration = Duration::from_secs(5);
+/// Timeout for the starter, which may be ending another server's process.
+const STARTER_FOLLOWS_WITHIN: Duration = Duration::from_secs(20);
 
 impl UpstreamsHandle {
     /// Starts an OAuth login at a server. With client credentials, the login is complete when this returns.
@@ -136,6 +138,20 @@ impl UpstreamsHandle {
         reconnect(due).await;
         // The registry's change event may have restarted these connections already.
         for pooled_server in followed {
+            settled(&pooled_server).await;
+        }
+    }
+
+    /// Waits until the server's connections on this node follow its current entry. They hear of a change by a message of
+    /// their own, which may arrive after a caller has read the entry.
+    pub async fn follow_entry(&self, name: &ServerName) {
+        let starter = &self.connection_pool.starter;
+        // After a refusal or a timeout, the registry's own message has the same effect later.
+        let _ = starter.tell(StarterMessage::ServerChanged(name.clone()));
+        let _ = starter
+            .ask(StarterMessage::Settled, Deadline::within(STARTER_FOLLOWS_WITHIN))
+            .await;
+        if let Some(pooled_server) = self.connection_pool.pooled_server(name) {
             settled(&pooled_server).await;
         }
     }
