@@ -1,4 +1,4 @@
-//! The documentation: its links lead somewhere, and texts use standard terms. `examples` runs its commands.
+//! The manual is short, its links lead somewhere, and texts use standard terms. `examples` runs its commands.
 
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
@@ -19,19 +19,91 @@ const PHRASES: [(&str, &str); 12] = [
     ("to whom", "name the recipient"),
 ];
 
-fn root() -> PathBuf {
+/// The manual stays short enough to be read. The generated reference does not count.
+const WORDS_MAX: usize = 26_000;
+const README_WORDS_MAX: usize = 600;
+
+pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
+fn read(path: &str) -> (PathBuf, String) {
+    (
+        root().join(path),
+        std::fs::read_to_string(root().join(path)).unwrap(),
+    )
+}
+
+fn pages_in(folder: &str) -> Vec<(PathBuf, String)> {
+    let files = std::fs::read_dir(root().join(folder)).unwrap().flatten();
+    let names = files.map(|file| file.file_name().into_string().unwrap());
+    let names = names.filter(|name| name.ends_with(".md"));
+    let mut pages: Vec<_> = names.map(|name| read(&format!("{folder}/{name}"))).collect();
+    pages.sort();
+    pages
+}
+
+/// The pages of the manual that are written by hand, with their texts.
+pub fn manual() -> Vec<(PathBuf, String)> {
+    [vec![read("README.md")], pages_in("docs")].concat()
+}
+
 /// All pages with their texts.
-pub fn pages() -> Vec<(PathBuf, String)> {
-    let docs = std::fs::read_dir(root().join("docs")).unwrap().flatten();
-    let mut paths: Vec<PathBuf> = docs.map(|file| file.path()).collect();
-    paths.extend(["README.md", "ARCHITECTURE.md", "ERRORS.md"].map(|name| root().join(name)));
-    paths.retain(|path| path.extension().is_some_and(|extension| extension == "md"));
-    paths.sort();
-    let read = |path: PathBuf| (path.clone(), std::fs::read_to_string(path).unwrap());
-    paths.into_iter().map(read).collect()
+fn pages() -> Vec<(PathBuf, String)> {
+    [
+        manual(),
+        pages_in("docs/reference"),
+        vec![read("ARCHITECTURE.md")],
+    ]
+    .concat()
+}
+
+#[test]
+fn the_manual_is_short() {
+    let words = |page: &str| page.split_whitespace().count();
+    let all: usize = manual().iter().map(|(_, page)| words(page)).sum();
+    assert!(
+        all < WORDS_MAX,
+        "the manual has {all} words; move rare cases to their error messages, and options to --help"
+    );
+    let readme = words(&read("README.md").1);
+    assert!(readme <= README_WORDS_MAX, "README.md has {readme} words");
+}
+
+#[test]
+fn the_contents_list_every_page() {
+    let (contents_path, contents) = read("docs/README.md");
+    let listed: Vec<PathBuf> = links(&contents)
+        .map(|link| root().join("docs").join(link))
+        .collect();
+    for (path, _) in [pages_in("docs"), pages_in("docs/reference")].concat() {
+        assert!(
+            listed.contains(&path) || path == contents_path,
+            "docs/README.md does not list {}",
+            path.display()
+        );
+    }
+}
+
+#[test]
+fn only_the_upgrade_page_names_releases() {
+    // Figures such as "0.2 ms" have a unit.
+    let is_release = |[before, word, after]: [&str; 3]| {
+        let number = word.trim_matches(|c: char| !c.is_ascii_alphanumeric());
+        let is_version = number.len() == 3 && number.starts_with("0.");
+        let is_figure = ["s", "ms", "%", "times"].contains(&after.trim_end_matches(['.', ',', ';', ')']));
+        is_version && !is_figure && !before.starts_with('-') && before != "="
+    };
+    for (path, page) in manual() {
+        let prose: String = page.split("```").step_by(2).collect();
+        let words: Vec<&str> = prose.split_whitespace().collect();
+        let mut named = words
+            .windows(3)
+            .filter(|near| is_release([near[0], near[1], near[2]]));
+        if !path.ends_with("upgrade.md") {
+            assert_eq!(named.next(), None, "{}", path.display());
+        }
+    }
 }
 
 /// The anchors of a page's headings, as GitHub makes them.
