@@ -67,12 +67,15 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Start a node (a Troupe server), alone or in a cluster.
+    /// Start a node (a Troupe process), alone or in a cluster.
     Up(up::UpArgs),
     /// Stop the node on this machine, and wait until it has ended.
     ///
     /// Running calls finish first, and a node of a cluster hands over its work. The data stays; `troupe up` starts the
-    /// node again.
+    /// node again. Ctrl-C and SIGTERM stop a node in the same way; a second signal ends it immediately.
+    ///
+    /// Run the command on the machine of the node. It does not stop a service of systemd, a node in a container, or a node
+    /// that is still starting.
     Stop(stop::StopArgs),
     /// Show the status and the warnings of the node and its cluster.
     Status,
@@ -129,7 +132,15 @@ enum Command {
     Backup(backup::BackupArgs),
     /// Replace the data of the cluster with a backup.
     ///
-    /// The backup replaces all servers, users, keys, access rules, limits, secrets, conversations and documents.
+    /// The backup replaces all servers, users, keys, access rules, limits, secrets, conversations and documents. The
+    /// members of the cluster stay. Backups of earlier releases can be restored; those of later releases are refused.
+    ///
+    /// The key that runs the command, its user and the keys of the nodes stay valid. A restored key or user with the same
+    /// name gets the suffix -restored and keeps its access rules, but not its limits: set them again. Documents and
+    /// conversations keep their owners, so use the old administrator's key to see that administrator's data.
+    ///
+    /// Home folders return to the state of the backup, and newer files are set aside; a folder that the backup lacks stays.
+    /// Servers that wrote to the disk of another cluster's node wait until you move them with --leave-files.
     Restore(backup::RestoreArgs),
     /// List, export and remove damaged records in the database of the node.
     #[command(subcommand)]
@@ -179,6 +190,9 @@ enum Command {
     #[command(subcommand)]
     Bench(BenchCommand),
     /// Check this installation: settings, data folder, ports, programs, models and clock.
+    ///
+    /// If a node runs, the command checks the settings and folders of that node. An optional part that is absent is a note,
+    /// a warning needs attention, and an error gives the exit code 1.
     Doctor(doctor::DoctorArgs),
     /// Print the script that completes commands and flags in a shell.
     Completions(help::completions::CompletionsArgs),

@@ -39,44 +39,50 @@ const STOP_ACTORS_WITHIN: Duration = Duration::from_secs(18);
 
 #[derive(Debug, Default, Args)]
 pub struct UpArgs {
-    /// Try Troupe: start three temporary nodes with example servers and traffic, and open the console. The demo needs no
-    /// network, ignores your settings and data, and deletes its own data when it ends.
-    #[arg(long)]
-    demo: bool,
-    /// Settings file [default: ./cluster.toml, if present].
-    #[arg(long, env = "TROUPE_CONFIG", value_name = "FILE")]
-    config: Option<PathBuf>,
     /// Address and port for the web UI, the API and MCP clients, such as 0.0.0.0:7500 [default: 127.0.0.1:7500, which
     /// only this machine can reach].
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = config::socket_address)]
     listen: Option<SocketAddr>,
-    /// Address and port that other nodes connect to, such as 192.0.2.7:7501 [default: 127.0.0.1:7501, which only nodes
-    /// on this machine can reach].
-    #[arg(long, value_name = "ADDRESS:PORT", value_parser = config::socket_address)]
-    cluster_listen: Option<SocketAddr>,
-    /// Name of the node [default: derived from the host name at the first start].
-    #[arg(long, value_name = "NAME")]
-    name: Option<String>,
-    /// Label of the node, such as gpu. A server can require a label. Repeat the option for several labels.
-    #[arg(long = "label", value_name = "WORD")]
-    labels: Vec<String>,
-    /// Zone of the node, such as eu-west-1a. Voters and copies of servers' files are spread over zones.
-    #[arg(long, value_name = "NAME")]
-    zone: Option<String>,
-    /// Join string of an existing cluster, from `troupe node invite`; @FILE reads the string from a file. Needed only
-    /// at the first start of the node [default: create a new cluster, unless cluster.toml sets cluster.discovery].
-    #[arg(long, env = "TROUPE_JOIN", value_name = "STRING", hide_env_values = true)]
-    join: Option<String>,
+    /// Settings file [default: ./cluster.toml, if present].
+    #[arg(long, env = "TROUPE_CONFIG", value_name = "FILE")]
+    config: Option<PathBuf>,
     /// Let programs on this machine use MCP (/mcp) and the server registry (/v0.1) without an API key. The programs get
     /// the role `user`. Not allowed if other machines can reach the address in --listen.
     #[arg(long)]
     open: bool,
+    /// Try Troupe: start three temporary nodes with example servers and traffic, and open the console. The demo needs no
+    /// network, ignores your settings and data, and deletes its own data when it ends.
+    #[arg(long)]
+    demo: bool,
+    /// Join string of an existing cluster, from `troupe node invite`; @FILE reads the string from a file. Needed only
+    /// at the first start of the node [default: create a new cluster, unless cluster.toml sets cluster.discovery].
+    #[arg(
+        long,
+        env = "TROUPE_JOIN",
+        value_name = "STRING",
+        hide_env_values = true,
+        help_heading = "Cluster"
+    )]
+    join: Option<String>,
+    /// Address and port that other nodes connect to, such as 192.0.2.7:7501 [default: 127.0.0.1:7501, which only nodes
+    /// on this machine can reach].
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = config::socket_address, help_heading = "Cluster")]
+    cluster_listen: Option<SocketAddr>,
+    /// Name of the node [default: derived from the host name at the first start].
+    #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    name: Option<String>,
+    /// Label of the node, such as gpu. A server can require a label. Repeat the option for several labels.
+    #[arg(long = "label", value_name = "WORD", help_heading = "Cluster")]
+    labels: Vec<String>,
+    /// Zone of the node, such as eu-west-1a. Voters and copies of servers' files are spread over zones.
+    #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    zone: Option<String>,
     /// Log level: off, error, warn, info, debug or trace. To set another level for one module, append MODULE=LEVEL
     /// after a comma: info,troupe_connections::health=debug [default: info].
-    #[arg(long, env = "TROUPE_LOG", value_name = "FILTER")]
+    #[arg(long, env = "TROUPE_LOG", value_name = "FILTER", help_heading = "Log")]
     log: Option<String>,
     /// Log format [default: human].
-    #[arg(long, value_name = "FORMAT")]
+    #[arg(long, value_name = "FORMAT", help_heading = "Log")]
     log_format: Option<LogFormat>,
 }
 

@@ -13,10 +13,16 @@ use crate::output::{Output, Table};
 #[derive(Debug, Subcommand)]
 pub enum RecordCommand {
     /// List records that the node cannot read, because they are damaged or a later release wrote them.
+    ///
+    /// The node skips such records and never overwrites them. Records of a later release become readable when you upgrade
+    /// the node.
     List,
     /// Print an unreadable record as JSON.
     Export(RecordArgs),
     /// Remove an unreadable record. A replicated record is removed on all nodes.
+    ///
+    /// If a replicated record is damaged on one node only, keep the record: remove that node, and let it join again with an
+    /// empty data folder.
     Remove(RecordArgs),
 }
 

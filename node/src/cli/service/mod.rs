@@ -36,7 +36,7 @@ use troupe_machine::data_dir_default;
 const SYSTEM_CONFIG: &str = "/etc/troupe/cluster.toml";
 /// The content of a new settings file.
 const CONFIG_TEXT: &str = "\
-# Settings of the Troupe service. docs/configuration.md describes the format. Restart the service to apply a change.
+# Settings of the Troupe service. docs/reference/settings.md lists all of them. Restart the service to apply a change.
 ";
 /// Folders with units of packages.
 const PACKAGE_UNITS: [&str; 2] = ["/usr/lib/systemd/system", "/lib/systemd/system"];
@@ -53,6 +53,13 @@ pub enum ServiceCommand {
     ///
     /// The service runs under your account. With --system, the service runs for the whole machine, under its own
     /// account and in a sandbox.
+    ///
+    /// A service under your account starts when you log in, or with the machine after `loginctl enable-linger`. It finds
+    /// the commands of servers on the PATH of the shell that installed it. For servers in containers, give the system
+    /// service `SupplementaryGroups=docker` with `systemctl edit troupe`.
+    ///
+    /// The unit allows cluster.drain_timeout_ms + node.shutdown_timeout_ms + 20 s for a stop. After you raise one of these
+    /// settings, install the service again.
     Install(InstallArgs),
     /// Stop and remove the service, but keep the data and settings.
     Uninstall(UninstallArgs),
