@@ -1,4 +1,4 @@
-//! A real nginx in front of a node, configured as `docs/reverse-proxy.md` shows.
+//! A real nginx in front of a node, configured as `docs/production.md` shows.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -64,7 +64,7 @@ impl ProxyKind {
 
 /// The two blocks for nginx in the documentation: a `server`, and a `location`.
 fn documented() -> [String; 2] {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reverse-proxy.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/production.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let blocks = page.split("```nginx\n").skip(1);
     let blocks: Vec<String> = blocks

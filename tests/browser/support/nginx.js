@@ -1,4 +1,4 @@
-// A real nginx with TLS in front of a node, configured as docs/reverse-proxy.md shows.
+// A real nginx with TLS in front of a node, configured as docs/production.md shows.
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { eventually } from "./node.js";
 
-const PAGE = resolve(import.meta.dirname, "../../../docs/reverse-proxy.md");
+const PAGE = resolve(import.meta.dirname, "../../../docs/production.md");
 const PROGRAM = ["/usr/sbin/nginx", "/usr/bin/nginx", "/usr/local/sbin/nginx"].find(existsSync);
 
 /** Lets Chromium find the hosts of the documentation on this machine. */
