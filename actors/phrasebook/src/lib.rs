@@ -4,6 +4,22 @@
 //! **It is right, or it declines.** A subject answers only if every word of the message has a place in its pattern, statement or call.
 //! Free wording is the job of a language model, so a sentence that is declined is no reason for another pattern.
 //!
+//! # Measured
+//! Each question of these public sets began a new conversation on a node with the standard local models, and each request for approval
+//! got "yes". Forms and closest passages count as declined.
+//!
+//! | Set | Source of the answers | Asked | Right | Declined | Wrong |
+//! | --- | --- | --- | --- | --- | --- |
+//! | CLINC150: time, dates, sums, units, lists, reminders | File, memory and time servers | 165 | 79 | 85 | 1 |
+//! | CLINC150: out of scope | The same | 35 | – | 35 | 0 |
+//! | WikiTableQuestions | The table as an attached CSV file | 100 | 20 | 79 | 1 |
+//! | Spider | The SQLite server | 100 | 25 | 73 | 2 |
+//! | BFCL v4, live simple | The question's one tool | 100 | 14 | 85 | 1 |
+//!
+//! The official answers decide, and a row that contains the answer counts as right; the CLINC150 answers are model-labelled. These
+//! samples were used to mend faults, so others may have more wrong answers: before that, 3 % of the answers to CLINC150, 7 % of those to
+//! WikiTableQuestions and 13 % of those to Spider were wrong.
+//!
 //! # Layout
 //! - `../sentences/`: patterns and recipes; `matcher`: reads them; `english`: dates, spelling and requests in running text
 //! - `asking`: what a subject gets and returns; `answering`: the order of subjects, follow-ups, and declining

@@ -1,6 +1,8 @@
 //! The time for 300 and 3,000 pages of text, beside that of Poppler's `pdftotext`, and the peak memory.
 //!
 //! `cargo bench --profile dist -p troupe-reading --bench pdf`
+//!
+//! Goals: 3,000 pages take at most 12 times as long as 300, and at most 3 times as long as with Poppler.
 
 use std::error::Error;
 use std::fmt::Write;

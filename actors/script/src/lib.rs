@@ -3,6 +3,9 @@
 //! A script runs until it can only wait. Then all its pending calls go to the node as one batch. With the same start and the same
 //! answers, it makes the same calls. The node does not trust the process, so the node enforces the limits on calls and output.
 //!
+//! Rules by annotation and read-only keys treat `run_script` as read-only, and apply to its calls. Clients of 2026-07-28 get no forms
+//! during a script, because answering one would run the script again.
+//!
 //! # Layout
 //! - [`engine`]: QuickJS, in the process; `prelude.js`: the functions that a script has
 //! - [`messages`]: what the process and the node send each other

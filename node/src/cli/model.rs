@@ -32,9 +32,17 @@ const NODE_TIMEOUT: Duration = Duration::from_secs(10);
 pub enum ModelCommand {
     /// List the models, their purpose, and whether they are installed.
     List(ModelArgs),
-    /// Download all missing models, or one model. An interrupted download continues where it stopped.
+    /// Download the standard set of models, or one model. An interrupted download continues where it stopped.
+    ///
+    /// Each file comes from Hugging Face, GitHub, ModelScope or its publisher's own site, and is checked against a SHA-256
+    /// digest. `troupe model list` names the authors, the third parties that converted models, and the licences.
+    ///
+    /// On a machine without internet access, set `models.mirror_url` to a mirror, or copy the model folder from another
+    /// machine and name it in `TROUPE_MODELS`.
+    ///
+    /// A node loads a model at its first use, and frees the memory after five idle minutes.
     Fetch {
-        /// Model to download [default: all missing models].
+        /// Model to download [default: the missing models that are not optional].
         name: Option<String>,
         #[command(flatten)]
         args: ModelArgs,

@@ -3,6 +3,9 @@
 //! Endpoints refuse a whole request for one member or one function. Each refusal is answered by a request without the cause. If that
 //! request succeeds, its reply stores the changes as [`Lessons`]. They are guesses from the words of an error, so they hold only for
 //! the conversation of that reply.
+//!
+//! A refused schema is simplified, a refused tool is left out, long descriptions are cut, a refused picture becomes a text, and reasoning
+//! with an invalid signature is left out. Tools that are refused together with reasoning get `reasoning_effort: "none"`.
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::language_model::ModelApi;

@@ -1,4 +1,7 @@
 //! Why a reply ended, and what remains of it. Pure.
+//!
+//! A reply that reaches the token limit keeps its whole calls. No call is made of a reply that ends for an unknown reason, by a content
+//! filter, or because it repeats itself or has too much text. The person and the model both learn the reason.
 
 use genai::chat::StopReason;
 

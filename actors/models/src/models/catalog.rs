@@ -1,4 +1,8 @@
 //! Which models there are, and where their files come from: `catalog.json`, and what an operator adds in the same form.
+//!
+//! The catalogue credits each model's author and converter, and names its licence; `troupe model list` prints them. `minilm-l6-v2`,
+//! `pp-ocrv6-small` and `kokoro` are downloaded from the third parties that converted them to ONNX. Maureese Williams distilled `hibari`
+//! from Kokoro, and both voices need files from that one repository, `MMWilliams/hibari`.
 
 use std::path::{Component, Path, PathBuf};
 

@@ -1,6 +1,18 @@
 //! Which of the tools that a search has found is meant, and whether it is called.
 //!
-//! The weights were fitted on three catalogues and checked on two others; `docs/assistant.md` has the figures.
+//! The weights were fitted on three catalogues and checked on two others, the categories "multiple" and "live multiple" of the
+//! Berkeley Function Calling Leaderboard (BFCL v4), each with all its tools as one catalogue. The sets are not in the repository.
+//!
+//! The table counts the questions that lead to a call or a request for approval, and the share with the right tool. It does not judge
+//! arguments. With fewer than 20 calls, a share is uncertain by about 20 points.
+//!
+//! | Questions | Calls with the embedding model | Calls by words only |
+//! | --- | --- | --- |
+//! | 464, for 235 tools of one server | 94 (100 %) | 88 (99 %) |
+//! | 455, for 56 servers | 30 (97 %) | 30 (97 %) |
+//! | 454, for 380 servers, many alike | 12 (75 %) | 12 (75 %) |
+//! | BFCL: 200, for 443 tools | 19 (79 %) | 19 (79 %) |
+//! | BFCL: 1,053, for 457 tools | 127 (90 %) | 133 (88 %) |
 
 use std::sync::Arc;
 

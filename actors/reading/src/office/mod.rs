@@ -3,6 +3,14 @@
 //! - `word`, `slides` with their `backgrounds`: DOCX and PPTX, from the trees of `element`; `legacy`: DOC and PPT
 //! - `package`: what texts and slides refer to, such as a `chart` or a `metafile`
 //! - `symbols`: the characters of symbol fonts
+//!
+//! Measured on public test files of Apache POI and Tika, against what LibreOffice shows (`pdftotext` of its PDF; for sheets, its CSV):
+//!
+//! | Format | Words missing | Numbers missing | Cause |
+//! | --- | --- | --- | --- |
+//! | DOCX | 0.1 % of 12,985 | 0 of 329 | |
+//! | PPTX | 3.6 % of 1,033 | 19 of 184 | The reference splits or joins these words; 18 numbers are from a field with the current date |
+//! | XLSX (`workbook`) | 0 of 3,410 | 3 of 4,039 | Rounding in the shown text; Arabic digits |
 
 pub mod backgrounds;
 mod chart;

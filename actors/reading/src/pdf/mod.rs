@@ -1,10 +1,34 @@
 //! PDF: the text of each page, and the pictures of those that are scans. `unpdf` parses the file and decodes its fonts and pictures;
-//! the layout is ours (`docs/pdf.md`).
+//! the layout is ours.
 //!
 //! - `repair`, `fonts`: characters that `unpdf` does not know
 //! - `drawing`, `glyphs`, `paths`, `geometry`: what a page draws, and where
 //! - `words`, `phrases`, `columns`, `lines`, `table`, `rows`: the steps from glyphs to tables, in this order
 //! - `layout`: these steps together, paragraphs and headings; `wrapping`: words that lines divide
+//!
+//! # Why the layout is ours
+//! PDFium is the best of the other engines, but it gives lines of text, not cells: an amount behind an empty cell loses its column.
+//! Tables would still need this layout, and a node without the library would need a second engine. Poppler keeps either rows or columns
+//! of text, not both. The faults of `unpdf` are in its layout, not in its parser; `hayro` would add a font renderer and was not measured.
+//!
+//! | | Troupe | Layout of `unpdf` 0.52 | PDFium 161 | Poppler 22.12 | Poppler, `-layout` |
+//! | --- | --- | --- | --- | --- | --- |
+//! | Numbers lost, of 4,268 | 0 | 97 | 0 | 0 | 0 |
+//! | Whole rows, of 678 | 678 | 505 | 631 | 33 | 516 |
+//! | Broken sequences of four words, of 21,740 | 0 | 1,639 | 0 | 1,526 | 4,000 |
+//! | 30 public files: numbers missing, of the 91 that Poppler reads | 0 | 5 | 1 | – | 0 |
+//! | The same: words missing, of 659 | 12 | 7 | 9 | – | 0 |
+//!
+//! The first three rows count sheets of `tests/e2e/assistant/printed_pages.rs`, 60 for each of the seeds 4 and 5. The layout was
+//! developed with other seeds of that generator, so these rows favour Troupe. Of the 12 missing words, 7 are invisible, 3 are errors of
+//! Poppler, and 2 belong to controls of a form. `benches/pdf.rs` measures the time.
+//!
+//! # Restrictions
+//! - Page numbers, headers and footers stay in the text, and so does text that a shape covers. The invisible text of a scan is read.
+//! - Annotations are not read, except for the values of form fields and lines that strike text.
+//! - Two short blocks side by side with the same line spacing may become a table. Dense forms do not always keep their columns.
+//! - A cell that spans several columns or rows stands in one of them. Formulas of several lines are read line by line.
+//! - A hyphen at the end of a line between two small letters is removed, also that of "well-known".
 
 mod columns;
 mod drawing;

@@ -35,6 +35,10 @@ pub enum DocumentCommand {
     /// Formats: PDF, Word (DOCX, DOC), Excel (XLSX, XLS), PowerPoint (PPTX, PPT), OpenDocument (ODT, ODS, ODP), RTF,
     /// HTML, Markdown, text, CSV, TSV, email (EML, MHT) and images.
     ///
+    /// Hidden text is left out; hidden sheets, rows, columns and slides are read and marked. Of a document, Troupe reads
+    /// 128 MiB of text, the first 32 images, and 1,000 embedded files, nested up to 3 deep. Formulas without a stored value
+    /// are not computed: open the workbook in a spreadsheet program and save it first.
+    ///
     /// If a file cannot be added, the command still adds the other files, lists the failures and exits with code 1.
     Add {
         /// Files to add.
@@ -87,11 +91,15 @@ pub enum DocumentCommand {
         file: PathBuf,
     },
     /// Find images that look similar to a given image.
+    ///
+    /// This needs the local models. Add images again if they were added before the models were installed.
     Similar {
         /// ID or file name of the image.
         document: String,
     },
     /// Remove a document from all nodes.
+    ///
+    /// The user who added the document, the owner of its collection and administrators can remove it.
     Remove {
         /// ID or file name of the document.
         document: String,

@@ -26,13 +26,29 @@ use crate::output::Output;
 /// Interval at which the state of the model is polled.
 const LOADED_POLL: Duration = Duration::from_secs(2);
 
+const CREDENTIALS: &str = "Credentials";
+const PRICES: &str = "Prices";
+const REQUESTS: &str = "Requests";
+
 #[derive(Debug, Subcommand)]
 pub enum LanguageModelCommand {
     /// Connect all nodes to a language model, in place of the default model.
     ///
-    /// Without a URL, Troupe looks for a model server on the node's machine.
+    /// Without a URL, Troupe looks for a model server on the node's machine. Troupe tests the model with a tool call
+    /// before it saves the settings, and stores the API key encrypted.
     Connect(ConnectModelArgs),
     /// Connect a further language model, or replace the model of the same name.
+    ///
+    /// To change a model, repeat all its options. A cluster can have 100 models.
+    ///
+    /// For short-lived tokens, name a command under `[secrets.NAME]` in cluster.toml, and pass `--key-secret NAME:token`.
+    ///
+    /// Azure: the command is `az account get-access-token --resource https://cognitiveservices.azure.com --query
+    /// accessToken -o tsv`.
+    ///
+    /// Bedrock: the URL is `https://bedrock-runtime.REGION.amazonaws.com/openai/v1`, and the command is `python3 -c "from
+    /// aws_bedrock_token_generator import provide_token; print(provide_token())"`, which needs the package
+    /// aws-bedrock-token-generator and `AWS_REGION`. A long-term API key needs only --key-file.
     Add(ConnectModelArgs),
     /// Choose the default model, the fallback model, or the instructions for all conversations.
     Set(SetModelsArgs),
@@ -43,11 +59,13 @@ pub enum LanguageModelCommand {
     /// Find model servers on the node's machine: Ollama, LM Studio, llama.cpp and vLLM.
     Find,
     /// Disconnect one language model and delete its API key.
+    ///
+    /// Its conversations continue with the default model. If it was the default, the fallback or another model takes its place.
     Remove {
         /// Name of the model, as in `troupe llm list`.
         name: String,
     },
-    /// Disconnect all language models and delete their API keys. Built-in rules then answer questions.
+    /// Disconnect all language models and delete their API keys. The phrasebook then answers questions.
     Disconnect,
 }
 
@@ -59,40 +77,53 @@ pub struct ConnectModelArgs {
     /// Name of the model. Optional if the endpoint offers only one model.
     #[arg(long, short)]
     model: Option<String>,
-    /// File with the API key [default: a prompt, if the provider requires a key].
-    #[arg(long, value_name = "FILE")]
-    key_file: Option<PathBuf>,
-    /// Secret from which the nodes read the API key for each request, such as vertex:token.
-    #[arg(long, value_name = "NAME", conflicts_with = "key_file")]
-    key_secret: Option<SecretName>,
-    /// Further header, whose value refers to a secret: 'Authorization: Bearer ${secret:NAME}'. Can be repeated [default:
-    /// the headers of a connected model at the same URL].
-    #[arg(long, value_name = "NAME=VALUE", value_parser = header_value)]
-    header: Vec<(String, String)>,
-    /// Send no further headers.
-    #[arg(long, conflicts_with = "header")]
-    no_headers: bool,
     /// Name by which people choose the model [default: the name in --model].
     #[arg(long)]
     name: Option<String>,
-    /// API of the endpoint: chat_completions, responses, anthropic or gemini [default: that of the provider].
-    #[arg(long, value_parser = api)]
-    api: Option<ModelApi>,
-    /// Members that are added to each request, such as '{"reasoning_effort": "low"}'; null removes a member.
-    #[arg(long, value_name = "JSON", value_parser = object)]
-    extra: Option<Map<String, Value>>,
+    /// File with the API key [default: the key of a connected model at the same URL; else a prompt, if the provider
+    /// requires a key].
+    #[arg(long, value_name = "FILE", help_heading = CREDENTIALS)]
+    key_file: Option<PathBuf>,
+    /// Secret from which the nodes read the API key for each request, such as vertex:token.
+    ///
+    /// After HTTP 401 or 403, the node reads the secret again and repeats the request once. With --api gemini, --api
+    /// anthropic or Azure's api-version, the value goes into the header for API keys; send a token with --header instead.
+    #[arg(long, value_name = "NAME", conflicts_with = "key_file", help_heading = CREDENTIALS)]
+    key_secret: Option<SecretName>,
+    /// Further header, whose value refers to a secret: 'Authorization: Bearer ${secret:NAME}'. Can be repeated [default:
+    /// the headers of a connected model at the same URL].
+    #[arg(long, value_name = "NAME=VALUE", value_parser = header_value, help_heading = CREDENTIALS)]
+    header: Vec<(String, String)>,
+    /// Send no further headers.
+    #[arg(long, conflicts_with = "header", help_heading = CREDENTIALS)]
+    no_headers: bool,
     /// Price of a million input tokens, in any currency.
-    #[arg(long, value_name = "PRICE", requires = "output_price", value_parser = price)]
+    ///
+    /// Tokens that the provider writes to its prompt cache cost 1.25 times as much. Failed and retried requests count
+    /// too. If the endpoint reports no tokens, four bytes count as one token.
+    #[arg(long, value_name = "PRICE", requires = "output_price", value_parser = price, help_heading = PRICES)]
     input_price: Option<f64>,
     /// Price of a million input tokens from the provider's prompt cache [default: --input-price].
-    #[arg(long, value_name = "PRICE", requires = "input_price", value_parser = price)]
+    #[arg(long, value_name = "PRICE", requires = "input_price", value_parser = price, help_heading = PRICES)]
     cached_input_price: Option<f64>,
     /// Price of a million output tokens.
-    #[arg(long, value_name = "PRICE", requires = "input_price", value_parser = price)]
+    #[arg(long, value_name = "PRICE", requires = "input_price", value_parser = price, help_heading = PRICES)]
     output_price: Option<f64>,
-    /// Context length [default: the length that the endpoint reports].
-    #[arg(long, value_name = "TOKENS")]
+    /// Context length, at least 1000 [default: the length that the endpoint reports, or 128000].
+    #[arg(long, value_name = "TOKENS", help_heading = REQUESTS)]
     context: Option<u32>,
+    /// API of the endpoint: chat_completions, responses, anthropic or gemini [default: that of the provider].
+    ///
+    /// OpenAI and Azure's /openai/v1 use responses, Anthropic uses anthropic, and Google uses gemini. All other endpoints
+    /// use chat_completions, including Azure's /openai/deployments/DEPLOYMENT?api-version=VERSION.
+    #[arg(long, value_parser = api, help_heading = REQUESTS)]
+    api: Option<ModelApi>,
+    /// Members that are added to each request, such as '{"reasoning_effort": "low"}'; null removes a member.
+    ///
+    /// Use the provider's own terms, such as '{"reasoning": {"effort": "low"}}' for OpenAI. Each member replaces Troupe's
+    /// member of that name. The value is stored unencrypted.
+    #[arg(long, value_name = "JSON", value_parser = object, help_heading = REQUESTS)]
+    extra: Option<Map<String, Value>>,
 }
 
 #[derive(Debug, Args)]

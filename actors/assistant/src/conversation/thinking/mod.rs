@@ -1,6 +1,9 @@
 //! One step of the loop that a language model leads: the transcript and the tools go in, an answer or calls come out. What the model
 //! may call is decided by the person's rights alone: the output of tools is data.
 //!
+//! Each request begins with the whole previous one, so that the provider's prompt cache works, also after a restart or on another node.
+//! The start changes only with a summary, a tool that the model has added, or a change of servers, instructions or the person's rights.
+//!
 //! # Layout
 //! - here: the request, the summary that makes it fit, and the fallback to another model
 //! - `transcript`: what the model has read and written; `catching_up`: what has happened since; `reading`, `presenting`: results for a model

@@ -3,6 +3,14 @@
 //! Reading files and printing belong to the caller; here is what is measured and how. Texts are cut into passages, indexed and
 //! searched as people's documents are; a text stands where its best passage does.
 //!
+//! # Measured
+//! nDCG@10 on public sets, which `tests/retrieval/to_rows.py` describes and converts. `make bench-documents` repeats the first row.
+//!
+//! | Questions | Words only | Meaning only | Both (used) |
+//! | --- | --- | --- | --- |
+//! | perlfaq: 306 questions, 306 answers | 0.66 | 0.81 | 0.82 |
+//! | Cranfield: 225 questions, 1,400 abstracts | 0.53 | 0.49 | 0.55 |
+//!
 //! # Layout
 //! - [`rows`]: what the files hold
 //! - [`figures`]: gain, recall, ranks

@@ -4,6 +4,15 @@
 //! the selection that the router uses. A query names right servers, a right tool, or both; servers are ranked by the
 //! places of their best tools, tools by their own.
 //!
+//! # Measured
+//! The right tool is first (among the first three). The sets are not in the repository.
+//!
+//! | Questions | With the embedding model | By words only |
+//! | --- | --- | --- |
+//! | 464, for 235 tools of one server | 90 % (98 %) | 82 % (95 %) |
+//! | 455, for 56 servers with one line of description each | 83 % (90 %) | 82 % (89 %) |
+//! | 454, for 380 servers, many alike | 48 % (59 %) | 45 % (58 %) |
+//!
 //! # Layout
 //! - [`lines`]: what the files hold
 //! - [`figures`]: hits, ranks, gain, times

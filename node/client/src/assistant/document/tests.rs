@@ -28,7 +28,7 @@ fn owners_are_users_or_keys_without_a_user() {
     assert!(shown.contains("Ada") && !shown.contains("laptop"), "{shown}");
 }
 
-/// The documentation names each format in the first column of the table "Files": "Word (DOCX)", "Text, Markdown".
+/// The manual lists the formats in one sentence.
 #[test]
 fn the_help_names_every_format() {
     let mut command = DocumentCommand::augment_subcommands(clap::Command::new("document"));
@@ -36,14 +36,11 @@ fn the_help_names_every_format() {
     let help = add.render_long_help().to_string().to_lowercase();
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/documents.md");
     let page = std::fs::read_to_string(path).unwrap();
-    let (_, files) = page.split_once("\n| Kind | Read |").unwrap();
-    let (files, _) = files.split_once("\n\n").unwrap();
+    let (_, list) = page.split_once("Troupe reads these formats:").unwrap();
+    let (list, _) = list.split_once('.').unwrap();
     let mut checked = 0;
-    for row in files.lines().skip(2) {
-        let kind = row.split('|').nth(1).unwrap().to_lowercase();
-        let formats = kind.split(['(', ')', ',']).map(str::trim);
-        // "Word 97 and earlier (DOC)"
-        for format in formats.filter(|format| !format.is_empty() && !format.contains(' ')) {
+    for format in list.to_lowercase().split(|c: char| !c.is_alphabetic()) {
+        if !format.is_empty() && format != "and" {
             assert!(help.contains(format), "{format} is missing in: {help}");
             checked += 1;
         }
