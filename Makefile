@@ -22,7 +22,7 @@ FUZZ_FILES ?= 50000
 RELEASED_COMMIT = ee2426ca
 RELEASED = $(or $(TROUPE_RELEASED),$(abspath $(TARGET_DIR))/released/troupe-$(RELEASED_COMMIT))
 # The catalogue that CATALOG_FILE names, for a benchmark's command. Asked when it is used, so that other targets need none.
-WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs CATALOG_FILE=FILE, an existing catalogue; see docs/performance.md))"
+WITH_CATALOG = CATALOG_FILE="$(or $(realpath $(CATALOG_FILE)),$(error $@ needs CATALOG_FILE=FILE, an existing catalogue; tests/harness/catalog_file.rs has the format))"
 # Asked when it is used: the setup just before may have put it there.
 DENY = $$([ -x tests/.cache/cargo-deny/bin/cargo-deny ] && echo tests/.cache/cargo-deny/bin/cargo-deny || echo cargo deny)
 

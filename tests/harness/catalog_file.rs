@@ -1,4 +1,5 @@
 //! The catalogue that the user of a benchmark provides: JSON lines as for `troupe server import --format catalog`, plain or gzipped.
+//! Each line has `server`, `name`, `description` and `tools`, a list of MCP tool definitions.
 
 use std::io::Read;
 use std::path::PathBuf;
@@ -9,7 +10,7 @@ use flate2::read::GzDecoder;
 pub fn path() -> PathBuf {
     let named = std::env::var_os("CATALOG_FILE").filter(|file| !file.is_empty());
     let path = PathBuf::from(
-        named.expect("this benchmark needs a catalogue: set CATALOG_FILE (see docs/performance.md)"),
+        named.expect("this benchmark needs a catalogue: set CATALOG_FILE (JSON lines, plain or gzipped)"),
     );
     assert!(path.is_file(), "CATALOG_FILE: {} is not a file", path.display());
     path

@@ -1,6 +1,8 @@
 //! Benchmarks for developers: `troupe bench gateway`, `cluster` and `company`. They start the running program again, as
 //! nodes and as servers, and measure it from outside.
 //!
+//! Each report compares its figures with goals, which it calls limits. No test and no step of CI fails because of a measured time.
+//!
 //! `node` links this crate and prints its reports; this crate does not depend on `node`.
 //!
 //! # Layout

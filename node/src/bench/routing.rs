@@ -30,6 +30,8 @@ use super::model_folders;
 
 /// Timeout of a request to an endpoint.
 const REQUEST_WITHIN: Duration = Duration::from_secs(60);
+const MODEL_OPTIONS: &str = "Embedding model";
+const ENDPOINT_OPTIONS: &str = "Endpoint for embeddings";
 
 #[derive(Debug, Args)]
 pub struct RoutingArgs {
@@ -45,32 +47,32 @@ pub struct RoutingArgs {
     /// File with additional tools that match no query, in the format of --catalog.
     #[arg(long, value_name = "FILE")]
     distractors: Option<PathBuf>,
-    /// Folder with the embedding model [default: the folder in the environment variable TROUPE_MODELS, the folder of
-    /// the program, or the data folder].
-    #[arg(long, value_name = "DIR")]
-    models: Option<PathBuf>,
-    /// Use only keyword search, without the embedding model.
-    #[arg(long)]
-    lexical: bool,
-    /// Use embeddings from the OpenAI-compatible endpoint with this base URL, not from the node's own model.
-    #[arg(long, requires = "model", conflicts_with_all = ["lexical", "models"])]
-    url: Option<Url>,
-    /// Embedding model: a model of the endpoint in --url, or one of the node's own models (minilm-l6-v2,
-    /// multilingual-minilm-l12-v2).
-    #[arg(long, conflicts_with = "lexical")]
-    model: Option<String>,
-    /// Prefix that the endpoint's model expects before each query.
-    #[arg(long, value_name = "TEXT", requires = "url")]
-    query_prefix: Option<String>,
-    /// Prefix that the endpoint's model expects before each description of a tool.
-    #[arg(long, value_name = "TEXT", requires = "url")]
-    document_prefix: Option<String>,
-    /// File with the API key of the endpoint.
-    #[arg(long, value_name = "FILE", requires = "url")]
-    key_file: Option<String>,
     /// Number of wrong results to print.
     #[arg(long, default_value_t = 0, value_name = "N")]
     misses: usize,
+    /// Folder with the embedding model [default: the folder in the environment variable TROUPE_MODELS, the folder of
+    /// the program, or the data folder].
+    #[arg(long, value_name = "DIR", help_heading = MODEL_OPTIONS)]
+    models: Option<PathBuf>,
+    /// Use only keyword search, without the embedding model.
+    #[arg(long, help_heading = MODEL_OPTIONS)]
+    lexical: bool,
+    /// Use embeddings from the OpenAI-compatible endpoint with this base URL, not from the node's own model.
+    #[arg(long, requires = "model", conflicts_with_all = ["lexical", "models"], help_heading = ENDPOINT_OPTIONS)]
+    url: Option<Url>,
+    /// Embedding model: a model of the endpoint in --url, or one of the node's own models (minilm-l6-v2,
+    /// multilingual-minilm-l12-v2).
+    #[arg(long, conflicts_with = "lexical", help_heading = MODEL_OPTIONS)]
+    model: Option<String>,
+    /// Prefix that the endpoint's model expects before each query.
+    #[arg(long, value_name = "TEXT", requires = "url", help_heading = ENDPOINT_OPTIONS)]
+    query_prefix: Option<String>,
+    /// Prefix that the endpoint's model expects before each description of a tool.
+    #[arg(long, value_name = "TEXT", requires = "url", help_heading = ENDPOINT_OPTIONS)]
+    document_prefix: Option<String>,
+    /// File with the API key of the endpoint.
+    #[arg(long, value_name = "FILE", requires = "url", help_heading = ENDPOINT_OPTIONS)]
+    key_file: Option<String>,
 }
 
 /// Measures and prints.

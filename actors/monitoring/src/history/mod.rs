@@ -4,6 +4,9 @@
 //! version. When a node has new rows, the others ask it for the versions that they lack, also of third nodes (anti-entropy). So every node
 //! has the whole history, and answers alone.
 //!
+//! Steps of 10 s are kept for an hour, of 5 min for a day, and of an hour for a week. Durations are accurate to 5 %. Beyond 250 rows of
+//! answered calls in a step, or of others, `_other` replaces the error, then the client, the tool and the server; totals stay exact.
+//!
 //! # Layout
 //! - here: the actor and its handle
 //! - `counting`: calls into rows; `report`: rows into totals; `troubles`: totals into warnings. All pure

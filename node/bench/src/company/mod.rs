@@ -1,6 +1,9 @@
 //! `troupe bench company`: whether a cluster carries a company's people, servers and chats, and what each further node takes over. One
 //! cluster on loopback grows from size to size.
 //!
+//! The stored conversations have no turns. Their number is the ceiling: every node writes each of them, again in each snapshot, so further
+//! nodes do not help. Written bytes are the sectors that the disk takes from all processes, so measure on a quiet machine.
+//!
 //! # Layout
 //! - here: the measurements and the report
 //! - [`population`]: the people, their accounts, the servers and the stored conversations

@@ -1,4 +1,10 @@
 //! Calls: directly, through plain proxies and through a node, in turn. The node checks a key, a rule and a limit, and records each call.
+//!
+//! The baseline is the cheaper proxy of the same run; both keep their connections to the server. A proxy needs less processor time in
+//! front of a faster server, so the ratio rises with the server's speed. Added latency is a route's percentile minus that of direct calls.
+//!
+//! To compare two builds, run the benchmark of a `dist` build with `--program FILE`. In other builds the callers and servers are not
+//! optimised, which makes the ratios too low.
 
 use std::{path::Path, time::Duration};
 

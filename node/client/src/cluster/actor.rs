@@ -26,6 +26,9 @@ pub enum ActorCommand {
     /// Show metrics, state, recent messages and exits of an actor.
     Show(Which),
     /// List recent traces, or show the steps of one trace. A trace is the path of a request through the actors.
+    ///
+    /// Each node keeps its latest traces in memory, and the last 500 failed or slow ones. Beyond 1,000 requests a
+    /// second, it keeps only failed and slow ones.
     Trace {
         /// Correlation ID of the trace, from the list of traces or the output of `troupe ask` [default: list recent
         /// traces].
@@ -34,6 +37,8 @@ pub enum ActorCommand {
     /// Restart an actor after it has handled its current message.
     Restart(Which),
     /// Suspend an actor. Messages to the actor wait until you resume it.
+    ///
+    /// Tool calls pass no mailbox, so they continue. To stop them, disable the server.
     Suspend(Which),
     /// Resume a suspended actor.
     Resume(Which),

@@ -22,6 +22,10 @@ const EXPORT_PAGE: u32 = 500;
 #[derive(Debug, Subcommand)]
 pub enum CallCommand {
     /// List recorded calls, newest first, with caller, tool, time and outcome.
+    ///
+    /// Administrators and auditors can read call records. The node that received a call records it when it ends, so
+    /// the running calls of a node that fails have no record. A warning names nodes that do not respond, because
+    /// records may then be missing. A duration includes the time in which the server started.
     List {
         #[command(flatten)]
         wanted: Wanted,

@@ -21,6 +21,9 @@ const REPORT_POLLS_MAX: u32 = 300;
 #[derive(Debug, Subcommand)]
 pub enum EventCommand {
     /// List the events of the whole cluster, newest first.
+    ///
+    /// The cluster keeps the last 10,000 events, and adds none while it has no majority. A failover appears at once;
+    /// its figures are final after at most two minutes, and count only calls that entered through the remaining nodes.
     List {
         /// Show only events of this kind.
         #[arg(long, value_parser = ["failover", "node", "server", "change"])]

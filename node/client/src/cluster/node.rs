@@ -33,21 +33,32 @@ pub enum NodeCommand {
     /// Print a join string. With this string, one new node can join the cluster within an hour.
     ///
     /// On the new machine, run `troupe up --cluster-listen ADDRESS:7501 --join STRING`. ADDRESS is the address of the
-    /// new machine.
+    /// new machine. Treat the string as a password: it gives the new node all secrets of the cluster.
+    ///
+    /// The new node is ready when it has copied all data. It gives up without a connection after a minute, and without
+    /// a complete copy after six hours.
     Invite,
     /// List the nodes with state, role and latency.
+    ///
+    /// Voters and learners both have all data; a change needs a majority of the voters. A draining node takes no new
+    /// work, and a drained node runs nothing that other nodes need. Placed actors are the server processes, connections
+    /// of personal accounts, health checks, conversations and sessions that the cluster runs on the node.
+    ///
+    /// A node without a majority shows the members that it cannot reach as down.
     List,
     /// Move the work of a node to other nodes, for example before maintenance.
     ///
     /// The audit log and the call records of the node are copied to other nodes. The node accepts no new work until
     /// `troupe node undrain` or a restart. If servers cannot leave the node, the command fails and names them.
+    /// Large home folders have up to 15 minutes to move.
     Drain(Which),
     /// End the drain of a node, so that it accepts new work again.
     Undrain(Which),
     /// End a node as a crash would, and report the failover.
     ///
     /// The process of the node is killed, so its running calls may be lost. The drill is refused unless a majority of the
-    /// voters remains.
+    /// voters remains. Troupe does not start the node again. The report counts only calls that entered through the
+    /// other nodes.
     Drill {
         #[command(flatten)]
         which: Which,
@@ -56,10 +67,16 @@ pub enum NodeCommand {
         confirm: String,
     },
     /// Make a node a voter, which takes part in leader elections and confirms writes.
+    ///
+    /// The cluster chooses its voters itself, and refuses a change that it would undo for a better spread over zones.
     Promote(Which),
     /// Make a node a learner, which replicates data but does not vote.
     Demote(Which),
     /// Remove a node from the cluster permanently.
+    ///
+    /// A node that is up is drained first, and running calls have 10 s to end. If its records cannot be copied, the
+    /// node stays a member, and `troupe node undrain` lets it serve again. A node that is up and has servers that cannot
+    /// leave is not removed. If the node is down and was not drained, its audit log is lost.
     ///
     /// The node can rejoin only with an empty data folder. Its old data folder still contains the keys of the cluster:
     /// if the machine was stolen, create a new cluster.

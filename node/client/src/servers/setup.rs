@@ -33,15 +33,27 @@ pub struct ExportArgs {
 #[derive(Debug, Args)]
 pub struct ApplyArgs {
     /// A TOML file as `troupe export` prints it, or a folder with such files.
+    ///
+    /// A folder stands for the .toml files in it and in its subfolders, except hidden ones. Each object may be in one
+    /// file only. Commands and paths are those of the nodes, so write absolute paths. Where JSON needs null, write
+    /// `{ "$json" = "null" }`.
+    ///
+    /// Names of tools and arguments are checked only for servers that run and do not change. Language models are stored
+    /// without a test. Secrets that no server needs any more stay stored.
     #[arg(value_name = "FILE|FOLDER")]
     path: PathBuf,
     /// Show the changes and check the expectations, but change nothing.
     #[arg(long)]
     dry_run: bool,
     /// Remove the objects of this source that the files no longer have.
+    ///
+    /// Removing a user removes the user's keys. An empty file is refused.
     #[arg(long)]
     prune: bool,
     /// Name that the objects remember [default: the name of the file without .toml, or of the folder].
+    ///
+    /// An object that a command created joins the first source that has it. Changing an object of another source is an
+    /// error.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
 }

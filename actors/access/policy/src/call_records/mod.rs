@@ -1,8 +1,8 @@
 //! The record of all calls through the cluster: who called what.
 //!
 //! Ended and refused calls go into a bounded queue. The actor writes them a few times a second, and another node stores a copy. So a
-//! call waits for no disk, and the failure of a node loses only the records of its last moment. Every node finds the records of all
-//! nodes.
+//! call waits for no disk, and the failure of a node loses the records of its last moment. The calls that it had received and that
+//! still ran get no record. Every node finds the records of all nodes.
 //!
 //! # Layout
 //! - here: the actor, and [`CallRecordsHandle`], which takes calls at the [gate](crate::gate)
