@@ -15,7 +15,7 @@ use troupe_tests::{Node, NodeOptions, eventually, parts};
 
 const SOON: Duration = Duration::from_secs(90);
 /// The policy that administrators copy.
-const PAGE: &str = include_str!("../../../docs/secrets.md");
+const PAGE: &str = include_str!("../../../docs/credentials.md");
 /// The token of the service account `troupe` in the namespace `troupe`, valid until 2100.
 const SERVICE_ACCOUNT_TOKEN: &str = "eyJhbGciOiJSUzI1NiJ9.eyJhdWQiOlsidHJvdXBlIl0sImV4cCI6NDEwMjQ0NDgwMCwiaWF0IjoxNzAwMDAwMDAwLCJuYmYiOjE3MDAwMDAwMDAsImlzcyI6Imt1YmVybmV0ZXMiLCJrdWJlcm5ldGVzLmlvIjp7Im5hbWVzcGFjZSI6InRyb3VwZSIsInNlcnZpY2VhY2NvdW50Ijp7Im5hbWUiOiJ0cm91cGUiLCJ1aWQiOiJ1MSJ9fX0.c2lnbmF0dXJl";
 

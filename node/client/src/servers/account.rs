@@ -33,6 +33,8 @@ pub enum AccountCommand {
     /// credentials, such as a token, from standard input or a prompt.
     Connect(ConnectArgs),
     /// Print the log of your own connection to a server. Only you can read this log.
+    ///
+    /// The log has the last 200 lines, without your credentials, and is lost when its node stops.
     Log(LogArgs),
     /// Disconnect your account at a server, and delete its credentials.
     Disconnect {

@@ -4,6 +4,7 @@
 //! `move`, and `words` prints servers.
 
 pub mod grpc;
+pub(super) mod headings;
 mod import;
 mod local_files;
 pub(super) mod log;
@@ -39,16 +40,9 @@ const START_WITHIN: Duration = Duration::from_secs(660);
 /// Timeout for the test of an unregistered server: the longest start timeout, and some time for the response.
 const TEST_WITHIN: Duration = Duration::from_secs(3_660);
 
-const ADD_EXAMPLES: &str = "Examples:
-  troupe server add time -- uvx mcp-server-time
-  troupe server add crm --url https://crm.example.com/mcp --header 'Authorization=Bearer ${secret:crm}'
-  troupe server add shop --openapi https://shop.example.com/openapi.json
-  troupe server add stock --grpc https://stock.example.com";
-
 #[derive(Debug, Subcommand)]
 pub enum ServerCommand {
     /// Add a server: an MCP server (command or URL), an OpenAPI document or a gRPC service.
-    #[command(after_help = ADD_EXAMPLES)]
     Add(AddArgs),
     /// List servers.
     List(ListArgs),
@@ -95,8 +89,19 @@ pub enum ServerCommand {
     /// Log in to a server that uses OAuth. Troupe uses this account for all callers.
     ///
     /// To connect your personal account at a server, use `troupe account connect`.
+    ///
+    /// A client ID and its secret are sent only to the authorization server at which you logged in with them. For
+    /// Microsoft Entra, --no-resource and --assume-pkce are automatic.
     Login(login::LoginArgs),
     /// Import servers from the configuration file of an MCP client, or from an MCP registry.
+    ///
+    /// A new server stays disabled if a value is missing or only an example, if its entry switches tools off, or if it
+    /// comes from a registry's list. The command prints what to do. If the node is on this machine, relative paths
+    /// refer to the file's project.
+    ///
+    /// Importing again updates the servers whose entries have changed, matched by name. Your timeouts, labels and
+    /// secrets stay. Variables and headers that you have added stay too, unless the entry names another program or
+    /// host. The command fails if none of the file's entries is registered afterwards.
     Import(import::ImportArgs),
 }
 
@@ -104,102 +109,130 @@ pub enum ServerCommand {
 pub struct AddArgs {
     /// Name of the server: lower-case letters, digits, `.`, `_`, `-`.
     name: String,
-    /// Display name of the server.
-    #[arg(long)]
-    title: Option<String>,
-    /// Description of the server.
-    #[arg(long, value_name = "TEXT")]
-    description: Option<String>,
     /// URL of an MCP server, such as https://crm.example.com/mcp.
     #[arg(long, conflicts_with = "command")]
     url: Option<String>,
-    /// Connect to --url with server-sent events, the older HTTP transport of MCP [default: streamable HTTP, with
-    /// server-sent events as a fallback].
-    #[arg(long, requires = "url")]
-    sse: bool,
-    /// File or URL of an OpenAPI document. Each operation in the document becomes a tool.
-    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["command", "url"])]
-    openapi: Option<String>,
-    /// Base URL of the service, such as https://api.example.com/v1 [default: the URL in the OpenAPI document].
-    #[arg(long, value_name = "URL", requires = "openapi")]
-    base_url: Option<String>,
-    /// Credential for the service that the OpenAPI document describes, such as api_key=abc123; can be repeated. SCHEME
-    /// is the name of a security scheme in the document; VALUE is a key, a token or USER:PASSWORD. Troupe stores the
-    /// value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
-    #[arg(long = "secret", value_name = "SCHEME=VALUE", value_parser = key_value, requires = "openapi")]
-    secrets: Vec<(String, String)>,
-    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
-    /// can be repeated [default: all].
-    #[arg(long, value_name = "TAG|ID|PATH", requires = "openapi")]
-    operations: Vec<String>,
-    /// File with certificates in PEM format to trust for this server: that of its authority, or its own.
-    #[arg(long, value_name = "FILE", conflicts_with = "command")]
-    ca_file: Option<String>,
-    #[command(flatten)]
-    grpc: grpc::GrpcArgs,
     /// HTTP header or gRPC metadata for requests to the server, such as X-Team=sales; can be repeated. Troupe stores
     /// the value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    ///
+    /// ${caller:name} inserts the name of the user; `key:NAME` for a key without a user, `anonymous` without
+    /// credentials, and `troupe:node` for Troupe's own requests. Characters other than ASCII letters, digits and -_.@:+
+    /// are percent-encoded.
     #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header_value, conflicts_with = "command")]
     headers: Vec<(String, String)>,
-    /// Name of an HTTP header of clients to pass on to the server, such as X-Tenant; can be repeated. Credentials are
-    /// never passed on.
-    #[arg(long = "pass-header", value_name = "NAME", conflicts_with = "command")]
-    pass_headers: Vec<String>,
     /// Environment variable for COMMAND, such as LOG_LEVEL=debug; can be repeated. Troupe stores the value encrypted.
     /// To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    ///
+    /// Of the node's variables, a process inherits PATH, HOME, the locale, proxies and certificates; npx, uvx and
+    /// docker also their own settings. Names such as …_TOKEN are never inherited. To pass another variable, list it in
+    /// a source of secrets with `environment = true`, and refer to it as ${secret:SOURCE:NAME}.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
     env: Vec<(String, String)>,
     /// Working directory of COMMAND [default: the current directory if COMMAND has a relative path, otherwise the
     /// node's].
     #[arg(long, value_name = "DIR")]
     cwd: Option<String>,
-    #[command(flatten)]
-    process: process::ProcessArgs,
-    #[command(flatten)]
-    placement: placement::PlacementArgs,
-    /// Label to group servers, for example by team; can be repeated.
-    #[arg(long = "label", value_name = "WORD")]
-    labels: Vec<String>,
-    /// Timeout of tool calls in milliseconds [default: upstream.call_timeout_ms in cluster.toml].
-    #[arg(long, value_name = "MS")]
-    call_timeout_ms: Option<u64>,
-    /// Timeout in milliseconds for starting the server and installing its packages [default: upstream.start_timeout_ms
-    /// in cluster.toml].
-    #[arg(long, value_name = "MS")]
-    start_timeout_ms: Option<u64>,
-    /// Timeout of calls to one tool in milliseconds, such as search=600000; can be repeated [default:
-    /// --call-timeout-ms].
-    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout)]
-    tool_timeouts_ms: Vec<(String, u32)>,
-    /// Maximum number of concurrent calls per connection [default: upstream.calls_in_flight_max in cluster.toml].
-    #[arg(long, value_name = "N")]
-    calls_max: Option<u32>,
-    /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
-    /// the same user or key; per_session: calls in the same MCP session [default: shared, but each user has a separate
-    /// session at a URL that issues session IDs].
-    #[arg(long, value_name = "MODE", value_parser = sharing)]
-    sharing: Option<Sharing>,
-    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
-    /// state [default: all clients use the same process].
-    #[arg(long, requires = "command")]
-    process_per_capabilities: bool,
-    /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account
-    /// with `troupe account connect` [default: personal if another option contains ${secret:mine/NAME}, otherwise
-    /// shared].
-    #[arg(long, value_name = "MODE", value_parser = accounts)]
-    accounts: Option<Accounts>,
-    /// Audience of the access tokens that the server accepts, such as https://notes.example.com. Troupe exchanges the
-    /// access token of each caller for a token with this audience (RFC 8693). To send the new token to the server, use
-    /// ${secret:mine/token} in a --header [default: no exchange].
-    #[arg(long, value_name = "AUDIENCE")]
-    token_audience: Option<String>,
     /// Add the server without starting it or connecting to it. To start it later, use `troupe server enable`.
     #[arg(long, conflicts_with = "require_online")]
     disabled: bool,
     #[command(flatten)]
     wait: WaitArgs,
+    #[command(flatten)]
+    process: process::ProcessArgs,
+    /// Timeout of tool calls in milliseconds [default: upstream.call_timeout_ms in cluster.toml].
+    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
+    call_timeout_ms: Option<u64>,
+    /// Timeout of calls to one tool in milliseconds, such as search=600000; can be repeated [default:
+    /// --call-timeout-ms].
+    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout, help_heading = headings::TIMEOUTS)]
+    tool_timeouts_ms: Vec<(String, u32)>,
+    /// Timeout in milliseconds for starting the server and installing its packages [default: upstream.start_timeout_ms
+    /// in cluster.toml].
+    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
+    start_timeout_ms: Option<u64>,
+    /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
+    /// the same user or key; per_session: calls in the same MCP session [default: shared, but each user has a separate
+    /// session at a URL that issues session IDs].
+    ///
+    /// Clients of MCP 2026-07-28 have no sessions: per_session gives them one connection for each user. Only its user
+    /// can read the log of a separate connection, with `troupe account log`.
+    #[arg(long, value_name = "MODE", value_parser = sharing, help_heading = headings::SHARING)]
+    sharing: Option<Sharing>,
+    /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account
+    /// with `troupe account connect` [default: personal if another option contains ${secret:mine/NAME}, otherwise
+    /// shared].
+    #[arg(long, value_name = "MODE", value_parser = accounts, help_heading = headings::SHARING)]
+    accounts: Option<Accounts>,
+    /// Audience of the access tokens that the server accepts, such as https://notes.example.com. Troupe exchanges the
+    /// access token of each caller for a token with this audience (RFC 8693). To send the new token to the server, use
+    /// ${secret:mine/token} in a --header [default: no exchange].
+    ///
+    /// The exchange needs oauth.client_id. Callers with a key, a browser session or a token of a further issuer connect
+    /// their account as usual.
+    #[arg(long, value_name = "AUDIENCE", help_heading = headings::SHARING)]
+    token_audience: Option<String>,
+    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
+    /// state [default: all clients use the same process].
+    ///
+    /// Use this option if callers cannot answer the server's questions, or if its tools return `input_required`.
+    /// Without it, such a tool restarts the process with MCP 2026-07-28 and runs twice up to its question if it is the
+    /// first call, and fails later.
+    #[arg(long, requires = "command", help_heading = headings::SHARING)]
+    process_per_capabilities: bool,
+    /// Maximum number of concurrent calls per connection [default: upstream.calls_in_flight_max in cluster.toml].
+    #[arg(long, value_name = "N", help_heading = headings::SHARING)]
+    calls_max: Option<u32>,
+    /// File with certificates in PEM format to trust for this server: that of its authority, or its own.
+    ///
+    /// The file has at most 32 KiB. The server's own certificate is accepted under any host name. OAuth logins do not
+    /// use the file; set SSL_CERT_FILE for them.
+    #[arg(long, value_name = "FILE", conflicts_with = "command", help_heading = headings::URL)]
+    ca_file: Option<String>,
+    /// Name of an HTTP header of clients to pass on to the server, such as X-Tenant; can be repeated. Credentials are
+    /// never passed on.
+    ///
+    /// Up to 16 headers are sent with calls, reads, prompts and requests about tasks, but not with handshakes, lists
+    /// and health checks. A client cannot replace a --header.
+    #[arg(long = "pass-header", value_name = "NAME", conflicts_with = "command", help_heading = headings::URL)]
+    pass_headers: Vec<String>,
+    /// Connect to --url with server-sent events, the older HTTP transport of MCP [default: streamable HTTP, with
+    /// server-sent events as a fallback].
+    #[arg(long, requires = "url", help_heading = headings::URL)]
+    sse: bool,
+    /// File or URL of an OpenAPI document. Each operation in the document becomes a tool.
+    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["command", "url"], help_heading = headings::OPENAPI)]
+    openapi: Option<String>,
+    /// Credential for the service that the OpenAPI document describes, such as api_key=abc123; can be repeated. SCHEME
+    /// is the name of a security scheme in the document; VALUE is a key, a token or USER:PASSWORD. Troupe stores the
+    /// value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "secret", value_name = "SCHEME=VALUE", value_parser = key_value, requires = "openapi", help_heading = headings::OPENAPI)]
+    secrets: Vec<(String, String)>,
+    /// Base URL of the service, such as https://api.example.com/v1 [default: the URL in the OpenAPI document].
+    #[arg(long, value_name = "URL", requires = "openapi", help_heading = headings::OPENAPI)]
+    base_url: Option<String>,
+    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
+    /// can be repeated [default: all].
+    #[arg(long, value_name = "TAG|ID|PATH", requires = "openapi", help_heading = headings::OPENAPI)]
+    operations: Vec<String>,
+    #[command(flatten)]
+    grpc: grpc::GrpcArgs,
+    #[command(flatten)]
+    placement: placement::PlacementArgs,
+    /// Display name of the server.
+    #[arg(long, help_heading = headings::DESCRIPTION)]
+    title: Option<String>,
+    /// Description of the server.
+    #[arg(long, value_name = "TEXT", help_heading = headings::DESCRIPTION)]
+    description: Option<String>,
+    /// Label to group servers, for example by team; can be repeated.
+    #[arg(long = "label", value_name = "WORD", help_heading = headings::DESCRIPTION)]
+    labels: Vec<String>,
     /// Command that starts an MCP server on the node's machine (stdio), with its arguments, such as uvx
     /// mcp-server-time.
+    ///
+    /// `mcpb URL` downloads and starts an MCP bundle; an absolute path works too. With --sha256=HASH after the URL, the
+    /// bundle must have this hash. Each node downloads a URL once. The bundle's settings are variables: --env API_KEY=…
+    /// sets `api_key`, and several values are a JSON list.
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<String>,
 }

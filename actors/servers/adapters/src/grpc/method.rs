@@ -1,4 +1,7 @@
 //! The methods of services as tools. Pure.
+//!
+//! If two packages have a service of the same name, the tools of the second contain the package. Methods with
+//! `NO_SIDE_EFFECTS`, `IDEMPOTENT` or an HTTP `get` in `google.api.http` may be repeated after a lost connection.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;

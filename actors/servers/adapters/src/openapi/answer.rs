@@ -1,4 +1,7 @@
 //! A response as the result of a tool.
+//!
+//! A second text has the headers that the operation declares, `Location`, `Link` and the usual ones for paging. JSON
+//! that is no object is in `structuredContent.result`.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

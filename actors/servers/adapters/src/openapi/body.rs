@@ -2,6 +2,9 @@
 //!
 //! Each member of an object is an argument, because callers do not know what "the body" is. The whole body is also accepted
 //! as one argument, as release 0.1 described it.
+//!
+//! A member with the name of a parameter gets the suffix `_body`. Files are given as Base64, or as a data URL with a
+//! name. A PATCH with several media types has the argument `content_type`; without it, a list is sent as JSON Patch.
 
 use std::collections::BTreeMap;
 

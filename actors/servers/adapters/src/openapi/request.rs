@@ -1,4 +1,8 @@
 //! A call as an HTTP request. Pure, except that the client makes it.
+//!
+//! Slashes in a path argument are encoded unless the document allows them, and the segments `.` and `..` are refused. A
+//! null argument is sent where the schema allows it, and in a merge patch; otherwise it is an error in a PATCH, and
+//! means "not given" elsewhere.
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::header::{ACCEPT, COOKIE, HeaderMap, HeaderName, HeaderValue};

@@ -21,9 +21,9 @@ use crate::client::Client;
 use crate::cluster::node::{ask_yes, has_terminal};
 use crate::error::CliError;
 use crate::output::Output;
-use crate::servers::server::key_value;
 use crate::servers::server::process::{ProcessArgs, SandboxArgs};
 use crate::servers::server::start::{WaitArgs, show_server, wait_for_test};
+use crate::servers::server::{headings, key_value};
 
 /// Interval and number of the requests that wait for a new server's tools. Rules and guards can hide all of them.
 const TOOLS_POLL: Duration = Duration::from_millis(50);
@@ -31,26 +31,28 @@ const TOOLS_POLLS_MAX: u32 = 40;
 
 #[derive(Debug, Args)]
 pub struct InstallArgs {
-    #[command(flatten)]
-    entry: VersionArgs,
-    /// Name of the server [default: derived from the entry].
-    #[arg(long)]
-    name: Option<String>,
     /// Value of an input that `troupe catalog show` lists; can be repeated. Troupe stores secrets encrypted. To insert a
     /// secret, write ${secret:NAME}.
     #[arg(long = "set", value_name = "INPUT=VALUE", value_parser = key_value)]
     values: Vec<(String, String)>,
+    /// Name of the server [default: derived from the entry].
+    #[arg(long)]
+    name: Option<String>,
+    #[command(flatten)]
+    entry: VersionArgs,
     /// Environment variable beside or instead of the entry's, such as LOG_LEVEL=debug; can be repeated. Troupe stores the
     /// value encrypted. To insert a secret, write ${secret:NAME}.
+    ///
+    /// An entry cannot set PATH, NPM_… or UV_… by itself, because these decide which code is installed.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
     env: Vec<(String, String)>,
     #[command(flatten)]
+    wait: WaitArgs,
+    #[command(flatten)]
     process: ProcessArgs,
     /// Remove a permission that the entry or an input proposes: a path or a host; can be repeated.
-    #[arg(long, value_name = "PATH|HOST")]
+    #[arg(long, value_name = "PATH|HOST", help_heading = headings::SANDBOX)]
     disallow: Vec<String>,
-    #[command(flatten)]
-    wait: WaitArgs,
     /// Arguments of the server, after those of the entry.
     #[arg(last = true, value_name = "ARGUMENTS")]
     arguments: Vec<String>,
@@ -63,23 +65,25 @@ pub struct UpgradeArgs {
     /// New version [default: the latest].
     #[arg(long)]
     version: Option<String>,
+    /// Test the new version and show the changes, but keep the installed version.
+    ///
+    /// The new version starts with the server's secrets, unless it names another package or host.
+    #[arg(long)]
+    dry_run: bool,
     /// Return to the version, values, arguments and permissions from before the last upgrade.
     #[arg(long, conflicts_with = "version")]
     undo: bool,
     /// New value of an input; can be repeated. Other inputs keep their values.
     #[arg(long = "set", value_name = "INPUT=VALUE", value_parser = key_value)]
     values: Vec<(String, String)>,
-    #[command(flatten)]
-    sandbox: SandboxArgs,
-    /// Remove a permission, also one that the new version adds: a path or a host; can be repeated.
-    #[arg(long, value_name = "PATH|HOST")]
-    disallow: Vec<String>,
-    /// Test the new version and show the changes, but keep the installed version.
-    #[arg(long)]
-    dry_run: bool,
     /// Do not ask for confirmation.
     #[arg(long)]
     yes: bool,
+    #[command(flatten)]
+    sandbox: SandboxArgs,
+    /// Remove a permission, also one that the new version adds: a path or a host; can be repeated.
+    #[arg(long, value_name = "PATH|HOST", help_heading = headings::SANDBOX)]
+    disallow: Vec<String>,
 }
 
 pub async fn install(client: &Client, args: InstallArgs, output: Output) -> Result<ExitCode, CliError> {

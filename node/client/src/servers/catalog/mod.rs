@@ -22,16 +22,13 @@ const SLOW_WITHIN: Duration = Duration::from_secs(1_900);
 const ENTRIES: &str = "catalog-entries";
 const UNPACKED_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
-const ADD_EXAMPLES: &str = "Examples:
-  troupe catalog add official
-  troupe catalog add builtin
-  troupe catalog add company https://mcp.example.com --header 'Authorization=Bearer ${secret:registry}'
-  troupe catalog add approved servers.json";
-
 #[derive(Debug, Subcommand)]
 pub enum CatalogCommand {
     /// Add or replace a catalogue. The cluster keeps a copy, and refreshes that of a URL once an hour.
-    #[command(after_help = ADD_EXAMPLES)]
+    ///
+    /// The command reads a registry for 30 seconds, the latest versions first. The cluster reads the rest in the
+    /// background, and calls the catalogue partial until then. To refresh a file, add it again. A cluster can have 32
+    /// catalogues beside the built-in one.
     Add {
         /// Name of the catalogue.
         name: String,
@@ -76,6 +73,9 @@ pub enum CatalogCommand {
     /// Change the version of an installed server, and show what changes.
     ///
     /// The installed version runs until the new one has passed its test. At a terminal, the command asks before the change.
+    ///
+    /// Your values, permissions, variables and added arguments stay. If you have changed the command or URL in another
+    /// way, the upgrade is refused.
     Upgrade(install::UpgradeArgs),
     /// Ask the administrators to install an entry.
     Request {

@@ -9,26 +9,27 @@ use base64::{Engine, engine::general_purpose::STANDARD};
 use clap::Args;
 use troupe_protocol::server::GrpcSource;
 
+use super::headings;
 use crate::Readers;
 use crate::error::CliError;
 
 #[derive(Debug, Args)]
 pub struct GrpcArgs {
     /// URL of a gRPC service; http:// connects without TLS. Each unary or server-streaming method becomes a tool.
-    #[arg(long = "grpc", value_name = "URL", conflicts_with_all = ["command", "url", "openapi"])]
+    #[arg(long = "grpc", value_name = "URL", conflicts_with_all = ["command", "url", "openapi"], help_heading = headings::GRPC)]
     grpc_url: Option<String>,
-    /// File that describes the gRPC service (descriptor set), from `protoc --include_imports --include_source_info
-    /// --descriptor_set_out=FILE`. Without --descriptors and --proto, Troupe uses server reflection. '' removes an
-    /// earlier descriptor set.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["command", "url", "openapi", "protos"])]
-    descriptors: Option<String>,
     /// Source file (.proto) that describes the gRPC service, instead of --descriptors; can be repeated.
-    #[arg(long = "proto", value_name = "FILE", conflicts_with_all = ["command", "url", "openapi"])]
+    #[arg(long = "proto", value_name = "FILE", conflicts_with_all = ["command", "url", "openapi"], help_heading = headings::GRPC)]
     protos: Vec<PathBuf>,
     /// Folder to search for imported .proto files, in addition to the working directory and the folders of the --proto
     /// files; can be repeated.
-    #[arg(long = "proto-path", value_name = "DIR", requires = "protos")]
+    #[arg(long = "proto-path", value_name = "DIR", requires = "protos", help_heading = headings::GRPC)]
     proto_paths: Vec<PathBuf>,
+    /// File that describes the gRPC service (descriptor set), from `protoc --include_imports --include_source_info
+    /// --descriptor_set_out=FILE`. Without --descriptors and --proto, Troupe uses server reflection. '' removes an
+    /// earlier descriptor set.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["command", "url", "openapi", "protos"], help_heading = headings::GRPC)]
+    descriptors: Option<String>,
 }
 
 impl GrpcArgs {

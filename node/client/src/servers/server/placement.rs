@@ -6,6 +6,7 @@ use clap::Args;
 use troupe_protocol::server::{Operation, ServerMove, ServerPlacement};
 use troupe_protocol::text::escaped;
 
+use super::headings;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, ago};
@@ -16,16 +17,16 @@ const MOVE_WITHIN: Duration = Duration::from_secs(330);
 #[derive(Debug, Args)]
 pub struct PlacementArgs {
     /// Run COMMAND only on the node with this name, or on nodes with this label; '' allows all nodes.
-    #[arg(long, value_name = "NODE|LABEL")]
+    #[arg(long, value_name = "NODE|LABEL", help_heading = headings::PLACEMENT)]
     pub on: Option<String>,
     /// The process keeps nothing that later calls need. It may then move at any time, and run on several nodes.
-    #[arg(long)]
+    #[arg(long, help_heading = headings::PLACEMENT)]
     stateless: bool,
     /// The process keeps files or other state, which later calls need. This is the default of a new server.
-    #[arg(long, conflicts_with = "stateless")]
+    #[arg(long, conflicts_with = "stateless", help_heading = headings::PLACEMENT)]
     no_stateless: bool,
     /// Number of processes, each on another node: 1 to 64. More than 1 needs --stateless.
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", help_heading = headings::PLACEMENT)]
     pub replicas: Option<u32>,
 }
 

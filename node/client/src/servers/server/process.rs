@@ -4,6 +4,7 @@ use clap::Args;
 use troupe_protocol::command_paths::with_home;
 use troupe_protocol::{address::is_on_this_machine, server::SandboxChange};
 
+use super::headings;
 use crate::client::Client;
 
 #[derive(Debug, Args)]
@@ -12,7 +13,9 @@ pub struct ProcessArgs {
     pub sandbox: SandboxArgs,
     /// Stop the process after this time without calls, such as 30s, 10m or 2h; `never` keeps it running. Its tools stay
     /// listed, and the next call starts it.
-    #[arg(long, value_name = "DURATION", value_parser = duration_ms)]
+    ///
+    /// The server loses what it keeps in memory. Health checks do not start it.
+    #[arg(long, value_name = "DURATION", value_parser = duration_ms, help_heading = headings::TIMEOUTS)]
     pub idle_stop: Option<u64>,
 }
 
@@ -20,21 +23,30 @@ pub struct ProcessArgs {
 pub struct SandboxArgs {
     /// Run the process in a sandbox (Linux). It can then use system files, its own package, a private home folder, and
     /// what the --allow options name. Each of these options turns the sandbox on, too.
-    #[arg(long)]
+    #[arg(long, help_heading = headings::SANDBOX)]
     sandbox: bool,
-    /// Run the process without a sandbox, with all rights of the node's user.
-    #[arg(long, conflicts_with_all = ["sandbox", "allow_read", "allow_write", "allow_host"])]
-    no_sandbox: bool,
     /// File or folder that the process can read; can be repeated.
-    #[arg(long, value_name = "PATH")]
+    ///
+    /// Without user namespaces, a browser needs /proc, which shows the command lines of other processes.
+    #[arg(long, value_name = "PATH", help_heading = headings::SANDBOX)]
     allow_read: Vec<String>,
     /// File or folder that the process can read and change; can be repeated.
-    #[arg(long, value_name = "PATH")]
+    ///
+    /// For a Unix socket, this allows connections, from Landlock ABI 9. Before that, a server can create Unix sockets
+    /// only with user namespaces and without an allowed folder.
+    #[arg(long, value_name = "PATH", help_heading = headings::SANDBOX)]
     allow_write: Vec<String>,
     /// Host to which the process can connect; can be repeated. Without PORT: ports 80 and 443. '*.example.com' allows the
     /// hosts of a domain, and '*' all public hosts.
-    #[arg(long, value_name = "HOST[:PORT]")]
+    ///
+    /// A domain does not include addresses of this machine or link-local ones; name such a host, as in localhost:8080.
+    #[arg(long, value_name = "HOST[:PORT]", help_heading = headings::SANDBOX)]
     allow_host: Vec<String>,
+    /// Run the process without a sandbox, with all rights of the node's user.
+    ///
+    /// Troupe forgets the server's permissions.
+    #[arg(long, conflicts_with_all = ["sandbox", "allow_read", "allow_write", "allow_host"], help_heading = headings::SANDBOX)]
+    no_sandbox: bool,
 }
 
 impl SandboxArgs {

@@ -8,7 +8,7 @@ use troupe_protocol::server::{Accounts, ClearText, OpenApiSource, ServerPatch, S
 use super::{
     accounts,
     grpc::GrpcArgs,
-    key_value, local_files, openapi_document,
+    headings, key_value, local_files, openapi_document,
     placement::PlacementArgs,
     process::ProcessArgs,
     sharing,
@@ -25,42 +25,9 @@ use crate::{Readers, unknown_names};
 pub struct SetArgs {
     /// Name of the server.
     name: String,
-    /// Display name of the server.
-    #[arg(long)]
-    title: Option<String>,
-    /// Description of the server.
-    #[arg(long, value_name = "TEXT")]
-    description: Option<String>,
     /// URL of the MCP server.
     #[arg(long, conflicts_with = "command")]
     url: Option<String>,
-    /// Connect with server-sent events, the older HTTP transport of MCP. --sse=false switches back to streamable HTTP.
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    sse: Option<bool>,
-    /// File or URL of an OpenAPI document, which replaces the earlier document.
-    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["command", "url"])]
-    openapi: Option<String>,
-    /// Base URL of the service that the OpenAPI document describes.
-    #[arg(long, value_name = "URL", conflicts_with_all = ["command", "url"])]
-    base_url: Option<String>,
-    /// Credential for the service that the OpenAPI document describes, such as api_key=abc123; can be repeated. SCHEME
-    /// is the name of a security scheme in the document; VALUE is a key, a token or USER:PASSWORD. Troupe stores the
-    /// value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
-    #[arg(long = "secret", value_name = "SCHEME=VALUE", value_parser = key_value, conflicts_with_all = ["command", "url"])]
-    secrets: Vec<(String, String)>,
-    /// Remove the credential that was set with --secret SCHEME=VALUE; can be repeated.
-    #[arg(long = "unset-secret", value_name = "SCHEME", conflicts_with_all = ["command", "url"])]
-    unset_secrets: Vec<String>,
-    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
-    /// can be repeated. Replaces the current choice; '' selects all operations.
-    #[arg(long, value_name = "TAG|ID|PATH", conflicts_with_all = ["command", "url"])]
-    operations: Vec<String>,
-    /// File with certificates in PEM format to trust for this server: that of its authority, or its own; '' removes
-    /// the certificates.
-    #[arg(long, value_name = "FILE", conflicts_with = "command")]
-    ca_file: Option<String>,
-    #[command(flatten)]
-    grpc: GrpcArgs,
     /// HTTP header or gRPC metadata for requests to the server, such as X-Team=sales; can be repeated. Troupe stores
     /// the value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
     #[arg(long = "header", value_name = "NAME=VALUE", value_parser = header_value, conflicts_with = "command")]
@@ -68,10 +35,6 @@ pub struct SetArgs {
     /// Remove an HTTP header or gRPC metadata; can be repeated.
     #[arg(long = "unset-header", value_name = "NAME", conflicts_with = "command")]
     unset_headers: Vec<String>,
-    /// Name of an HTTP header of clients to pass on to the server, such as X-Tenant; can be repeated. Credentials are
-    /// never passed on. The given names replace the current ones; '' removes all.
-    #[arg(long = "pass-header", value_name = "NAME")]
-    pass_headers: Vec<String>,
     /// Environment variable for COMMAND, such as LOG_LEVEL=debug; can be repeated. Troupe stores the value encrypted.
     /// To insert a secret, write ${secret:NAME}; see `troupe secret`.
     #[arg(long = "env", value_name = "NAME=VALUE", value_parser = key_value)]
@@ -83,52 +46,89 @@ pub struct SetArgs {
     #[arg(long, value_name = "DIR")]
     cwd: Option<String>,
     #[command(flatten)]
+    wait: WaitArgs,
+    #[command(flatten)]
     process: ProcessArgs,
     /// Remove a permission of the sandbox: a path or a host; can be repeated.
-    #[arg(long, value_name = "PATH|HOST")]
+    #[arg(long, value_name = "PATH|HOST", help_heading = headings::SANDBOX)]
     disallow: Vec<String>,
-    #[command(flatten)]
-    placement: PlacementArgs,
-    /// Label to group servers, for example by team; can be repeated. The given labels replace the server's current
-    /// labels; '' removes all labels.
-    #[arg(long = "label", value_name = "WORD")]
-    labels: Vec<String>,
-    /// Person or team that is responsible for the server.
-    #[arg(long, value_name = "NAME")]
-    owner: Option<String>,
     /// Timeout of tool calls in milliseconds; 0 selects upstream.call_timeout_ms in cluster.toml.
-    #[arg(long, value_name = "MS")]
+    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
     call_timeout_ms: Option<u64>,
-    /// Timeout in milliseconds for starting the server and installing its packages; 0 selects upstream.start_timeout_ms
-    /// in cluster.toml.
-    #[arg(long, value_name = "MS")]
-    start_timeout_ms: Option<u64>,
     /// Timeout of calls to one tool in milliseconds, such as search=600000; 0 selects the server's timeout
     /// (--call-timeout-ms). Can be repeated.
-    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout)]
+    #[arg(long = "tool-timeout-ms", value_name = "TOOL=MS", value_parser = tool_timeout, help_heading = headings::TIMEOUTS)]
     tool_timeouts_ms: Vec<(String, u32)>,
-    /// Maximum number of concurrent calls per connection; 0 selects upstream.calls_in_flight_max in cluster.toml.
-    #[arg(long, value_name = "N")]
-    calls_max: Option<u32>,
+    /// Timeout in milliseconds for starting the server and installing its packages; 0 selects upstream.start_timeout_ms
+    /// in cluster.toml.
+    #[arg(long, value_name = "MS", help_heading = headings::TIMEOUTS)]
+    start_timeout_ms: Option<u64>,
     /// Calls that share a connection to the server, or a process of COMMAND. shared: all calls; per_principal: calls by
     /// the same user or key; per_session: calls in the same MCP session.
-    #[arg(long, value_name = "MODE", value_parser = sharing)]
+    #[arg(long, value_name = "MODE", value_parser = sharing, help_heading = headings::SHARING)]
     sharing: Option<Sharing>,
-    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
-    /// state. --process-per-capabilities=false switches back to one process.
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    process_per_capabilities: Option<bool>,
     /// Account for calls to the server. shared: one account for all callers; personal: each user connects an account
     /// with `troupe account connect`.
-    #[arg(long, value_name = "MODE", value_parser = accounts)]
+    #[arg(long, value_name = "MODE", value_parser = accounts, help_heading = headings::SHARING)]
     accounts: Option<Accounts>,
     /// Audience of the access tokens that the server accepts, such as https://notes.example.com. Troupe exchanges the
     /// access token of each caller for a token with this audience (RFC 8693). To send the new token to the server, use
     /// ${secret:mine/token} in a --header. '' turns the exchange off.
-    #[arg(long, value_name = "AUDIENCE")]
+    #[arg(long, value_name = "AUDIENCE", help_heading = headings::SHARING)]
     token_audience: Option<String>,
+    /// Start COMMAND once more for each set of client capabilities, such as forms and sampling. These processes share no
+    /// state. --process-per-capabilities=false switches back to one process.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::SHARING)]
+    process_per_capabilities: Option<bool>,
+    /// Maximum number of concurrent calls per connection; 0 selects upstream.calls_in_flight_max in cluster.toml.
+    #[arg(long, value_name = "N", help_heading = headings::SHARING)]
+    calls_max: Option<u32>,
+    /// File with certificates in PEM format to trust for this server: that of its authority, or its own; '' removes
+    /// the certificates.
+    #[arg(long, value_name = "FILE", conflicts_with = "command", help_heading = headings::URL)]
+    ca_file: Option<String>,
+    /// Name of an HTTP header of clients to pass on to the server, such as X-Tenant; can be repeated. Credentials are
+    /// never passed on. The given names replace the current ones; '' removes all.
+    #[arg(long = "pass-header", value_name = "NAME", help_heading = headings::URL)]
+    pass_headers: Vec<String>,
+    /// Connect with server-sent events, the older HTTP transport of MCP. --sse=false switches back to streamable HTTP.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = headings::URL)]
+    sse: Option<bool>,
+    /// File or URL of an OpenAPI document, which replaces the earlier document.
+    #[arg(long, value_name = "FILE|URL", conflicts_with_all = ["command", "url"], help_heading = headings::OPENAPI)]
+    openapi: Option<String>,
+    /// Credential for the service that the OpenAPI document describes, such as api_key=abc123; can be repeated. SCHEME
+    /// is the name of a security scheme in the document; VALUE is a key, a token or USER:PASSWORD. Troupe stores the
+    /// value encrypted. To insert a secret, write ${secret:NAME}; see `troupe secret`.
+    #[arg(long = "secret", value_name = "SCHEME=VALUE", value_parser = key_value, conflicts_with_all = ["command", "url"], help_heading = headings::OPENAPI)]
+    secrets: Vec<(String, String)>,
+    /// Remove the credential that was set with --secret SCHEME=VALUE; can be repeated.
+    #[arg(long = "unset-secret", value_name = "SCHEME", conflicts_with_all = ["command", "url"], help_heading = headings::OPENAPI)]
+    unset_secrets: Vec<String>,
+    /// Base URL of the service that the OpenAPI document describes.
+    #[arg(long, value_name = "URL", conflicts_with_all = ["command", "url"], help_heading = headings::OPENAPI)]
+    base_url: Option<String>,
+    /// Offer only the operations of the OpenAPI document with this tag, with this ID, or below this path, such as /users;
+    /// can be repeated. Replaces the current choice; '' selects all operations.
+    #[arg(long, value_name = "TAG|ID|PATH", conflicts_with_all = ["command", "url"], help_heading = headings::OPENAPI)]
+    operations: Vec<String>,
     #[command(flatten)]
-    wait: WaitArgs,
+    grpc: GrpcArgs,
+    #[command(flatten)]
+    placement: PlacementArgs,
+    /// Display name of the server.
+    #[arg(long, help_heading = headings::DESCRIPTION)]
+    title: Option<String>,
+    /// Description of the server.
+    #[arg(long, value_name = "TEXT", help_heading = headings::DESCRIPTION)]
+    description: Option<String>,
+    /// Label to group servers, for example by team; can be repeated. The given labels replace the server's current
+    /// labels; '' removes all labels.
+    #[arg(long = "label", value_name = "WORD", help_heading = headings::DESCRIPTION)]
+    labels: Vec<String>,
+    /// Person or team that is responsible for the server.
+    #[arg(long, value_name = "NAME", help_heading = headings::DESCRIPTION)]
+    owner: Option<String>,
     /// New command that starts the server (stdio), with all its arguments.
     #[arg(last = true, value_name = "COMMAND")]
     command: Vec<String>,

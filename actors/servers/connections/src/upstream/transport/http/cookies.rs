@@ -1,4 +1,6 @@
 //! The cookies of one connection. Load balancers use them to keep a session at one replica.
+//!
+//! With `${caller:name}` or passed headers, cookies from the calls of users are not kept, because they may be logins.
 
 use std::sync::OnceLock;
 

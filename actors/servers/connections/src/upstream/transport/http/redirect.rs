@@ -1,4 +1,7 @@
 //! Which redirects of an MCP server are followed, and how. Pure.
+//!
+//! Only those within the server's origin. A call is sent again only after 307 and 308; after 302 and 303 its result is
+//! fetched with GET; after 301 it fails, and the error names the new URL.
 
 use reqwest::{Method, StatusCode};
 use troupe_outbound::http_client::REDIRECTS_MAX;
