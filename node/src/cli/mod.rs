@@ -310,9 +310,9 @@ fn wrong_line(error: &clap::Error) -> ExitCode {
     let words = std::env::args_os().skip(1);
     let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
     if error.kind() == ErrorKind::UnknownArgument
-        && let Some(line) = separator::with_separator(&Cli::command(), &words)
+        && let Some(tip) = separator::tip(&Cli::command(), &words)
     {
-        eprintln!("\ntip: put `--` before the command that starts the server:\n  {line}");
+        eprintln!("\ntip: {tip}");
     }
     ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(2))
 }

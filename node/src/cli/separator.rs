@@ -1,9 +1,13 @@
-//! A hint for command lines that lack `--` before the command of a server.
+//! A hint for command lines that lack `--` before the command of a server, or `--url` before its URL.
 
 use clap::Command;
 
-/// The corrected command line, if `words` register, change or test a server with a command but without `--`.
-pub fn with_separator(program: &Command, words: &[String]) -> Option<String> {
+const COMMAND_ADVICE: &str = "put `--` before the command that starts the server";
+const URL_ADVICE: &str =
+    "put `--url` before the URL of an MCP server, or `--openapi` before that of an OpenAPI document";
+
+/// Advice with the corrected command line, if `words` register, change or test a server with a bare command or URL.
+pub fn tip(program: &Command, words: &[String]) -> Option<String> {
     let verb = words
         .windows(2)
         .position(|pair| pair[0] == "server" && matches!(pair[1].as_str(), "add" | "set" | "test"))?
@@ -25,10 +29,15 @@ pub fn with_separator(program: &Command, words: &[String]) -> Option<String> {
             continue;
         }
         if has_name {
-            let (before, command) = words.split_at(index);
-            let line = before.iter().map(String::as_str).chain(["--"]);
-            let line = line.chain(command.iter().map(String::as_str)).map(quoted);
-            return Some(format!("troupe {}", line.collect::<Vec<_>>().join(" ")));
+            let is_url = word.starts_with("http://") || word.starts_with("https://");
+            let (missing, advice) = if is_url {
+                ("--url", URL_ADVICE)
+            } else {
+                ("--", COMMAND_ADVICE)
+            };
+            let mut line: Vec<String> = words.iter().map(String::as_str).map(quoted).collect();
+            line.insert(index, missing.to_owned());
+            return Some(format!("{advice}:\n  troupe {}", line.join(" ")));
         }
         has_name = true;
         index += 1;
@@ -61,7 +70,7 @@ mod tests {
 
     fn hint(line: &str) -> Option<String> {
         let words: Vec<String> = line.split('|').map(str::to_owned).collect();
-        with_separator(&Cli::command(), &words)
+        tip(&Cli::command(), &words)
     }
 
     #[test]
@@ -80,7 +89,23 @@ mod tests {
                 "troupe server set memory --sse -- npx -y pkg",
             ),
         ] {
-            assert_eq!(hint(line).as_deref(), Some(corrected));
+            assert_eq!(hint(line), Some(format!("{COMMAND_ADVICE}:\n  {corrected}")));
+        }
+    }
+
+    #[test]
+    fn a_url_without_its_option_is_corrected() {
+        for (line, corrected) in [
+            (
+                "server|add|crm|https://crm.example.com/mcp",
+                "troupe server add crm --url https://crm.example.com/mcp",
+            ),
+            (
+                "server|test|crm|http://127.0.0.1/sse|--sse",
+                "troupe server test crm --url http://127.0.0.1/sse --sse",
+            ),
+        ] {
+            assert_eq!(hint(line), Some(format!("{URL_ADVICE}:\n  {corrected}")));
         }
     }
 
