@@ -15,13 +15,22 @@ use crate::output::{Output, Table, or_dash};
 #[derive(Debug, Subcommand)]
 pub enum ApprovalCommand {
     /// List the calls that require approval.
+    ///
+    /// Users see their own calls and the calls that they can decide; administrators see all. A request expires after 24
+    /// hours.
     List,
     /// Approve a call. When all its access rules are satisfied, the caller can make this call once within one hour.
+    ///
+    /// The approval is for the same user, tool and arguments. It is used up before the call is made, and stays valid only if
+    /// the call certainly did not reach the server. It stops counting if the approver is deactivated or leaves the approving
+    /// group, or if the approving key is revoked.
     Approve {
         /// ID of the approval; see `troupe approval list`.
         id: String,
     },
     /// Reject a call. Troupe does not make the call.
+    ///
+    /// The caller can ask again after 10 minutes.
     Reject {
         /// ID of the approval; see `troupe approval list`.
         id: String,

@@ -20,20 +20,12 @@ use crate::error::CliError;
 use crate::output::{Output, Table, or_dash};
 use crate::unknown_names::{self, Names};
 
-const EXAMPLES: &str = "Examples (the word after `set` is a name of your choice):
-  troupe guard set secrets --find secret
-  troupe guard set privacy --find email,card,iban --place results --server crm
-  troupe guard set check --webhook https://checks.example.com/calls --secret checks
-  troupe guard set links --keep-results-over 100000
-  troupe guard set definitions --hold-changed-tools";
-
 #[derive(Debug, Subcommand)]
 pub enum GuardCommand {
     /// Create a guard, or change an existing one.
     ///
     /// Each guard has exactly one function: --find, --webhook, --keep-results-over or --hold-changed-tools. When you
     /// change a guard, options that you leave out keep their values.
-    #[command(after_help = EXAMPLES)]
     Set(Box<SetArgs>),
     /// List the guards.
     List,
@@ -55,51 +47,77 @@ pub enum GuardCommand {
 pub struct SetArgs {
     /// Name of the guard.
     name: String,
-    /// Find sensitive data: secret (API keys, tokens and passwords), email, card (payment cards) or iban (bank accounts);
-    /// comma-separated.
-    #[arg(long, value_name = "DATA", value_delimiter = ',', value_parser = data, group = "what")]
-    find: Vec<SensitiveData>,
-    /// Action when --find finds data. mask: hide the data; refuse: refuse the call; note: allow the call and
-    /// record that the guard found data [default: mask].
-    #[arg(long, value_name = "ACTION", value_parser = action)]
-    action: Option<GuardAction>,
-    /// Send each call to this URL. The response can change or refuse the call.
-    #[arg(long, value_name = "URL", group = "what")]
-    webhook: Option<String>,
-    /// Name of the secret that signs requests to the webhook; see `troupe secret` [default: no signature].
-    #[arg(long, value_name = "SECRET")]
-    secret: Option<SecretName>,
-    /// Send requests to the webhook without a signature.
-    #[arg(long, conflicts_with = "secret")]
-    unset_secret: bool,
-    /// Timeout of the webhook in milliseconds [default: 5000].
-    #[arg(long, value_name = "MS")]
-    timeout_ms: Option<u32>,
-    /// Allow calls when the webhook does not respond.
-    #[arg(long)]
-    allow_when_unavailable: bool,
-    /// Refuse calls when the webhook does not respond. This is the default.
-    #[arg(long, conflicts_with = "allow_when_unavailable")]
-    refuse_when_unavailable: bool,
-    /// Shorten tool results above this size, in bytes, and add a link to the complete result.
-    #[arg(long, value_name = "BYTES", group = "what")]
-    keep_results_over: Option<u64>,
-    /// If a server changes the definition of a tool, block the tool until an administrator accepts the change; see
-    /// `troupe guard changes`.
-    #[arg(long, group = "what")]
-    hold_changed_tools: bool,
     /// Check only calls to this server or through this virtual server; * stands for any characters; can be repeated. The given servers replace the
     /// guard's current servers; '' selects all servers.
-    #[arg(long = "server", value_name = "SERVER")]
+    #[arg(long = "server", value_name = "SERVER", help_heading = "Calls to check")]
     servers: Vec<String>,
     /// Check only calls to this tool; * stands for any characters; can be repeated. The given tools replace the guard's
     /// current tools; '' selects all tools.
-    #[arg(long = "tool", value_name = "TOOL")]
+    ///
+    /// A guard with --tool does not check resources and prompts.
+    #[arg(long = "tool", value_name = "TOOL", help_heading = "Calls to check")]
     tools: Vec<String>,
     /// Data to check, comma-separated: arguments, results, or approvals (the webhook decides on calls that require
     /// approval) [default: arguments,results].
-    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = place)]
+    #[arg(long = "place", value_name = "PLACE", value_delimiter = ',', value_parser = place, help_heading = "Calls to check")]
     places: Vec<GuardPlace>,
+    /// Find sensitive data: secret (API keys, tokens and passwords), email, card (payment cards) or iban (bank accounts);
+    /// comma-separated.
+    ///
+    /// The guard also finds data that is written with other spaces or dashes, invisible or full-width characters,
+    /// percent-encoding, JSON escapes, HTML entities or Base64. It leaves variables such as `${TOKEN}`, code, page tokens
+    /// and public keys as they are.
+    ///
+    /// Lists, instructions, notifications and forms of servers are masked, also with `--action refuse`. A read of a resource
+    /// whose address contains the data is refused instead of masked. If a guard changes an argument, the result ends with a
+    /// notice, and `_meta` lists the argument under `troupe/changedArguments`.
+    #[arg(long, value_name = "DATA", value_delimiter = ',', value_parser = data, group = "what", help_heading = "Sensitive data")]
+    find: Vec<SensitiveData>,
+    /// Action when --find finds data. mask: hide the data; refuse: refuse the call; note: allow the call and
+    /// record that the guard found data [default: mask].
+    #[arg(long, value_name = "ACTION", value_parser = action, help_heading = "Sensitive data")]
+    action: Option<GuardAction>,
+    /// Shorten tool results above this size, in bytes, and add a link to the complete result.
+    ///
+    /// The link works at every node for 50 minutes, while one of the two nodes with the result runs. The covered tools are
+    /// listed without `outputSchema`, so connected clients must list the tools again. Structured results of built-in tools
+    /// stay whole.
+    #[arg(
+        long,
+        value_name = "BYTES",
+        group = "what",
+        help_heading = "Large results and changed tools"
+    )]
+    keep_results_over: Option<u64>,
+    /// If a server changes the definition of a tool, block the tool until an administrator accepts the change; see
+    /// `troupe guard changes`.
+    ///
+    /// For a server that is offline or added later, the first definition counts as accepted. With --server, name the server
+    /// itself, not a virtual server.
+    #[arg(long, group = "what", help_heading = "Large results and changed tools")]
+    hold_changed_tools: bool,
+    /// Send each call to this URL. The response can change or refuse the call.
+    ///
+    /// The events are `call.request` and `call.result`, or `approval.pending` with `--place approvals`. An empty response
+    /// lets the call continue, or leaves an approval to a person. The webhook receives no data that another guard masks, and
+    /// no calls that rules or limits refuse.
+    #[arg(long, value_name = "URL", group = "what", help_heading = "Webhook")]
+    webhook: Option<String>,
+    /// Name of the secret that signs requests to the webhook; see `troupe secret` [default: no signature].
+    #[arg(long, value_name = "SECRET", help_heading = "Webhook")]
+    secret: Option<SecretName>,
+    /// Send requests to the webhook without a signature.
+    #[arg(long, conflicts_with = "secret", help_heading = "Webhook")]
+    unset_secret: bool,
+    /// Timeout of the webhook in milliseconds [default: 5000].
+    #[arg(long, value_name = "MS", help_heading = "Webhook")]
+    timeout_ms: Option<u32>,
+    /// Allow calls when the webhook does not respond.
+    #[arg(long, help_heading = "Webhook")]
+    allow_when_unavailable: bool,
+    /// Refuse calls when the webhook does not respond. This is the default.
+    #[arg(long, conflicts_with = "allow_when_unavailable", help_heading = "Webhook")]
+    refuse_when_unavailable: bool,
 }
 
 fn data(text: &str) -> Result<SensitiveData, String> {

@@ -27,13 +27,38 @@ const HOURS_MAX: i64 = 100 * 366 * 24;
 #[derive(Debug, Subcommand)]
 pub enum KeyCommand {
     /// Create an API key. Troupe shows the key only once.
+    ///
+    /// Users can create keys for themselves, with no higher role and no later expiry than the key that they use. A key that
+    /// is restricted by an option, an access rule or a limit cannot create keys. A key without a user has its own
+    /// conversations and documents.
     Add {
         /// Name of the key, such as "ada's laptop".
         name: String,
+        /// Owner of the key; see `troupe user list` [default: you, or no owner if you are an administrator].
+        #[arg(long, value_name = "USER")]
+        user: Option<String>,
+        /// Expiry of the key: a period such as 12h or 90d, or a time such as 2027-01-31T00:00:00Z [default: never].
+        #[arg(long, value_name = "TIME", value_parser = end)]
+        expires: Option<Timestamp>,
         /// Role of the key: user, operator or admin. Keys with restrictions, such as --server or --read-only, cannot
         /// have the role admin.
         #[arg(long, default_value_t = Role::User, value_parser = role)]
         role: Role,
+        /// Restrict the key to this server; * stands for any characters; can be repeated.
+        ///
+        /// With the name of a virtual server, without *, the key reaches its tools, but not the servers behind it.
+        #[arg(long = "server", value_name = "SERVER", help_heading = "Restrictions")]
+        servers: Vec<String>,
+        /// Restrict the key to this tool; * stands for any characters; can be repeated.
+        #[arg(long = "tool", value_name = "TOOL", help_heading = "Restrictions")]
+        only_tools: Vec<String>,
+        /// Restrict the key to tools that their server marks as read-only.
+        #[arg(long, help_heading = "Restrictions")]
+        read_only: bool,
+        /// Restrict the key to the address of this virtual server (/mcp/virtual/NAME); * stands for any characters; can
+        /// be repeated.
+        #[arg(long = "virtual-server", value_name = "NAME", help_heading = "Restrictions")]
+        virtual_servers: Vec<String>,
         /// Tools that MCP clients see at /mcp. full: all tools; search: only find_tools and call_tool, with which the
         /// client finds and calls all other tools.
         // `--tools` was the name in 0.1; beside `--tool` it would be mistaken for it.
@@ -42,41 +67,26 @@ pub enum KeyCommand {
             alias = "tools",
             value_name = "full|search",
             default_value_t = ToolsShown::Full,
-            value_parser = tools_shown
+            value_parser = tools_shown,
+            help_heading = "MCP clients"
         )]
         tools_shown: ToolsShown,
         /// Length of the longest tool name at /mcp, from 32 to 128 characters. Longer names are shortened [default: 64].
-        #[arg(long, value_name = "N")]
+        #[arg(long, value_name = "N", help_heading = "MCP clients")]
         name_length_max: Option<u32>,
         /// List only the built-in tools that can work on the node.
-        #[arg(long)]
+        #[arg(long, help_heading = "MCP clients")]
         usable_tools_only: bool,
         /// Remove this argument, which the client adds, from tool calls; can be repeated.
-        #[arg(long = "drop-argument", value_name = "NAME")]
+        #[arg(long = "drop-argument", value_name = "NAME", help_heading = "MCP clients")]
         dropped_arguments: Vec<String>,
-        /// Owner of the key; see `troupe user list` [default: you, or no owner if you are an administrator].
-        #[arg(long, value_name = "USER")]
-        user: Option<String>,
-        /// Restrict the key to this server; * stands for any characters; can be repeated.
-        #[arg(long = "server", value_name = "SERVER")]
-        servers: Vec<String>,
-        /// Restrict the key to this tool; * stands for any characters; can be repeated.
-        #[arg(long = "tool", value_name = "TOOL")]
-        only_tools: Vec<String>,
-        /// Restrict the key to tools that their server marks as read-only.
-        #[arg(long)]
-        read_only: bool,
-        /// Restrict the key to the address of this virtual server (/mcp/virtual/NAME); * stands for any characters; can
-        /// be repeated.
-        #[arg(long = "virtual-server", value_name = "NAME")]
-        virtual_servers: Vec<String>,
-        /// Expiry of the key: a period such as 12h or 90d, or a time such as 2027-01-31T00:00:00Z [default: never].
-        #[arg(long, value_name = "TIME", value_parser = end)]
-        expires: Option<Timestamp>,
     },
     /// List the names, roles and last use of keys, but not the keys themselves.
     List,
     /// Replace the secret of a key. Name, rights, access rules and limits stay. Troupe shows the new key only once.
+    ///
+    /// Open connections stay open, so revoke a key that has leaked. On a node's machine, rotating the node's administrator
+    /// key also updates `admin.key` in the data folder.
     Rotate(rotate::RotateArgs),
     /// Revoke a key. The key stops working, and its sessions end.
     Revoke {

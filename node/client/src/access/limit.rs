@@ -21,8 +21,13 @@ use crate::unknown_names::{self, Names};
 pub enum LimitCommand {
     /// Create a limit, or change an existing one.
     ///
-    /// Example: `troupe limit set agents --calls 1000/minute --group agents`. When you change a limit, options that you
-    /// leave out keep their values.
+    /// When you change a limit, options that you leave out keep their values.
+    ///
+    /// Periods slide; a day is 24 hours, and a month 30 days. A count belongs to the name of its limit, also if you remove
+    /// the limit and set it again. It restarts if you change the period or what is limited.
+    ///
+    /// A call that one limit or a guard refuses counts for no limit. A call through a virtual server also counts for the
+    /// limits of the server behind it.
     Set(Box<SetArgs>),
     /// List all limits, each with its highest usage. For administrators.
     List,
@@ -44,55 +49,73 @@ pub struct SetArgs {
     /// Name of the limit.
     name: String,
     /// Maximum number of calls per second, minute, hour, day or month, such as 1000/minute.
-    #[arg(long, value_name = "CALLS/PERIOD", value_parser = per::<u64>, group = "what")]
+    ///
+    /// The searches for one chat message count as one call, unless the limit names a server or tool; `--server '*'` counts
+    /// each search.
+    #[arg(long, value_name = "CALLS/PERIOD", value_parser = per::<u64>, group = "what", help_heading = "What to limit")]
     calls: Option<Per<u64>>,
     /// Maximum number of concurrent calls.
-    #[arg(long, value_name = "CALLS", group = "what")]
+    ///
+    /// A call that becomes an MCP task counts until the server has accepted the task.
+    #[arg(long, value_name = "CALLS", group = "what", help_heading = "What to limit")]
     at_once: Option<u32>,
     /// Budget: maximum total price of the calls per second, minute, hour, day or month, in any currency, such as
     /// 20/month. Requires --price.
-    #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what")]
+    #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what", help_heading = "What to limit")]
     cost: Option<Per<f64>>,
     /// Maximum number of input and output tokens of language models per second, minute, hour, day or month, such as
     /// 1000000/day.
-    #[arg(long, value_name = "TOKENS/PERIOD", value_parser = per::<u64>, group = "what")]
+    ///
+    /// Cached input tokens count, and a cancelled request counts with an estimate.
+    #[arg(long, value_name = "TOKENS/PERIOD", value_parser = per::<u64>, group = "what", help_heading = "What to limit")]
     tokens: Option<Per<u64>>,
     /// Budget for language models, at the prices of `troupe llm add`, such as 20/month.
-    #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what")]
+    #[arg(long, value_name = "COST/PERIOD", value_parser = per::<f64>, group = "what", help_heading = "What to limit")]
     model_cost: Option<Per<f64>>,
     /// Price of one call for the budget in --cost, such as shop__order=0.5 or 'shop__*=0.01'; can be repeated. Tools
     /// without a price are free; 0 makes a tool free again.
-    #[arg(long, value_name = "TOOL=PRICE", value_parser = price)]
+    ///
+    /// If several prices match a call through a virtual server under different names, the highest counts.
+    #[arg(long, value_name = "TOOL=PRICE", value_parser = price, help_heading = "What to limit")]
     price: Vec<(String, f64)>,
     /// How callers share the limit. user: each user can use the whole limit; key: each API key can use the whole limit;
     /// together: all callers share the limit [default: together].
-    #[arg(long, value_name = "user|key|together", value_parser = share)]
+    ///
+    /// A key without a user counts as a separate user.
+    #[arg(long, value_name = "user|key|together", value_parser = share, help_heading = "Calls to count")]
     each: Option<LimitShare>,
     /// Count only calls by this user; '' removes the restriction.
-    #[arg(long)]
+    #[arg(long, help_heading = "Calls to count")]
     user: Option<String>,
     /// Count only calls by members of this group; '' removes the restriction.
-    #[arg(long)]
+    #[arg(long, help_heading = "Calls to count")]
     group: Option<String>,
     /// Count only calls with the API key of this name; '' removes the restriction.
     // `key` is the caller's API key, which every command takes.
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = "Calls to count")]
     key_name: Option<String>,
     /// Count only calls to this server, or through this virtual server; * stands for any characters; '' removes the restriction.
-    #[arg(long)]
+    #[arg(long, help_heading = "Calls to count")]
     server: Option<String>,
     /// Count only calls to this tool; * stands for any characters; '' removes the restriction.
-    #[arg(long)]
+    #[arg(long, help_heading = "Calls to count")]
     tool: Option<String>,
     /// Count only requests to this language model, for --tokens and --model-cost; * stands for any characters; '' removes the
     /// restriction.
-    #[arg(long)]
+    #[arg(long, help_heading = "Calls to count")]
     model: Option<String>,
     /// Allow calls if the node cannot reach a majority of the nodes and therefore cannot check the limit.
-    #[arg(long)]
+    #[arg(long, help_heading = "Cluster failures")]
     allow_when_unavailable: bool,
     /// Refuse calls when the limit cannot be checked. This is the default.
-    #[arg(long, conflicts_with = "allow_when_unavailable")]
+    ///
+    /// If the node that keeps a count stops responding, limits per second and on concurrent calls refuse calls for up to 10
+    /// seconds.
+    #[arg(
+        long,
+        conflicts_with = "allow_when_unavailable",
+        help_heading = "Cluster failures"
+    )]
     refuse_when_unavailable: bool,
 }
 

@@ -35,46 +35,48 @@ use crate::Readers;
 use impact::Preview;
 pub use impact::{in_words as impact_in_words, listed, note_closed};
 
-const EXAMPLES: &str = "Examples:
-  troupe access allow group:sales crm  # only sales may use the server crm
-  troupe access deny everyone shop --tool 'delete_*'
-  troupe access allow group:interns '*' --annotation read_only
-  troupe access deny user:bot shop --tool refund --if 'arguments.amount > 100'
-  troupe access deny everyone files --tool write_file --if '!arguments.path.isWithin(\"/shared\")'
-  troupe access ask group:sales crm --tool 'delete_*' --approver group:managers
-
-A deny rule overrides every other rule. If a server has an allow rule, calls that match no
-allow rule are denied. An ask rule does not allow calls: if the server has allow rules, the
-call must match one of them, too.";
-
 #[derive(Debug, Subcommand)]
 pub enum AccessCommand {
     /// Add a rule that allows calls.
     ///
     /// A server without allow rules is open to every user, unless `troupe access default` closes it. Once a server has
-    /// an allow rule, only calls that match an allow rule are permitted.
-    #[command(after_help = EXAMPLES)]
+    /// an allow rule, only calls that match an allow rule are permitted. A deny rule overrides every allow rule.
     Allow(RuleArgs),
     /// Add a rule that denies calls. A deny rule overrides every allow rule.
-    #[command(after_help = EXAMPLES)]
     Deny(RuleArgs),
     /// Add a rule that requires approval: a person must approve each call before Troupe makes it.
     ///
     /// Approvers decide with `troupe approval` or in the web UI.
-    #[command(after_help = EXAMPLES)]
+    ///
+    /// An ask rule does not allow calls: if the server has allow rules, the call must match one of them, too. A call needs
+    /// one approver of each ask rule that covers it; a person who is an approver of several rules approves for all of them.
+    ///
+    /// A call waits for 30 seconds, or in the chat for three quarters of `conversation.turn_timeout_ms`. After a later
+    /// approval, the caller repeats the call; in the chat, press "Regenerate answer". Arguments above 32 KiB cannot be
+    /// approved.
     Ask {
         #[command(flatten)]
         rule: RuleArgs,
         /// Approver of the calls: user:NAME, group:NAME, key:NAME, role:ROLE, or caller (callers approve their own
-        /// calls); can be repeated [default: administrators].
-        #[arg(long = "approver", value_name = "APPROVER")]
+        /// calls); can be repeated [default: administrators and the owners of the servers].
+        ///
+        /// Only `caller` lets users approve their own calls; if no other approver is named, administrators and owners can
+        /// approve too. They also decide if the named approvers match no active user or valid key other than the caller.
+        /// Keys that are restricted to some servers or tools cannot approve.
+        #[arg(long = "approver", value_name = "APPROVER", help_heading = "Approval")]
         approvers: Vec<RuleApprover>,
         /// Require a person: only the form of the MCP client and the web UI can approve, not API keys, webhooks or a
         /// "yes" in a chat. Recommended with `--approver caller`.
-        #[arg(long)]
+        ///
+        /// The web UI counts after a sign-in at the identity provider or an invitation. After a sign-in with a key or a
+        /// login link, it counts only if the key is not of the caller's user and the caller is not an administrator. Users
+        /// that are programs never count. A key can still reject a call.
+        #[arg(long, help_heading = "Approval")]
         in_person: bool,
     },
     /// Show which group may use which server, or all rights of one user or key.
+    ///
+    /// A group stands for a user who is in this group only, and `everyone` for a user without groups.
     Matrix {
         /// Name of a user or key [default: all groups].
         name: Option<String>,
@@ -82,6 +84,8 @@ pub enum AccessCommand {
     /// List the access rules.
     List,
     /// Remove an access rule.
+    ///
+    /// Removing a server's last allow rule opens the server to every user, unless the server is closed by default.
     Remove {
         /// Name or ID of the rule; see `troupe access list`.
         id: String,
@@ -90,7 +94,8 @@ pub enum AccessCommand {
     },
     /// Show or set whether new servers are open to every user, or closed until an allow rule opens them.
     ///
-    /// The setting applies to all nodes. Closing changes nothing for the servers that exist.
+    /// The setting applies to all nodes. Closing changes nothing for the servers that exist. A server that is removed and
+    /// added again is new.
     Default {
         /// Access to new servers [default: show the setting].
         access: Option<DefaultAccess>,
@@ -133,24 +138,44 @@ pub struct OpeningArgs {
 pub struct RuleArgs {
     /// Callers to which the rule applies: everyone, user:NAME, group:NAME, key:NAME, or role:ROLE (user, operator or
     /// admin); comma-separated.
+    ///
+    /// Users, groups and keys must exist. `role:ROLE` means exactly this role, not the roles that include it.
     callers: CallerList,
     /// Servers or virtual servers to which the rule applies, separated by spaces or commas; * stands for any characters.
     #[arg(required = true, num_args = 1.., value_delimiter = ',')]
     servers: Vec<String>,
     /// Apply the rule only to this tool, as TOOL or SERVER__TOOL; * stands for any characters; can be repeated.
-    #[arg(long = "tool", value_name = "TOOL")]
+    #[arg(long = "tool", value_name = "TOOL", help_heading = "Calls to cover")]
     tools: Vec<String>,
     /// Apply the rule only to tools with this annotation: read_only, destructive, idempotent or open_world; can be
-    /// repeated.
-    #[arg(long = "annotation", value_name = "ANNOTATION", value_parser = annotation)]
+    /// repeated. A tool without annotations counts as destructive.
+    #[arg(long = "annotation", value_name = "ANNOTATION", value_parser = annotation, help_heading = "Calls to cover")]
     annotations: Vec<ToolAnnotation>,
     /// Apply the rule only if this CEL expression (https://cel.dev) is true, such as 'arguments.amount <= 100'.
-    #[arg(long = "if", value_name = "EXPRESSION")]
+    ///
+    /// Variables: `arguments` (of the call, at most 64 KiB), `server`, `tool`, `caller.name`, `caller.role`, `caller.user`,
+    /// `caller.key`, `caller.groups` (a list), and `caller.claims.NAME` (the claims in `oauth.rule_claims`).
+    ///
+    /// Operators: `== != < <= > >= && || ! + - * / % in ?:`. Functions: `has(arguments.NAME)`, `size`, `contains`,
+    /// `startsWith`, `endsWith`, `matches` (a regular expression), `isWithin`, `type`, and the conversions `int`, `uint`,
+    /// `double`, `string`, `bytes`, `bool` and `dyn`. Loops, which must not be nested: `all`, `exists`, `exists_one`, `map`
+    /// and `filter`, as in `arguments.ids.all(id, id < 100)`. There are no functions for times.
+    ///
+    /// `PATH.isWithin(FOLDER)` resolves `.`, `..` and doubled slashes, and compares whole names. It does not follow links.
+    /// Both sides can be lists: the result is true if every path is in one of the folders, and false if no path is. A
+    /// relative folder is compared with relative paths, and a folder such as `C:/Shared` by the rules of Windows.
+    ///
+    /// If a condition cannot be checked, the call is denied under every kind of rule. This applies to a missing argument,
+    /// and for `isWithin` to an empty or mixed list and to paths that servers read differently: `a.txt`, `~/a.txt` or a URL
+    /// against an absolute folder, and paths whose result depends on backslashes, percent-encoding or case.
+    #[arg(long = "if", value_name = "EXPRESSION", help_heading = "Calls to cover")]
     condition: Option<String>,
     /// Name of the rule. To edit a rule, add it again with its name, or with its ID as the name.
     #[arg(long)]
     name: Option<String>,
     /// End of the rule: a date such as 2030-01-31, which begins at midnight UTC, or a time such as 2030-01-31T18:00:00+01:00.
+    ///
+    /// An allow rule that has ended allows nothing, and still closes its servers.
     #[arg(long, value_name = "DATE", value_parser = end)]
     until: Option<Timestamp>,
     /// Note on the rule. If a deny rule refuses a call, the caller sees the note.

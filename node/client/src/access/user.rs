@@ -33,11 +33,15 @@ pub enum UserCommand {
     /// List the users.
     List,
     /// Create a one-time link that signs the user in to the web UI. Earlier links of the user stop working.
+    ///
+    /// The link is valid for seven days. It works on other machines only if `edge.public_url` is set.
     Invite {
         /// Name of the user.
         name: String,
     },
     /// Change the role of a user.
+    ///
+    /// For a user of an identity provider, the role holds until the role changes at the provider.
     Role {
         /// Name of the user.
         name: String,
@@ -58,7 +62,7 @@ pub enum UserCommand {
     /// Link an account of your authorization server to a user.
     ///
     /// `troupe user list` shows an account without a link as a separate user. The link moves the keys, conversations
-    /// and documents of that separate user to NAME.
+    /// and documents of that separate user to NAME. A user with several accounts has the groups of all of them.
     Link {
         /// Name of the user.
         name: String,
@@ -78,6 +82,8 @@ pub enum UserCommand {
         account: String,
     },
     /// Remove a user, and the user's keys, sessions and accounts at servers.
+    ///
+    /// A user that access rules name cannot be removed; remove the rules first.
     Remove {
         /// Name of the user.
         name: String,
@@ -99,6 +105,14 @@ pub enum GroupCommand {
         no_claims: bool,
         /// Let the members manage the settings, access rules and approvals of this server; can be repeated. The given
         /// servers replace the group's current servers [default: keep the current servers].
+        ///
+        /// Owners can change a server's title, description, labels, contact, timeouts, concurrent calls and idle stop;
+        /// enable, disable, check and restart it; read its log; and change the rules that name only their servers. Its
+        /// command, environment, sandbox, address, headers, accounts and sharing, and its upgrade and removal, remain with
+        /// administrators.
+        ///
+        /// Keys that are restricted to some servers or tools get no rights of owners or auditors. Ownership ends when the
+        /// server is removed.
         #[arg(long, value_name = "SERVER")]
         owns: Vec<String>,
         /// Remove all servers of --owns from the group.
@@ -130,6 +144,8 @@ pub enum GroupCommand {
         users: Vec<String>,
     },
     /// Remove a group, but not the users in the group.
+    ///
+    /// A group that access rules or limits name cannot be removed; remove those first.
     Remove {
         /// Name of the group.
         name: String,

@@ -1,6 +1,11 @@
 //! Finds and masks secrets and personal data, for guards, logs and call records. Pure; the time is linear in the length of the
 //! text.
 //!
+//! The patterns report a secret in 5,984 of 6,000 examples from 215 rules of gitleaks (commit `b58d3f1`), and in 118 of 312
+//! texts that these rules must ignore. In 259,000 lines of Python, Rust and Markdown from public packages, they mask 73
+//! values: 64 example credentials and tokens of badges, and 9 fingerprints of public keys (model-labelled). They were
+//! adjusted once to these texts, so expect more misses elsewhere.
+//!
 //! # Layout
 //! - here: the search through a text and its decoded forms; `decode`: these forms
 //! - `formats`, `named`: secrets; `personal`: e-mail addresses, card and account numbers
