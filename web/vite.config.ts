@@ -18,6 +18,6 @@ export default defineConfig({
     reportCompressedSize: true,
     license: { fileName: "licenses.md" }, // of what the bundle contains; packages carry the file
   },
-  server: { proxy: { "/api": { target: node, ws: true, changeOrigin: false }, "/v1": { target: node, ws: true, changeOrigin: false }, "/mcp": { target: node, changeOrigin: false }, "/metrics": { target: node, changeOrigin: false } } },
+  server: { proxy: { "/api": { target: node, ws: true, changeOrigin: false }, "/v1": { target: node, ws: true, changeOrigin: false }, "/mcp": { target: node, changeOrigin: false }, "/manual": { target: node, changeOrigin: false }, "/metrics": { target: node, changeOrigin: false } } },
   test: { include: ["src/**/*.test.ts"], environment: "node", testTimeout: 60_000 },
 });

@@ -1,7 +1,7 @@
-//! The built web UI, embedded into the binary.
+//! The built web UI and the manual, embedded into the binary.
 //!
-//! What lives here: the files of `web/dist` (made by `npm ci && npm run build` and committed), and what an HTTP edge
-//! needs to serve one of them. What does not: HTTP types, routing, the fallback to [`INDEX`] for a page that the
+//! What lives here: the files of `web/dist` (made by `npm ci && npm run build` and committed) and of `docs`, and what an
+//! HTTP edge needs to serve one of them. What does not: HTTP types, routing, the fallback to [`INDEX`] for a page that the
 //! browser's own router resolves. A crate of its own, so that a change in Rust does not embed the bundle again.
 
 use std::borrow::Cow;
@@ -19,6 +19,12 @@ const HASHED_FOLDER: &str = "assets/";
 #[folder = "dist/"]
 struct Bundle;
 
+/// The UI renders these pages in the browser.
+#[derive(Embed)]
+#[folder = "../docs/"]
+#[prefix = "manual/"]
+struct Manual;
+
 /// One file of the bundle.
 #[derive(Debug, Clone)]
 pub struct Asset {
@@ -32,10 +38,10 @@ pub struct Asset {
     pub immutable: bool,
 }
 
-/// The file at `path` (without a leading slash, as in `assets/app.js`), if the bundle has it.
+/// The file at `path` (without a leading slash, as in `assets/app.js` or `manual/rules.md`), if there is one.
 #[must_use]
 pub fn asset(path: &str) -> Option<Asset> {
-    let file = Bundle::get(path)?;
+    let file = Bundle::get(path).or_else(|| Manual::get(path))?;
     Some(Asset {
         mime: media_type(&file),
         etag: entity_tag(&file),
@@ -46,7 +52,7 @@ pub fn asset(path: &str) -> Option<Asset> {
 
 /// Every path that [`asset`] knows.
 pub fn paths() -> impl Iterator<Item = Cow<'static, str>> {
-    Bundle::iter()
+    Bundle::iter().chain(Manual::iter())
 }
 
 fn media_type(file: &EmbeddedFile) -> String {

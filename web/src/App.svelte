@@ -1,9 +1,11 @@
 <script lang="ts">
-  import { replace, router } from "svelte-spa-router";
+  import Router, { replace, router } from "svelte-spa-router";
+  import { isBelow } from "$lib/manual/addresses";
   import { askedFor, session } from "$lib/session.svelte";
   import Loading from "./components/Loading.svelte";
   import Shell from "./components/Shell.svelte";
   import Toasts from "./components/Toasts.svelte";
+  import { publicRoutes } from "./routes";
   import Login from "./routes/Login.svelte";
 
   session.load().then(() => {
@@ -14,6 +16,8 @@
 
 {#if !session.known}
   <div class="grid h-full place-items-center"><Loading label="Loading" /></div>
+{:else if session.me === null && isBelow(router.location, "/manual")}
+  <main class="h-full"><Router routes={publicRoutes} /></main>
 {:else if session.me === null || router.location === "/login"}
   <!-- A login link that is pasted into this tab changes only the query. -->
   {#key router.querystring}<Login />{/key}

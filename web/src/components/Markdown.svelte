@@ -5,7 +5,7 @@
 
 <script lang="ts">
   import { untrack } from "svelte";
-  import { copyText } from "$lib/clipboard";
+  import { copyCode } from "$lib/clipboard";
 
   let { text, sources = 0, oncite }: { text: string; sources?: number; oncite?: (number: number) => void } = $props();
 
@@ -29,14 +29,10 @@
     renderer?.prepare(shown).then((isNew) => isNew && loaded++, () => {});
   });
 
-  async function clicked(event: MouseEvent) {
+  function clicked(event: MouseEvent) {
     const button = event.target instanceof Element ? event.target.closest<HTMLButtonElement>("button") : null;
     if (button?.dataset.cite) return oncite?.(Number(button.dataset.cite));
-    const code = button?.parentElement?.querySelector("code");
-    if (!button || !code) return;
-    const isCopied = await copyText(code.textContent ?? "", button).then(() => true, () => false);
-    button.textContent = isCopied ? "Copied" : "Not copied";
-    setTimeout(() => (button.textContent = "Copy"), 1500);
+    copyCode(event);
   }
 </script>
 

@@ -4,7 +4,7 @@
   import { link } from "svelte-spa-router";
   import { accountsPage } from "$lib/accounts/api";
   import { ACCOUNT_NEEDED, serverInLink } from "$lib/accounts/needed";
-  import { here } from "$lib/address";
+  import { errorHref } from "$lib/manual/addresses";
   import { ProblemError } from "$lib/api";
   import { reveal } from "$lib/reveal";
   import { session } from "$lib/session.svelte";
@@ -21,7 +21,7 @@
     {#if what}<p class="font-semibold">{what}</p>{/if}
     <p class="break-words">{error.message}</p>
     <p class="text-muted mt-1 flex flex-wrap gap-x-3 text-xs">
-      {#if problem?.code}<a class="link" href={here(`/errors/${problem.code}`)} target="_blank" rel="noreferrer">About error {problem.code}</a>{/if}
+      {#if problem?.code}<a class="link" href={errorHref(problem.code)} target="_blank" rel="noreferrer">About error {problem.code}</a>{/if}
       {#if server}<a class="link" href={accountsPage({ connect: server })} use:link>Connect account</a>{/if}
       {#if problem?.correlationId && session.may("operator")}
         <a class="link" href="/console/traces/{problem.correlationId}" use:link>View trace</a>

@@ -1,6 +1,7 @@
 <script lang="ts">
   // The frame of every page: navigation, status of the node, account menu.
   import Activity from "@lucide/svelte/icons/activity";
+  import BookOpen from "@lucide/svelte/icons/book-open";
   import Cable from "@lucide/svelte/icons/cable";
   import CircleUser from "@lucide/svelte/icons/circle-user";
   import Gauge from "@lucide/svelte/icons/gauge";
@@ -21,6 +22,7 @@
   import { cluster } from "$lib/console/cluster.svelte";
   import { plural, shortId } from "$lib/format";
   import { live } from "$lib/live.svelte";
+  import { helpHref } from "$lib/manual/addresses";
   import { session } from "$lib/session.svelte";
   import { type Theme, theme } from "$lib/theme.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -112,6 +114,8 @@
         {/each}
       </ul>
     </nav>
+    <!-- The bar of a phone has no room for this link: there it is in the menu. -->
+    <a href={helpHref(location)} class="btn btn-quiet text-2xs hidden h-auto flex-col gap-1 px-2 py-2 md:flex"><BookOpen class="size-5" aria-hidden="true" />Manual</a>
     <Menu label="{session.me?.name}: account and appearance" place="beside" triggerClass="btn btn-quiet flex-col gap-1 h-auto px-2 py-2 text-2xs sm:px-4 md:px-2">
       {#snippet trigger()}
         <CircleUser class="size-5" aria-hidden="true" /><span class="max-w-16 truncate">{session.me?.name}</span>
@@ -142,6 +146,7 @@
           </a>
           <a class="btn btn-quiet w-full justify-start" href="/limits" use:link onclick={close}><Gauge class="size-4" aria-hidden="true" />My limits</a>
           <a class="btn btn-quiet w-full justify-start" href="/approvals" use:link onclick={close}><ShieldQuestion class="size-4" aria-hidden="true" />Approvals</a>
+          <a class="btn btn-quiet w-full justify-start md:hidden" href={helpHref(location)} onclick={close}><BookOpen class="size-4" aria-hidden="true" />Manual</a>
           <button
             type="button"
             class="btn btn-quiet w-full justify-start"

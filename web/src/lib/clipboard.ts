@@ -15,3 +15,13 @@ export async function copyText(text: string, button: HTMLElement): Promise<void>
   button.focus({ preventScroll: true });
   if (!isCopied) throw new Error("the browser refused to copy the text");
 }
+
+/** Handles a click in rendered Markdown: the button of a code block copies its code. */
+export async function copyCode({ target }: MouseEvent): Promise<void> {
+  const button = target instanceof Element ? target.closest<HTMLButtonElement>("button[data-copy]") : null;
+  const code = button?.parentElement?.querySelector("code");
+  if (!button || !code) return;
+  const isCopied = await copyText(code.textContent ?? "", button).then(() => true, () => false);
+  button.textContent = isCopied ? "Copied" : "Not copied";
+  setTimeout(() => (button.textContent = "Copy"), 1500);
+}

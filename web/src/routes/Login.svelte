@@ -84,5 +84,6 @@
         </form>
       {/if}
     </div>
+    <p class="mt-4 text-center text-sm"><a class="link" href="#/manual">Manual</a></p>
   </div>
 </main>

@@ -24,6 +24,10 @@ const server = page(() => import("./registry/ServerPage.svelte"));
 const virtualServer = page(() => import("./virtual/VirtualPage.svelte"));
 const virtualEditor = page(() => import("./virtual/VirtualEditor.svelte"));
 const operations = page(() => import("./console/Console.svelte"));
+const manual = page(() => import("./manual/Manual.svelte"));
+
+/** The pages that need no sign-in. */
+export const publicRoutes = { "/manual": manual, "/manual/*": manual };
 
 export const routes: RouteDefinition = {
   "/": page(() => import("./chat/Chat.svelte")),
@@ -51,5 +55,6 @@ export const routes: RouteDefinition = {
   "/console/dead-letters": moved("/console/actors?view=dead-letters"),
   "/console/:tab?/:id?": operations,
   "/settings": page(() => import("./settings/Settings.svelte")),
+  ...publicRoutes,
   "*": page(() => import("./NotFound.svelte")),
 };

@@ -1,4 +1,4 @@
-//! The embedded web UI: static files and the page.
+//! The embedded web UI: static files (those of the manual among them) and the page.
 //!
 //! The page names its files and the API relative to its own address, so it works below any path of a reverse proxy, but only at
 //! the root of the node. Other addresses without a file redirect there, also relative to themselves.
@@ -42,10 +42,14 @@ fn to_page(path: &str, public_path: &str) -> String {
     if path == public_path {
         return format!("{last}/");
     }
-    match folder.matches('/').count() {
+    let root = match folder.matches('/').count() {
         0 => "./".to_owned(),
         depth => "../".repeat(depth),
+    };
+    if path == "/manual" || path.starts_with("/manual/") {
+        return format!("{root}#{}", path.trim_end_matches('/'));
     }
+    root
 }
 
 fn is_interface(path: &str) -> bool {
@@ -90,6 +94,9 @@ mod tests {
             ("/chat/", "../"),
             ("/registry/servers/time", "../../"),
             ("/apps/troupe", "troupe/"),
+            ("/manual", "./#/manual"),
+            ("/manual/", "../#/manual"),
+            ("/manuals", "./"),
         ] {
             assert_eq!(to_page(path, "/apps/troupe"), to, "{path}");
         }

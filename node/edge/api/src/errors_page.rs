@@ -21,8 +21,12 @@ pub async fn error_page(ApiPath(code): ApiPath<String>, headers: HeaderMap) -> R
     }
     // The texts need no escaping: they are part of the program.
     let body = format!(
-        "<p>HTTP status {}</p><h2>What it means</h2><p>{}</p><h2>What to do</h2><p>{}</p>",
-        entry.http_status, entry.meaning, entry.action,
+        "<p>HTTP status {}</p><h2>What it means</h2><p>{}</p><h2>What to do</h2><p>{}</p>\
+         <p><a href=\"../#/manual/reference/errors?heading={}\">Open this code in the manual</a></p>",
+        entry.http_status,
+        entry.meaning,
+        entry.action,
+        code.to_string().to_lowercase(),
     );
     Html(html::page(&format!("{code}: {}", entry.title), &body)).into_response()
 }

@@ -7,7 +7,7 @@
 //! - `everywhere`: merged responses of all nodes
 //! - `viewer`: what a caller may see of events, logs, lists and names; `delegation`: what owners may change; `owners`: users of
 //!   documents
-//! - `assets`, `errors_page`, `html`: the web UI, the error reference, short pages
+//! - `assets`, `errors_page`, `html`: the web UI with the manual, the error reference, short pages
 //! - `state`: the handles of the handlers
 
 #![recursion_limit = "256"]

@@ -1,6 +1,7 @@
 // Markdown to safe HTML.
 import DOMPurify from "dompurify";
 import MarkdownIt from "markdown-it";
+import { codeAndTables } from "../prose";
 import { Blocks } from "./blocks";
 import { formulas, hasFormula } from "./formulas";
 
@@ -10,14 +11,7 @@ const rules = markdown.renderer.rules;
 let highlight: ((code: string, language: string) => string | null) | null = null;
 let maths: ((tex: string, display: boolean) => string) | null = null;
 
-const codeBlock = (code: string, language = ""): string => {
-  const html = (language && highlight?.(code, language.toLowerCase())) || markdown.utils.escapeHtml(code);
-  return `<div class="code-block"><pre tabindex="0"><code>${html}</code></pre><button type="button" class="btn btn-small code-copy" data-copy>Copy</button></div>`;
-};
-rules.fence = (tokens, index) => codeBlock(tokens[index]?.content ?? "", tokens[index]?.info.trim().split(/\s/)[0]);
-rules.code_block = (tokens, index) => codeBlock(tokens[index]?.content ?? "");
-rules.table_open = () => '<div class="table-scroll" tabindex="0" role="group" aria-label="Table"><table>';
-rules.table_close = () => "</table></div>";
+codeAndTables(markdown, (code, language) => highlight?.(code, language) ?? null);
 // A picture from elsewhere would tell its host who reads what: it becomes a link.
 rules.image = (tokens, index) => {
   const token = tokens[index];

@@ -3,7 +3,7 @@
   import ChevronRight from "@lucide/svelte/icons/chevron-right";
   import { untrack } from "svelte";
   import { link } from "svelte-spa-router";
-  import { here } from "$lib/address";
+  import { errorHref } from "$lib/manual/addresses";
   import { codeOf, previewOf, withoutBase64 } from "$lib/chat/calls";
   import { duration } from "$lib/format";
   import { isObject } from "$lib/mcp";
@@ -61,7 +61,7 @@
         </div>
         {#if call.table}<Rows table={call.table} tool={call.tool} />{/if}
       {:else if call.problem}
-        <p class="break-words">{call.problem.detail} <a class="link text-xs" href={here(`/errors/${call.problem.code}`)} target="_blank" rel="noreferrer">{call.problem.code}</a></p>
+        <p class="break-words">{call.problem.detail} <a class="link text-xs" href={errorHref(call.problem.code)} target="_blank" rel="noreferrer">{call.problem.code}</a></p>
       {/if}
       <a class="link text-xs" href="/registry/servers/{encodeURIComponent(call.server)}/tools" use:link>Tools of {call.server}</a>
     </div>

@@ -4,7 +4,7 @@
   import RefreshCw from "@lucide/svelte/icons/refresh-cw";
   import { link } from "svelte-spa-router";
   import { ACCOUNT_NEEDED, serversWithoutAccount } from "$lib/accounts/needed";
-  import { here } from "$lib/address";
+  import { errorHref } from "$lib/manual/addresses";
   import { piecesOf } from "$lib/chat/answer";
   import { changesOf, countsOf } from "$lib/chat/calls";
   import { usageText } from "$lib/chat/models";
@@ -134,7 +134,7 @@
           {#if turn.status === "failed" || turn.status === "cancelled"}<StatusBadge status={turn.status} />{/if}
           {#if turn.problem && turn.status === "failed"}
             {#if !turn.answer}<span>{turn.problem.detail}</span>{/if}
-            <a class="link" href={here(`/errors/${turn.problem.code}`)} target="_blank" rel="noreferrer">{turn.problem.code}: {turn.problem.title}</a>
+            <a class="link" href={errorHref(turn.problem.code)} target="_blank" rel="noreferrer">{turn.problem.code}: {turn.problem.title}</a>
           {/if}
           <span class="-ml-1.5 flex items-center">
             {#if text && !turn.is_replaced}<Copy {text} label="Copy answer" />{#if speech.speaks}<AnswerPlayer turnId={turn.id} {text} />{/if}{/if}

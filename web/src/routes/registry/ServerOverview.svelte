@@ -1,7 +1,7 @@
 <script lang="ts">
   import { link } from "svelte-spa-router";
   import { accountsPage } from "$lib/accounts/api";
-  import { here } from "$lib/address";
+  import { errorHref } from "$lib/manual/addresses";
   import { now } from "$lib/clock.svelte";
   import { ago, count, duration, moment, percent } from "$lib/format";
   import { poll } from "$lib/poll";
@@ -64,7 +64,7 @@
   <div class="bg-bad-soft border-bad/40 mb-4 rounded-xl border p-4 text-sm">
     <p class="font-semibold">Last error <span class="text-muted font-normal">{ago(server.health.last_error_at, now())}</span></p>
     <p class="mt-1 break-words">{server.last_error}</p>
-    {#if server.health.last_error_code}<a class="link text-xs" href={here(`/errors/${server.health.last_error_code}`)} target="_blank" rel="noreferrer">About error {server.health.last_error_code}</a>{/if}
+    {#if server.health.last_error_code}<a class="link text-xs" href={errorHref(server.health.last_error_code)} target="_blank" rel="noreferrer">About error {server.health.last_error_code}</a>{/if}
   </div>
 {/if}
 {#if session.may("operator")}<div class="mb-4 space-y-4"><ServerCalls name={server.name} /></div>{/if}

@@ -1,7 +1,7 @@
 <script lang="ts">
   import CircleCheck from "@lucide/svelte/icons/circle-check";
   import OctagonX from "@lucide/svelte/icons/octagon-x";
-  import { here } from "$lib/address";
+  import { errorHref } from "$lib/manual/addresses";
   import { duration, plural } from "$lib/format";
   import { reveal } from "$lib/reveal";
   import type { TestReport } from "$lib/types";
@@ -20,7 +20,7 @@
       {[report.server_info, report.protocol_version && `MCP ${report.protocol_version}`, report.tools_count !== null && plural(report.tools_count, "tool")].filter(Boolean).join(" · ")}
     </p>
   {:else}
-    <p class="mt-1 break-words">{report.error}{#if report.error_code} <a class="link text-xs" href={here(`/errors/${report.error_code}`)} target="_blank" rel="noreferrer">{report.error_code}</a>{/if}</p>
+    <p class="mt-1 break-words">{report.error}{#if report.error_code} <a class="link text-xs" href={errorHref(report.error_code)} target="_blank" rel="noreferrer">{report.error_code}</a>{/if}</p>
   {/if}
   {#if report.log_tail.length > 0}
     <details class="mt-2">

@@ -1,6 +1,6 @@
 <script lang="ts">
   // Why a call failed, or was repeated.
-  import { here } from "$lib/address";
+  import { errorHref } from "$lib/manual/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import type { CallRecord } from "$lib/types";
 
@@ -9,4 +9,4 @@
 
 {#if call.error}<p class="text-bad text-xs wrap-anywhere">{call.error}</p>{/if}
 {#if call.interrupted_by}<p class="text-warn text-xs">{cluster.nameOf(call.interrupted_by)} failed during the call{call.outcome === "lost" ? "" : "; the call was repeated"}</p>{/if}
-{#if call.code}<a class="link block py-1 text-xs" href={here(`/errors/${call.code}`)} target="_blank" rel="noreferrer">About error {call.code}</a>{/if}
+{#if call.code}<a class="link block py-1 text-xs" href={errorHref(call.code)} target="_blank" rel="noreferrer">About error {call.code}</a>{/if}
