@@ -376,6 +376,21 @@ async fn the_web_ui_has_security_and_cache_headers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_manual_needs_no_key() {
+    let bed = Bed::new().await;
+    let get = |path: &'static str| bed.send(bed.bare(Method::GET, path).body(Body::empty()).unwrap());
+    let page = get("/manual/reference/errors.md").await;
+    assert!(page.text.contains("T2003"), "{}", page.text);
+    assert_eq!(page.headers[header::CONTENT_TYPE], "text/markdown; charset=utf-8");
+    assert_eq!(page.headers[header::CACHE_CONTROL], "no-cache");
+    let moved = get("/manual/reference/errors").await;
+    assert_eq!(moved.status, StatusCode::TEMPORARY_REDIRECT);
+    assert_eq!(moved.headers[header::LOCATION], "../../#/manual/reference/errors");
+    get("/manual/nothing.md").await.problem(404, "T1003");
+    get("/manual/../Cargo.toml").await.problem(404, "T1003");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_node_stops_in_order_and_frees_its_port() {
     let bed = Bed::new().await;
     let address = bed.node.state.config.edge.listen;
