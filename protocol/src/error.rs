@@ -1,7 +1,7 @@
 //! The stable error codes, and the problem document in which the API reports them (RFC 9457).
 //!
 //! A code never changes its meaning and is never used again once retired. Each error enum of the actors maps its
-//! variants to these codes; each code has its place on the error page (`ERRORS.md`, made from this table).
+//! variants to these codes; each code has its place in `docs/reference/errors.md`, which is made from this table.
 
 use std::error::Error;
 
@@ -549,7 +549,7 @@ impl std::str::FromStr for Code {
         let known = Self::TABLE.iter().find(|entry| entry.code.to_string() == text);
         known
             .map(|entry| entry.code)
-            .ok_or_else(|| format!("unknown error code {text:?}; ERRORS.md lists all codes"))
+            .ok_or_else(|| format!("unknown error code {text:?}; /errors on a node lists all codes"))
     }
 }
 

@@ -12,7 +12,7 @@ mod peers;
 mod permissions;
 mod privacy;
 mod records;
-mod roles_page;
+mod reference;
 mod starting;
 mod tls;
 mod wire;

@@ -16,7 +16,7 @@ const NAME: &str = "troupe.example.org";
 const SOON: Duration = Duration::from_secs(60);
 
 /// Writes a new certificate and key; answers the certificate.
-fn write_pair(folder: &Path) -> rcgen::Certificate {
+pub(super) fn write_pair(folder: &Path) -> rcgen::Certificate {
     let key = KeyPair::generate().unwrap();
     let certificate = CertificateParams::new(vec![NAME.to_owned()]).unwrap();
     let certificate = certificate.self_signed(&key).unwrap();

@@ -1,4 +1,4 @@
-//! The error reference: `/errors/T1001` for one code, `/errors` (the text of `ERRORS.md`) for all.
+//! The error reference: `/errors/T1001` for one code, `/errors` for all.
 
 use std::fmt::Write;
 
@@ -38,8 +38,8 @@ pub async fn error_reference() -> impl IntoResponse {
     )
 }
 
-/// The whole reference as Markdown: `ERRORS.md` is exactly this.
-pub fn reference() -> String {
+/// The whole reference as Markdown. `docs/reference/errors.md` is made from it, with other headings.
+fn reference() -> String {
     let mut text = "# Error codes\n\n\
         Every error that Troupe reports has a stable code. It appears as `code` in problem documents\n\
         (`application/problem+json`, RFC 9457) and logs, and before the message on the command line. A code never\n\
@@ -75,29 +75,4 @@ fn section(entry: &CodeEntry) -> String {
         "### {} {} (HTTP {})\n\n{}\n\nWhat to do: {}\n",
         entry.code, entry.title, entry.http_status, entry.meaning, entry.action
     )
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-
-    /// `TROUPE_TEST_WRITE=1 cargo test -p troupe-edge errors_page` writes the page.
-    #[test]
-    fn the_page_matches_the_table_of_codes() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../ERRORS.md");
-        if std::env::var_os("TROUPE_TEST_WRITE").is_some() {
-            std::fs::write(path, reference()).unwrap();
-        }
-        let page = std::fs::read_to_string(path).unwrap();
-        assert!(
-            page == reference(),
-            "ERRORS.md differs from the table in protocol/src/error.rs"
-        );
-        assert!(
-            Code::TABLE
-                .iter()
-                .all(|entry| page.contains(&entry.code.to_string()))
-        );
-    }
 }

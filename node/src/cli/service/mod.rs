@@ -36,7 +36,7 @@ use troupe_machine::data_dir_default;
 const SYSTEM_CONFIG: &str = "/etc/troupe/cluster.toml";
 /// The content of a new settings file.
 const CONFIG_TEXT: &str = "\
-# Settings of the Troupe service. docs/reference/settings.md lists all of them. Restart the service to apply a change.
+# Settings of the Troupe service. docs/reference/settings.md lists them. Restart the service to apply a change.
 ";
 /// Folders with units of packages.
 const PACKAGE_UNITS: [&str; 2] = ["/usr/lib/systemd/system", "/lib/systemd/system"];

@@ -9,7 +9,8 @@ pub fn add(figures: &mut Figures, calls: &CallFigures) {
     let by_tool = figures.family(
         MetricKind::Counter,
         "troupe_calls",
-        "Calls by server, tool and outcome; requests for resources and prompts have an empty tool",
+        "Calls that entered through this node, with the outcomes of call records; requests for resources and prompts have an empty \
+         tool. Beyond 1,024 servers or 4,096 tools, the label is _other",
     );
     for tool in &calls.tools {
         for (outcome, count) in tool.outcomes {
@@ -24,7 +25,7 @@ pub fn add(figures: &mut Figures, calls: &CallFigures) {
     let by_client = figures.family(
         MetricKind::Counter,
         "troupe_client_calls",
-        "Calls by API key or account, and outcome",
+        "Calls that entered through this node, by API key or account. Beyond 512 clients, the label is _other",
     );
     for client in &calls.clients {
         for (outcome, count) in client.outcomes {

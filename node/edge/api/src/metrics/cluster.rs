@@ -27,7 +27,7 @@ pub fn add(figures: &mut Figures, status: &ClusterStatus, lost_leases: u64) {
     );
     figures.counter(
         "troupe_cluster_leases_lost",
-        "Leases that the node did not renew in time",
+        "Leases that the node did not renew in time, because it stood still or had no majority",
         lost_leases,
     );
     figures.gauge("troupe_cluster_epoch", "Current membership epoch", status.epoch.0);
@@ -49,7 +49,7 @@ pub fn add(figures: &mut Figures, status: &ClusterStatus, lost_leases: u64) {
     );
     figures.gauge(
         "troupe_placed_actors",
-        "Placed actors on the node",
+        "Placed actors on the node: server processes, health checks, conversations and sessions",
         u64::from(own.and_then(|own| own.placed).unwrap_or(0)),
     );
     links(figures, status);

@@ -14,7 +14,7 @@ pub fn add(figures: &mut Figures, models: &LanguageModels) {
     let counters: [(&str, &str, Figure); 6] = [
         (
             "troupe_model_requests_answered",
-            "Successful requests to a language model",
+            "Successful requests to a language model. All its counters begin when the model is connected or changed",
             |totals| totals.answered.into(),
         ),
         (

@@ -95,7 +95,9 @@ fn capacity(figures: &mut Figures, state: &ApiState) {
     let used = figures.family(
         MetricKind::Gauge,
         "troupe_capacity_used",
-        "What the cluster or this node uses of each limited resource",
+        "What the cluster or this node uses of each limited resource: those of [capacity], and the active conversations and MCP \
+         sessions of the node. server_connections counts the connections for single users or sessions at the server that is closest \
+         to its maximum",
     );
     for usage in &usage {
         used.add(label("resource", usage.resource), usage.used as u64);
@@ -123,7 +125,7 @@ fn node(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
         "Deprecated: use process_start_time_seconds",
         status.uptime_ms,
     );
-    figures.gauge("troupe_ready", "Whether the node is ready", status.ready);
+    figures.gauge("troupe_ready", "Whether the node accepts requests", status.ready);
     figures.gauge(
         "troupe_calls_in_flight",
         "Running calls to MCP servers",
@@ -151,12 +153,12 @@ fn node(figures: &mut Figures, state: &ApiState, status: &NodeStatus) {
     );
     figures.counter(
         "troupe_connections_refused",
-        "Connections rejected because the limit was reached",
+        "Client connections rejected because the limit was reached",
         state.connections.refused() as u64,
     );
     figures.counter(
         "troupe_dead_letters",
-        "Messages that could not be delivered",
+        "Messages between actors that could not be delivered",
         status.dead_letters,
     );
     figures.counter(
@@ -191,7 +193,7 @@ fn servers(figures: &mut Figures, state: &ApiState) {
     let up = figures.family(
         MetricKind::Gauge,
         "troupe_server_up",
-        "Whether a server responds to health checks",
+        "Whether an enabled server responds to health checks",
     );
     let health = state.health.view();
     for server in state.registry.view().enabled() {
@@ -223,7 +225,7 @@ fn endpoints(figures: &mut Figures, state: &ApiState) {
     let counters: [(&str, &str, Figure); 5] = [
         (
             "troupe_endpoint_requests_answered",
-            "Successful requests to model endpoints",
+            "Successful requests to model endpoints. The endpoint planner is the sum of all language models",
             |totals| totals.answered,
         ),
         (

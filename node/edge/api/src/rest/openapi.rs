@@ -23,6 +23,17 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
 
+const CONVENTIONS: &str = "\
+    Everything that the web UI and the command line do with a node is available below `/api/v1`. On the command line, `--json` \
+    prints what the API returned.\n\n\
+    Create a key with `troupe key add NAME`, and send it as `Authorization: Bearer trp_…`. Web pages of other sites can call the \
+    API if `edge.origins_allowed` contains their origin. They must send a key; Troupe ignores their session cookies.\n\n\
+    Lists are returned in pages: `{items, next_cursor?, total}`. For the next page, send `next_cursor` as `cursor`.\n\n\
+    Errors are problem documents (RFC 9457) with a stable code such as `T2003`; `/errors/T2003` explains the code. MCP clients get \
+    JSON-RPC errors with the code in `error.data.code`, and errors below `/v1` have the form of the OpenAI API.\n\n\
+    If an answer takes longer than `edge.request_timeout_ms`, `/api/v1/ask` fails with status 504 and names the conversation. The \
+    turn continues, so do not ask again: read the answer with `GET /api/v1/conversations/{id}`.";
+
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new().routes(routes!(openapi_json))
 }
@@ -40,12 +51,7 @@ async fn openapi_json(State(state): State<ApiState>, headers: HeaderMap) -> Resp
 /// The general part of the document.
 pub fn preamble() -> OpenApi {
     let mut info = Info::new("Troupe", env!("CARGO_PKG_VERSION"));
-    info.description = Some(
-        "Administration and observation of a Troupe node. Lists are returned in pages: \
-         `{items, next_cursor?, total}`. For the next page, send `next_cursor` as `cursor`. Errors are problem \
-         documents (RFC 9457) with a stable code; /errors/CODE describes each code."
-            .to_owned(),
-    );
+    info.description = Some(CONVENTIONS.to_owned());
     let mut components = Components::new();
     components
         .schemas

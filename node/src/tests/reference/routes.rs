@@ -1,47 +1,62 @@
-//! The table of routes in `docs/access.md`, made from the rules that are enforced.
+//! `routes.md`, from the access rules of the routes and the OpenAPI document.
 
 use std::fmt::Write as _;
 
+use serde_json::Value;
 use troupe_edge::rules::{Access, RULES, Rule};
 use troupe_edge_api::rest::openapi;
 use troupe_protocol::access::Role;
 
-use super::*;
+use super::{cell, compare_or_write, inline};
 
-const MARK: &str = "<!-- generated from node/edge/core/src/rules.rs: TROUPE_TEST_WRITE=1 cargo test -p troupe roles_page -->\n";
+const INTRODUCTION: &str = "\
+# Routes
+
+Every HTTP route of a node, under the lowest role that may use it. `/api/openapi.json` on a node describes the requests and responses of
+the routes below `/api/v1`.
+";
+
+/// The purposes of routes outside of the OpenAPI document, by the beginning of their paths. The first match applies.
+const PURPOSES: [(&str, &str); 10] = [
+    ("/mcp", "MCP"),
+    ("/v1/completions", "Always refuses; use `/v1/chat/completions`"),
+    ("/v1/", "OpenAI API"),
+    ("/v0.1/publish", "Always refuses; use `POST /api/v1/servers`"),
+    ("/v0.1/", "MCP registry API, read-only"),
+    ("/metrics", "Prometheus metrics"),
+    ("/errors", "Error reference"),
+    ("/.well-known/", "OAuth metadata"),
+    ("/healthz", "Whether the node is alive"),
+    ("/readyz", "Whether the node accepts requests"),
+];
 
 /// What a route does: the first sentence of its summary in the OpenAPI document, or the purpose of all paths like it.
 fn purpose(rule: &Rule, document: &Value) -> String {
     let operation = &document["paths"][rule.path][rule.method.to_lowercase()];
     if let Some(summary) = operation["summary"].as_str() {
-        let summary = summary.replace('\n', " ").replace('|', "\\|");
+        let summary = cell(summary);
         let first = summary.split(". ").next().unwrap_or_default();
         return first.trim_end_matches('.').to_owned();
     }
-    let families = [
-        ("/mcp", "MCP"),
-        ("/v1/", "OpenAI API"),
-        ("/v0.1/", "MCP registry API"),
-        ("/metrics", "Prometheus metrics"),
-        ("/errors", "Error reference"),
-        ("/.well-known/", "OAuth metadata"),
-        ("/", "Health"),
-    ];
-    let family = families.iter().find(|(prefix, _)| rule.path.starts_with(prefix));
-    family.map_or("", |(_, purpose)| purpose).to_owned()
+    let Some((_, purpose)) = PURPOSES.iter().find(|(prefix, _)| rule.path.starts_with(prefix)) else {
+        panic!(
+            "{} {} needs a summary, or an entry in PURPOSES",
+            rule.method, rule.path
+        );
+    };
+    (*purpose).to_owned()
 }
 
-fn table() -> String {
-    let document = serde_json::to_value(openapi::document()).unwrap();
+fn tables(document: &Value) -> String {
     let sections = [
         ("Without a key", None),
-        ("`user`", Some(Role::User)),
-        ("`operator`", Some(Role::Operator)),
-        ("`admin`", Some(Role::Admin)),
+        ("Role `user`", Some(Role::User)),
+        ("Role `operator`", Some(Role::Operator)),
+        ("Role `admin`", Some(Role::Admin)),
     ];
     let mut text = String::new();
     for (title, wanted) in sections {
-        let _ = write!(text, "\n### {title}\n\n| Route | Purpose |\n|---|---|\n");
+        let _ = write!(text, "\n## {title}\n\n| Route | Purpose |\n|---|---|\n");
         for rule in RULES {
             let also = match rule.access {
                 Access::Delegated(_, delegates) => format!("; also for {}", delegates.in_words()),
@@ -58,7 +73,7 @@ fn table() -> String {
             };
             if role == wanted {
                 let method = if rule.method == "*" { "any" } else { rule.method };
-                let purpose = purpose(rule, &document);
+                let purpose = purpose(rule, document);
                 let _ = writeln!(text, "| {method} `{}` | {purpose}{note}{also} |", rule.path);
             }
         }
@@ -66,20 +81,18 @@ fn table() -> String {
     text
 }
 
-/// `TROUPE_TEST_WRITE=1 cargo test -p troupe roles_page` writes the table.
 #[test]
 fn the_page_lists_every_route_with_its_role() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/access.md");
-    let page = std::fs::read_to_string(path).unwrap();
-    let (prose, listed) = page.split_once(MARK).unwrap();
-    let table = table();
-    if std::env::var_os("TROUPE_TEST_WRITE").is_some() {
-        std::fs::write(path, format!("{prose}{MARK}{table}")).unwrap();
-        return;
+    let document = serde_json::to_value(openapi::document()).unwrap();
+    let mut page = format!("{INTRODUCTION}\n## Conventions\n");
+    for paragraph in document["info"]["description"].as_str().unwrap().split("\n\n") {
+        let _ = write!(page, "\n{}\n", inline(paragraph));
     }
-    assert!(
-        listed == table,
-        "docs/access.md differs from node/edge/core/src/rules.rs"
+    page.push_str(&tables(&document));
+    compare_or_write(
+        "routes.md",
+        "node/edge/core/src/rules.rs and the OpenAPI document",
+        &page,
     );
 }
 
