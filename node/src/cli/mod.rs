@@ -10,7 +10,7 @@
 mod backup;
 mod demo;
 mod doctor;
-mod help;
+pub(crate) mod help;
 mod log_filter;
 mod log_format;
 mod log_layer;
