@@ -7,7 +7,7 @@
 //! - [`servers`], [`access`], [`cluster`], [`assistant`], [`mcp_clients`]: the commands, one file per family
 //! - `target`: the flags that select a node; `header_option`: `--header`; [`client`]: finds the node and its key, and sends requests
 //! - [`error`]: error messages and exit codes; [`output`]: tables and text for people, JSON for programs
-//! - [`unknown_names`], `tool_details`: warnings about names and arguments that match nothing
+//! - [`unknown_names`], `tool_details`: warnings about names and arguments that match nothing; `tool_name`: the spellings of a tool
 //! - [`program`], [`text_file`]: for commands that edit configuration files of other programs
 
 pub mod access;
@@ -24,6 +24,7 @@ pub mod servers;
 mod target;
 pub mod text_file;
 mod tool_details;
+mod tool_name;
 pub mod unknown_names;
 
 pub use readers::Readers;

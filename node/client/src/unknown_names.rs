@@ -79,6 +79,17 @@ pub async fn listed_tools(client: &Client, names: &Names) -> Vec<ListedTool> {
     tools
 }
 
+/// Whether this name or pattern means one of these servers: one that exists, or one that they name exactly.
+pub async fn has_server(client: &Client, names: &Names, pattern: &str) -> bool {
+    if names.servers.iter().any(|name| name == pattern) {
+        return true;
+    }
+    let known = servers(client).await.unwrap_or_default();
+    known
+        .iter()
+        .any(|server| matches(pattern, &server.name) && names.is_about(&server.name))
+}
+
 /// Prints a warning for each of these tools that a server does not have.
 pub async fn warn_of_tools(client: &Client, server: &str, tools: Vec<String>, output: Output) {
     if !tools.is_empty() {
@@ -92,7 +103,7 @@ pub async fn warn(client: &Client, names: &[Names], output: Output) {
     warn_by(client, names, |name, _, tool| name == tool, output).await;
 }
 
-/// As [`warn`], for access rules and keys, which also take a tool as `SERVER__TOOL`.
+/// As [`warn`], for access rules, keys, limits and guards, which also take a tool as `SERVER__TOOL`.
 pub async fn warn_of_access(client: &Client, names: Names, output: Output) {
     warn_by(client, &[names], names_tool, output).await;
 }

@@ -1,7 +1,7 @@
 //! The command line. `troupe up` (the default) starts a node. The commands that talk to a running node are in `troupe-client`.
 //!
 //! # Layout
-//! - this file: the list of commands; `help`: their groups in `--help`, and shell completions; `separator`: advice on `--`
+//! - this file: the list of commands; `help`: their groups and examples in `--help`, and shell completions; `separator`: advice on `--`
 //! - `up`, `demo`: start nodes; `recovery`, `rejoin`, `members`: what goes on while one runs
 //! - `log_filter`, `log_format`, `log_layer`: its logger
 //! - `stop`, `service`, `doctor`, `model`, `backup`, `node_recover`: commands that need the settings or the code of a node
@@ -53,7 +53,9 @@ Exit codes:
   1  the command failed, or the node refused it
   2  the arguments or settings are invalid
   3  no running node was found
-  4  the API key is missing or invalid, or its role does not permit the command";
+  4  the API key is missing or invalid, or its role does not permit the command
+
+Every node serves the manual at /manual: http://127.0.0.1:7500/manual";
 
 /// Troupe: a gateway to MCP servers that answers questions with their tools.
 #[derive(Debug, Parser)]
@@ -77,7 +79,7 @@ enum Command {
     /// Run the command on the machine of the node. It does not stop a service of systemd, a node in a container, or a node
     /// that is still starting.
     Stop(stop::StopArgs),
-    /// Show the status and the warnings of the node and its cluster.
+    /// Show what needs attention, then the status of the node and its cluster.
     Status,
     /// Show the latest lines of the node's log.
     ///
@@ -111,6 +113,11 @@ enum Command {
     #[command(subcommand)]
     Actor(actor::ActorCommand),
     /// Serve MCP over standard input and output (stdio). MCP clients start this command; see `troupe client add`.
+    ///
+    /// The command reconnects after a restart of the node. While that node is down, the command uses the other nodes in
+    /// members.json in the data folder. These nodes must accept clients from this machine (--listen) and need TLS, with a
+    /// certificate for their address or for `edge.public_url`. With --node, the command uses only this address; an http://
+    /// address gets the key unencrypted.
     Connect(connect::ConnectArgs),
     /// Connect or disconnect MCP clients on this machine, such as Claude, Cursor and VS Code.
     #[command(subcommand)]
@@ -238,7 +245,7 @@ pub fn run() -> ExitCode {
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) if error.kind() == ErrorKind::DisplayHelp => {
-            let grouped = help::grouped(Cli::command()).try_get_matches();
+            let grouped = help::grouped(help::examples::added(Cli::command())).try_get_matches();
             return wrong_line(&grouped.err().unwrap_or(error));
         }
         Err(error) => return wrong_line(&error),
@@ -387,6 +394,7 @@ fn in_runtime(work: impl Future<Output = Result<ExitCode, CliError>>) -> Result<
 #[cfg(test)]
 mod tests {
     mod documentation;
+    mod examples;
 
     use clap::CommandFactory;
 

@@ -56,6 +56,24 @@ async fn every_command_prints_json_when_asked_to() {
 }
 
 #[tokio::test]
+async fn the_status_begins_with_what_needs_attention() {
+    let node = Node::start().await;
+    node.cli(&["server", "add", "broken", "--", "no-such-program"])
+        .await;
+    eventually(
+        "the warning before the rest",
+        Duration::from_secs(30),
+        async || {
+            let status = node.cli(&["status"]).await.ok();
+            let (first, _) = status.split_once("\nnode ")?;
+            let is_shown = first.contains("broken is offline") && !first.contains("nothing needs attention");
+            is_shown.then_some(())
+        },
+    )
+    .await;
+}
+
+#[tokio::test]
 async fn the_list_of_models_is_that_of_the_running_node() {
     let models = tempfile::tempdir().unwrap();
     let file = models.path().join("silero-vad/silero_vad_16k_sequence.onnx");

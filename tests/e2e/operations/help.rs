@@ -34,6 +34,7 @@ fn the_help_has_examples_and_then_groups_of_commands() {
             "Assistant commands:\n  ask ",
             "--data",
             "Exit codes:",
+            "/manual",
         ] {
             rest = rest
                 .split_once(part)
@@ -46,6 +47,7 @@ fn the_help_has_examples_and_then_groups_of_commands() {
         );
     }
     assert!(troupe(&["help", "server"]).contains("Usage: troupe server"));
+    assert!(troupe(&["tool", "call", "-h"]).contains("\n\nExamples:\n"));
 }
 
 #[test]

@@ -16,3 +16,4 @@ mod secrets;
 mod stop;
 mod telemetry;
 mod tls;
+mod tool_names;

@@ -106,10 +106,11 @@ fn arguments(text: &str) -> impl Iterator<Item = (String, String)> {
 
 /// `  -h, --help`, `      --data <DIR>`, `      --join [<STRING>]`
 fn flags(text: &str) -> impl Iterator<Item = (String, String)> {
-    let titles = ["Options:", "General options:"].into_iter();
-    let lines = titles.flat_map(move |title| section(text, title));
+    // Options have a heading for each group.
+    let lines = text.lines().skip_while(|line| !line.starts_with("Usage:"));
+    let lines = lines.filter(|line| line.starts_with("  -") || line.starts_with("      --"));
     lines.filter_map(|line| {
-        let at = line.find("--").filter(|at| *at <= 6)?;
+        let at = line.find("--").filter(|at| *at == 6)?;
         let mut words = line[at..].split_whitespace();
         let name = words.next()?;
         let takes_value = words.next().is_some_and(|word| word.starts_with(['<', '[']));

@@ -39,10 +39,18 @@ pub async fn run(client: &Client, output: Output) -> Result<ExitCode, CliError> 
 }
 
 fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention]) -> String {
+    let is_model_missing = status.model.state == ModelState::Missing;
+    let is_shown = |found: &&Attention| !(is_model_missing && found.warning.code == "model_absent");
+    let (notes, urgent): (Vec<&Attention>, Vec<&Attention>) = warnings
+        .iter()
+        .filter(is_shown)
+        .partition(|found| found.warning.severity == Severity::Info);
+    let mut text = attention_in_words(&status, cluster, &urgent);
     let servers = status.servers;
     let actors = status.actors;
-    let mut text = format!(
-        "node     {} {} ({}), version {}, up {}\n",
+    let _ = writeln!(
+        text,
+        "\nnode     {} {} ({}), version {}, up {}",
         status.node_name,
         status.node_id,
         if status.ready { "ready" } else { "not ready" },
@@ -91,34 +99,8 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
     if cluster.members.len() > 1 {
         text.push_str(&node::members_in_words(cluster));
     }
-    for record in &status.unreadable_records {
-        let _ = writeln!(
-            text,
-            "skipped  unreadable record {:?} in {}: {}; see `troupe record list`",
-            record.key, record.tree, record.reason
-        );
-    }
-    let is_model_missing = status.model.state == ModelState::Missing;
-    let is_shown = |found: &&Attention| !(is_model_missing && found.warning.code == "model_absent");
-    for Attention { warning, node, .. } in warnings.iter().filter(is_shown) {
-        let member = cluster
-            .members
-            .iter()
-            .find(|known| Some(known.member.id) == *node && cluster.members.len() > 1);
-        let place = member
-            .map(|known| format!("{}: ", known.member.name))
-            .unwrap_or_default();
-        let subject = if warning.text.starts_with(&warning.subject) {
-            String::new()
-        } else {
-            format!(" ({})", warning.subject)
-        };
-        let _ = writeln!(
-            text,
-            "{:<8} {place}{}{subject}",
-            warning.severity.to_string(),
-            warning.text
-        );
+    for found in notes {
+        text.push_str(&warning_in_words(found, cluster));
     }
     if status.servers_without_sandbox > 0 {
         let servers = counted(status.servers_without_sandbox.into(), "server");
@@ -133,6 +115,46 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
         let _ = writeln!(text, "{:<8} {missing}", Severity::Info.to_string());
     }
     text
+}
+
+/// What needs attention, or one line that nothing does. Mere information comes at the end of the status.
+fn attention_in_words(status: &NodeStatus, cluster: &ClusterStatus, warnings: &[&Attention]) -> String {
+    let mut text = String::new();
+    for found in warnings {
+        text.push_str(&warning_in_words(found, cluster));
+    }
+    for record in &status.unreadable_records {
+        let _ = writeln!(
+            text,
+            "skipped  unreadable record {:?} in {}: {}; see `troupe record list`",
+            record.key, record.tree, record.reason
+        );
+    }
+    if text.is_empty() {
+        text.push_str(match status.ready {
+            true => "ok       nothing needs attention\n",
+            false => "warning  the node is not ready; see `troupe log`\n",
+        });
+    }
+    text
+}
+
+fn warning_in_words(found: &Attention, cluster: &ClusterStatus) -> String {
+    let Attention { warning, node, .. } = found;
+    let member = cluster
+        .members
+        .iter()
+        .find(|known| Some(known.member.id) == *node && cluster.members.len() > 1);
+    let place = member
+        .map(|known| format!("{}: ", known.member.name))
+        .unwrap_or_default();
+    let subject = if warning.text.starts_with(&warning.subject) {
+        String::new()
+    } else {
+        format!(" ({})", warning.subject)
+    };
+    let severity = warning.severity.to_string();
+    format!("{severity:<8} {place}{}{subject}\n", warning.text)
 }
 
 /// How to install missing models.

@@ -14,12 +14,9 @@ use crate::assistant::offer::{self, Work};
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, in_one_line, shortened};
+use crate::{tool_name, unknown_names};
 
 mod arguments;
-
-const CALL_EXAMPLES: &str = "Examples:
-  troupe tool call time get_current_time timezone=Asia/Tokyo
-  troupe tool call time__get_current_time '{\"timezone\": \"Asia/Tokyo\"}'";
 
 const DESCRIPTION_CHARS_MAX: usize = 80;
 
@@ -52,7 +49,7 @@ pub enum ToolCommand {
     },
     /// Reset the success rates of a tool, of a server, or of all servers.
     Forget {
-        /// Name of the server; not needed with --all.
+        /// Name of the server, or a tool as SERVER/TOOL; not needed with --all.
         #[arg(required_unless_present = "all")]
         server: Option<String>,
         /// Name of the tool [default: all tools of the server].
@@ -62,14 +59,15 @@ pub enum ToolCommand {
         all: bool,
     },
     /// Call a tool and print its result.
+    ///
+    /// A bare TOOL is enough if only one available server has a tool of this name. SERVER__TOOL works, too.
     #[command(
-        override_usage = "troupe tool call <SERVER> <TOOL> [ARGUMENTS]...\n       troupe tool call <SERVER>__<TOOL> [ARGUMENTS]...",
-        after_help = CALL_EXAMPLES
+        override_usage = "troupe tool call <SERVER>/<TOOL> [ARGUMENTS]...\n       troupe tool call <SERVER> <TOOL> [ARGUMENTS]..."
     )]
     Call {
-        /// Name of the server, or server and tool as SERVER__TOOL.
+        /// Tool as SERVER/TOOL, or the name of its server.
         server: String,
-        /// Name of the tool (not needed after SERVER__TOOL), then the arguments: NAME=VALUE pairs or one JSON object.
+        /// Name of the tool (not needed after SERVER/TOOL), then the arguments: NAME=VALUE pairs or one JSON object.
         #[arg(value_name = "ARGUMENTS")]
         rest: Vec<String>,
     },
@@ -83,7 +81,10 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             limit,
         } => {
             let mut query = vec![("limit", limit.to_string())];
-            query.extend(search.map(|search| ("search", search)));
+            query.extend(search.map(|search| match tool_name::split(&search) {
+                Some((server, tool)) => ("search", format!("{server} {tool}")),
+                None => ("search", search),
+            }));
             query.extend(server.clone().map(|server| ("server", server)));
             let page = client.get(&["tools"], &query).await?;
             let (is_cut, total) = (page["next_cursor"].is_string(), page["total"].clone());
@@ -107,11 +108,18 @@ pub async fn run(client: &Client, command: ToolCommand, output: Output) -> Resul
             output.show(outcomes, |page: Page<ToolOutcomes>| outcomes_in_words(page.items))?;
         }
         ToolCommand::Forget { server, tool, .. } => {
-            let named = [("server", server), ("tool", tool)];
-            let query: Vec<_> = named
-                .into_iter()
-                .filter_map(|(name, value)| Some((name, value?)))
-                .collect();
+            let mut query = Vec::new();
+            if let Some(server) = server {
+                let (server, tool) =
+                    tool_name::server_or_one(client, &tool_name::joined(server, tool)).await?;
+                let names = unknown_names::Names {
+                    servers: vec![server.clone()],
+                    tools: tool.iter().cloned().collect(),
+                };
+                unknown_names::warn(client, &[names], output).await;
+                query.push(("server", server));
+                query.extend(tool.map(|tool| ("tool", tool)));
+            }
             let answer = client.delete_with(&["tools", "outcomes"], &query).await?;
             output.show(answer, |_: Value| "reset the success rates".to_owned())?;
         }
@@ -175,16 +183,14 @@ fn outcomes_in_words(outcomes: Vec<ToolOutcomes>) -> String {
     table.or("no calls yet")
 }
 
-async fn call(client: &Client, server: &str, rest: &[String], output: Output) -> Result<ExitCode, CliError> {
-    let (server, tool, words) = match (server.split_once("__"), rest) {
-        (Some((server, tool)), words) => (server, tool, words),
-        (None, [tool, words @ ..]) => (server, tool.as_str(), words),
-        (None, []) => {
-            return Err(CliError::Usage(
-                "no tool given; use `troupe tool call SERVER TOOL ARGUMENTS`".to_owned(),
-            ));
+async fn call(client: &Client, first: &str, rest: &[String], output: Output) -> Result<ExitCode, CliError> {
+    let ((server, tool), words) = match rest {
+        [tool, words @ ..] if tool_name::split(first).is_none() && !tool.contains(['=', '{']) => {
+            ((first.to_owned(), tool.clone()), words)
         }
+        words => (tool_name::one(client, first).await?, words),
     };
+    let (server, tool) = (server.as_str(), tool.as_str());
     let input_schema = match arguments::are_json(words) || words.is_empty() {
         true => Value::Null,
         false => input_schema(client, server, tool).await?,

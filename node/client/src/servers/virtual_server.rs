@@ -41,6 +41,14 @@ Clients connect to /mcp/virtual/NAME."#;
 #[derive(Debug, Subcommand)]
 pub enum VirtualCommand {
     /// Create or replace a virtual server from a file, or from whole servers.
+    ///
+    /// An item with name = "*" offers all that its server has; with `kind`, only that kind. Such an item can have `timeout_ms`,
+    /// and a named item of the same server refines it. If two servers have a tool of the same name, a named item wins, then
+    /// the first "*" item; rename the other tool with `as`.
+    ///
+    /// A tool brings along its interface (MCP Apps), the app-only tools of its server, and the resources that its results link
+    /// to. Fixed arguments do not restrict app-only tools; add an item to restrict one. A link works only at the node that
+    /// returned it, so behind a load balancer, select the resource. A skill is offered if all of its files are.
     #[command(after_help = EXAMPLE)]
     Add {
         /// Name of the virtual server [default: the name in the file].

@@ -1,6 +1,8 @@
-//! The text of `troupe --help`: examples, then the commands in groups. `completions` describes the commands to a shell.
+//! The text of `troupe --help`: examples, then the commands in groups. `examples` adds examples to the help of each command, and
+//! `completions` describes the commands to a shell.
 
 pub mod completions;
+pub mod examples;
 
 use std::fmt::Write as _;
 

@@ -8,8 +8,8 @@ use clap::error::ErrorKind;
 use crate::cli::Cli;
 use troupe_config::Config;
 
-/// Words of a shell line up to a comment or a redirection, without their quotes.
-fn words(line: &str) -> Vec<String> {
+/// Words of a shell line up to a comment or a redirection, without their quotes. `$(…)` is one word.
+pub(super) fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;
     let mut quote: Option<char> = None;
@@ -20,8 +20,10 @@ fn words(line: &str) -> Vec<String> {
                 quote = Some(c);
                 word.get_or_insert_default();
             }
+            (None, '(') if word.is_some() => quote = Some(')'),
             (None, '#') if word.is_none() => break,
-            (None, '>' | '|' | '&') => break,
+            (None, '>') if word.as_deref() == Some("2") => return words,
+            (None, '>' | '<' | '|' | '&' | ';') => break,
             (None, _) if c.is_whitespace() => words.extend(word.take()),
             _ => word.get_or_insert_default().push(c),
         }
@@ -46,7 +48,8 @@ fn shell_lines(page: &str) -> Vec<String> {
     let (mut is_shell, mut is_continued) = (false, false);
     for line in page.lines() {
         if let Some(language) = line.strip_prefix("```") {
-            is_shell = language.starts_with("sh");
+            // Marks such as `fails` can follow the language.
+            is_shell = language.split(' ').next() == Some("sh");
         } else if is_shell {
             let (text, continues) = line.strip_suffix('\\').map_or((line, false), |text| (text, true));
             match lines.last_mut() {
@@ -59,6 +62,7 @@ fn shell_lines(page: &str) -> Vec<String> {
     lines
 }
 
+/// The pages that are written by hand. The subfolders have the generated reference and the images.
 fn pages() -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let docs = std::fs::read_dir(root.join("docs")).unwrap().flatten();

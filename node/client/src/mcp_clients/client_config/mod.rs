@@ -46,6 +46,13 @@ const NEW_FILE_MODE: u32 = 0o600;
 #[derive(Debug, Subcommand)]
 pub enum ClientCommand {
     /// Connect a client: add Troupe to the client's configuration file. Without --key, the client gets its own API key.
+    ///
+    /// The key has the role user and the name of the client, and shares your documents and personal accounts. It is stored in
+    /// the data folder; the entry contains only its ID. After you revoke or rotate the key, run this command again. With --key,
+    /// the file contains the key itself.
+    ///
+    /// If the key cannot be created, for example because the node is not running, the entry uses the administrator key. An
+    /// existing entry keeps its key; to give it its own, remove the entry and add it again.
     Add(AddArgs),
     /// Disconnect a client: remove Troupe from the client's configuration file, and revoke the client's own API key.
     Remove(RemoveArgs),
