@@ -3,6 +3,9 @@
 //! On a server's own endpoint everything passes as it is, save what the other era does not know. The other endpoints find the server
 //! by the exposed name and then take the same way.
 //!
+//! Without a counterpart: a legacy server's request outside of any call is refused (`roots/list` gets an empty list), `tasks/list`
+//! does not cross eras or nodes, notifications about tasks are not sent, and clients run no tasks for servers.
+//!
 //! # Layout
 //! - [`aggregate`], [`virtual_server`]: endpoints of several servers; [`resolve`]: from a name to a server; [`skills`]: their skills
 //! - [`newer_era`]: requests that a shared process can serve only in the newer era

@@ -1,6 +1,12 @@
 //! `/v1`: the OpenAI API, for clients that support it. A question is a chat message; the answer comes from the router and the
 //! tool that it calls.
 //!
+//! - Passages that a program adds to the question, and a message above 32,768 bytes, become an attached file. Files come as `data:`
+//!   URLs, do not appear among the documents, and are deleted a day after the last question that includes them.
+//! - System and developer messages reach only a language model, after Troupe's own instructions.
+//! - `usage` sums all requests to the language model. Without one, four bytes count as one token.
+//! - OpenAI's names of models for speech and embeddings stand for the local models.
+//!
 //! # Layout
 //! - [`chat`]: `/v1/chat/completions`; [`stream`]: a turn as chunks, pure; [`thread`]: identifies the conversation of a chat,
 //!   pure
