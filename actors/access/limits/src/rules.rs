@@ -6,7 +6,7 @@ use std::sync::Arc;
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::Via;
 use troupe_protocol::limits::{Limit, LimitShare};
-use troupe_protocol::pattern::matches;
+use troupe_protocol::pattern::{matches, names_tool};
 use troupe_runtime::FastMap;
 
 use crate::LIMITS_MAX;
@@ -62,14 +62,12 @@ impl Rule {
     /// How much of the limit a call uses; zero if the limit is not about it.
     fn units(&self, call: &LimitedCall<'_>) -> u64 {
         let definition = &self.limit.definition;
-        let fits = |pattern: &Option<String>, name: &str| {
-            let pattern = pattern.as_ref();
-            pattern.is_none_or(|pattern| matches(pattern, name))
+        let fits = |(server, tool): (&str, &str)| {
+            let (of_server, of_tool) = (definition.server.as_ref(), definition.tool.as_ref());
+            of_server.is_none_or(|pattern| matches(pattern, server))
+                && of_tool.is_none_or(|pattern| names_tool(pattern, server, tool))
         };
-        let is_about = call
-            .names()
-            .any(|(server, tool)| fits(&definition.server, server) && fits(&definition.tool, tool))
-            && self.is_about_caller(call.user, call.key, call.is_member);
+        let is_about = call.names().any(fits) && self.is_about_caller(call.user, call.key, call.is_member);
         // The caller does not decide how many searches Troupe makes, but each search uses its server and costs money.
         let is_about_callers =
             definition.calls.is_some() && definition.server.is_none() && definition.tool.is_none();

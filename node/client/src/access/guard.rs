@@ -13,11 +13,13 @@ use troupe_protocol::{
         ToolChange,
     },
     limits::WhenUnavailable,
+    pattern::names_tool,
 };
 
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, or_dash};
+use crate::tool_name;
 use crate::unknown_names::{self, Names};
 
 #[derive(Debug, Subcommand)]
@@ -40,6 +42,9 @@ pub enum GuardCommand {
     Accept {
         /// Tool as SERVER__TOOL, such as crm__delete_order.
         tool: String,
+        /// The tool after the name of its server.
+        #[arg(hide = true)]
+        second_word: Option<String>,
     },
 }
 
@@ -146,12 +151,17 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
                 serde_json::from_value(known).map_err(|error| CliError::unknown_format(&error))?;
             let known = known.items.into_iter().find(|guard| guard.name == name);
             let known = known.map(|guard| guard.definition);
-            let definition = definition(*args, known.clone())?;
+            let has_new_tools = !args.tools.is_empty();
+            let mut definition = definition(*args, known.clone())?;
+            if has_new_tools {
+                definition.tools =
+                    tool_name::patterns(client, &definition.tools, &definition.servers).await?;
+            }
             let names = Names {
                 servers: definition.servers.clone(),
                 tools: definition.tools.clone(),
             };
-            unknown_names::warn(client, &[names], output).await;
+            unknown_names::warn_of_access(client, names, output).await;
             let set = client.put(&["guards", &name], &definition).await?;
             output.show(set, |guard: Guard| {
                 format!("{}: {}", guard.name, does(&guard.definition))
@@ -170,23 +180,26 @@ pub async fn run(client: &Client, command: GuardCommand, output: Output) -> Resu
             let changes = client.get(&["tools", "changes"], &[limit]).await?;
             output.show(changes, |page: Page<ToolChange>| changes_in_words(&page.items))?;
         }
-        GuardCommand::Accept { tool } => {
-            let (server, tool) = tool.split_once("__").ok_or_else(|| {
-                CliError::Usage(format!(
-                    "invalid tool {tool:?}; use SERVER__TOOL, such as crm__delete_order"
-                ))
-            })?;
-            let search = ("search", tool.to_owned());
+        GuardCommand::Accept { tool, second_word } => {
+            // Only the list of changes has a blocked tool.
+            let wanted = tool_name::pattern(client, &tool_name::joined(tool, second_word), &[]).await?;
+            let own_name = tool_name::split(&wanted).map_or(wanted.as_str(), |(_, tool)| tool);
+            let search = ("search", own_name.to_owned());
             let changes = client.get(&["tools", "changes"], &[limit, search]).await?;
             let changes: Page<ToolChange> =
                 serde_json::from_value(changes).map_err(|error| CliError::unknown_format(&error))?;
-            let is_it = |change: &ToolChange| change.server.as_str() == server && change.tool == tool;
-            let change = changes.items.into_iter().find(is_it);
-            let change = change.ok_or_else(|| {
+            let is_it = |change: &ToolChange| names_tool(&wanted, change.server.as_str(), &change.tool);
+            let mut found = changes.items.into_iter().filter(is_it);
+            let change = found.next().ok_or_else(|| {
                 CliError::Failed(format!(
-                    "tool {server}__{tool} has no changed definition; see `troupe guard changes`"
+                    "tool {wanted} has no changed definition; see `troupe guard changes`"
                 ))
             })?;
+            if found.next().is_some() {
+                let detail = format!("several changed tools match {wanted:?}; use SERVER/TOOL");
+                return Err(CliError::Usage(detail));
+            }
+            let (server, tool) = (change.server.as_str(), change.tool.as_str());
             let acceptance = ToolAcceptance {
                 digest: change.digest,
             };

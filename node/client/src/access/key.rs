@@ -19,7 +19,7 @@ use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, ago, duration, or_dash};
 use crate::unknown_names::{self, Names};
-use crate::{Target, tool_details};
+use crate::{Target, tool_details, tool_name};
 
 /// Maximum lifetime of a key with an expiry, in hours: a century.
 const HOURS_MAX: i64 = 100 * 366 * 24;
@@ -153,6 +153,7 @@ pub async fn run(
             virtual_servers,
             expires,
         } => {
+            let only_tools = tool_name::patterns(client, &only_tools, &servers).await?;
             let new = NewKey {
                 tools: tools_shown,
                 client: ClientFit {

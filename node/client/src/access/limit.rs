@@ -10,11 +10,13 @@ use troupe_protocol::{
         CallerLimit, Limit, LimitDefinition, LimitPeriod, LimitShare, LimitUsage, ListedLimit,
         WhenUnavailable,
     },
+    mcp::names::exposed_name,
 };
 
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, duration, or_dash};
+use crate::tool_name;
 use crate::unknown_names::{self, Names};
 
 #[derive(Debug, Subcommand)]
@@ -152,7 +154,7 @@ fn share(text: &str) -> Result<LimitShare, String> {
 
 pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Result<ExitCode, CliError> {
     match command {
-        LimitCommand::Set(args) => {
+        LimitCommand::Set(mut args) => {
             let name = args.name.clone();
             let query = [("limit", PAGE_ITEMS_MAX.to_string()), ("search", name.clone())];
             let known = client.get(&["limits"], &query).await?;
@@ -160,8 +162,18 @@ pub async fn run(client: &Client, command: LimitCommand, output: Output) -> Resu
                 serde_json::from_value(known).map_err(|error| CliError::unknown_format(&error))?;
             let mut known = known.items.into_iter().map(|listed| listed.limit);
             let known = known.find(|limit| limit.name == name);
-            let definition = definition(*args, known.map(|limit| limit.definition))?;
-            unknown_names::warn(client, &names(&definition), output).await;
+            for (priced, _) in &mut args.price {
+                let (server, tool) = tool_name::one(client, priced).await?;
+                *priced = exposed_name(&server, &tool);
+            }
+            let has_new_tool = args.tool.is_some();
+            let mut definition = definition(*args, known.map(|limit| limit.definition))?;
+            if has_new_tool && let Some(tool) = &mut definition.tool {
+                *tool = tool_name::pattern(client, tool, definition.server.as_slice()).await?;
+            }
+            for names in names(&definition) {
+                unknown_names::warn_of_access(client, names, output).await;
+            }
             let set = client.put(&["limits", &name], &definition).await?;
             output.show(set, |limit: Limit| {
                 format!("{}: {}", limit.name, limit.definition.in_words())

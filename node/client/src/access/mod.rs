@@ -18,7 +18,7 @@ use super::{
     client::Client,
     error::CliError,
     output::{Output, Table, or_dash},
-    tool_details,
+    tool_details, tool_name,
     unknown_names::{self, Names},
 };
 
@@ -109,6 +109,9 @@ pub enum AccessCommand {
         /// Tool as SERVER__TOOL, such as crm__delete_order. To check access to resources and prompts, enter only the
         /// name of the server. SERVER can be a virtual server.
         tool: String,
+        /// The tool after the name of its server.
+        #[arg(hide = true)]
+        second_word: Option<String>,
         /// Arguments of the call as a JSON object, such as '{"amount": 50}'. Needed if a rule has a condition (--if).
         #[arg(long, value_name = "JSON")]
         arguments: Option<String>,
@@ -287,15 +290,13 @@ pub async fn run(
         AccessCommand::Explain {
             name,
             tool,
+            second_word,
             arguments,
         } => {
             let arguments = arguments.map(|text| serde_json::from_str(&text)).transpose();
             let arguments = arguments
                 .map_err(|error| CliError::Usage(format!("--arguments must be a JSON object ({error})")))?;
-            let (server, tool) = match tool.split_once("__") {
-                Some((server, tool)) => (server.to_owned(), Some(tool.to_owned())),
-                None => (tool, None),
-            };
+            let (server, tool) = explained_tool(client, &tool_name::joined(tool, second_word)).await?;
             let question = AccessQuestion {
                 caller: name,
                 server,
@@ -309,6 +310,17 @@ pub async fn run(
     Ok(ExitCode::SUCCESS)
 }
 
+/// The server and the tool of `explain`, where `virtual/NAME` is one server.
+async fn explained_tool(client: &Client, text: &str) -> Result<(String, Option<String>), CliError> {
+    let Some(rest) = text.strip_prefix("virtual/") else {
+        return tool_name::server_or_one(client, text).await;
+    };
+    Ok(match tool_name::split(rest) {
+        Some((server, tool)) => (format!("virtual/{server}"), Some(tool.to_owned())),
+        None => (text.to_owned(), None),
+    })
+}
+
 async fn add(
     client: &Client,
     readers: &dyn Readers,
@@ -318,13 +330,14 @@ async fn add(
     in_person: bool,
     output: Output,
 ) -> Result<(), CliError> {
+    let tools = tool_name::patterns(client, &args.tools, &args.servers).await?;
     let rule = NewAccessRule {
         name: args.name,
         expires_at: args.until,
         effect,
         callers: args.callers.0,
         servers: args.servers,
-        tools: args.tools,
+        tools,
         annotations: args.annotations,
         condition: args.condition,
         note: args.note,

@@ -14,6 +14,7 @@ use super::node::NodeNames;
 use crate::client::Client;
 use crate::error::CliError;
 use crate::output::{Output, Table, duration};
+use crate::tool_name;
 use crate::unknown_names::{self, SearchedNames};
 
 /// Records that an export reads at once.
@@ -103,7 +104,11 @@ pub(super) fn moment(text: &str) -> Result<Timestamp, String> {
     }
 }
 
-pub async fn run(client: &Client, command: CallCommand, output: Output) -> Result<ExitCode, CliError> {
+pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> Result<ExitCode, CliError> {
+    let (CallCommand::List { wanted, .. } | CallCommand::Export { wanted }) = &mut command;
+    if let Some(tool) = &mut wanted.tool {
+        *tool = tool_name::pattern(client, tool, wanted.server.as_slice()).await?;
+    }
     match command {
         CallCommand::List { wanted, limit } => {
             let names = wanted.names();

@@ -2,7 +2,7 @@
 
 use troupe_protocol::access::Via;
 use troupe_protocol::guard::{Guard, GuardDefinition, GuardPlace};
-use troupe_protocol::pattern::matches;
+use troupe_protocol::pattern::{matches, names_tool};
 use troupe_protocol::server::ServerName;
 use url::Url;
 
@@ -155,8 +155,12 @@ pub(super) fn is_about(guard: &Guard, place: GuardPlace, route: Route<'_>, tool:
     let is_via = || route.via.is_some_and(|via| fits(servers, via.name.as_str()));
     let is_tool = || match tool {
         Tool::Named(name) => {
-            let mut exposed = route.via.into_iter().flat_map(|via| via.names_of(server, name));
-            fits(tools, name) || exposed.any(|name| fits(tools, name))
+            let is_named = |at: &str, name: &str| tools.iter().any(|pattern| names_tool(pattern, at, name));
+            let is_named_at = |via: &Via| {
+                let mut names = via.names_of(server, name).chain([name]);
+                names.any(|name| is_named(via.name.as_str(), name))
+            };
+            is_named(server, name) || route.via.is_some_and(is_named_at)
         }
         Tool::None => false,
         Tool::Any => true,
