@@ -335,7 +335,7 @@ codes! {
         "The conversation is still answering the previous question.",
         "Wait for the answer, or cancel it.";
     PlannerUnavailable = 5005, 502, "language model unavailable",
-        "Troupe cannot use the language model, and answers questions with built-in rules instead.",
+        "Troupe cannot use the language model, and answers questions with the phrasebook instead.",
         "Correct the cause that the error message names. `troupe llm show` shows the model in use.";
     ModelMissing = 5006, 503, "model missing",
         "A required model file is not in the model folder.",

@@ -13,7 +13,7 @@ use crate::known_fields::stated;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct LanguageModelStatus {
-    /// Default model; absent if built-in rules answer questions.
+    /// Default model; absent if the phrasebook answers questions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub connected: Option<LanguageModel>,

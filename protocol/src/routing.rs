@@ -77,7 +77,7 @@ pub enum Decision {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum PlannerKind {
-    /// Built-in rules, which follow the tool's input schema.
+    /// The phrasebook, which follows the tool's input schema.
     #[default]
     Rules,
     /// The configured OpenAI-compatible endpoint.

@@ -209,7 +209,7 @@ impl LanguageModelHandle {
         Ok(())
     }
 
-    /// Disconnects all models on all nodes and deletes their API keys. Built-in rules answer questions again.
+    /// Disconnects all models on all nodes and deletes their API keys. The phrasebook answers questions again.
     ///
     /// # Errors
     /// When the change cannot be written.

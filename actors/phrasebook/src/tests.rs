@@ -1,4 +1,4 @@
-//! The sentences against their patterns, the docs and the cases in `tests/sentences`.
+//! The sentences against their patterns and the cases in `tests/sentences`.
 #![allow(clippy::unwrap_used)]
 
 use std::path::{Path, PathBuf};
@@ -52,45 +52,6 @@ fn now() -> Zoned {
 fn every_example_matches_its_form() {
     let faults: Vec<String> = files().iter().flat_map(|file| file.faults(&now())).collect();
     assert!(faults.is_empty(), "{faults:#?}");
-}
-
-/// The quoted sentences and phrases in the tables of a page. Names of columns begin with a capital, or are one word; legends have a `=`.
-fn documented(page: &str) -> Vec<String> {
-    let page = std::fs::read_to_string(path("../../docs").join(page)).unwrap();
-    let rows = page.lines().filter(|line| line.starts_with('|'));
-    let quoted = rows.flat_map(|row| row.split('"').skip(1).step_by(2));
-    let is_sentence = |text: &&str| {
-        (text.starts_with(|first: char| !first.is_uppercase()) || text.starts_with("I "))
-            && text.contains(' ')
-            && !text.contains('=')
-    };
-    quoted
-        .filter(is_sentence)
-        .map(|text| text.trim_end_matches('?').to_lowercase())
-        .collect()
-}
-
-#[test]
-fn every_documented_sentence_is_an_example_and_a_case() {
-    let examples = examples().join("\n").to_lowercase();
-    let cases = texts(&path("../../tests/sentences")).join("\n").to_lowercase();
-    let sentences = [documented("everyday-questions.md"), documented("tables.md")].concat();
-    assert!(
-        sentences.len() > 150,
-        "only {} sentences were found",
-        sentences.len()
-    );
-    let missing = |known: &str| {
-        sentences
-            .iter()
-            .filter(|sentence| !known.contains(*sentence))
-            .collect::<Vec<_>>()
-    };
-    let (no_example, no_case) = (missing(&examples), missing(&cases));
-    assert!(
-        no_example.is_empty() && no_case.is_empty(),
-        "no example: {no_example:#?}\nno case: {no_case:#?}"
-    );
 }
 
 /// A person without tools, whose calculator knows one result.

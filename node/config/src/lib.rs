@@ -424,7 +424,7 @@ impl Default for HealthConfig {
 pub struct RouterConfig {
     /// Folder with all models and ONNX Runtime; searched first.
     pub model_dir: String,
-    /// Base URL of an OpenAI-compatible language model; empty: built-in rules.
+    /// Base URL of an OpenAI-compatible language model; empty: the phrasebook.
     pub planner_url: HttpUrl,
     /// Name of the language model.
     pub planner_model: String,

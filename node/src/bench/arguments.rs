@@ -23,7 +23,7 @@ pub struct ArgumentsArgs {
     /// File with pairs of a tool and a question, one JSON object per line, such as tests/arguments/pairs.jsonl.
     #[arg(long, value_name = "FILE")]
     pairs: PathBuf,
-    /// Use the language model that runs inside the node instead of the built-in rules.
+    /// Use the language model that runs inside the node instead of the phrasebook.
     #[arg(long, conflicts_with = "url")]
     embedded: bool,
     /// Folder with the language model [default: the folder in the environment variable TROUPE_MODELS, the folder of the
@@ -110,7 +110,7 @@ fn in_words(report: &ArgumentsReport, planner: &dyn Planner) -> String {
     if report.fallbacks > 0 {
         let _ = write!(
             text,
-            "\n{} questions were answered by the built-in rules instead",
+            "\n{} questions were answered by the phrasebook instead",
             report.fallbacks
         );
     }

@@ -40,7 +40,7 @@ impl EndpointPlanner {
             Err(error) => error,
         };
         let next = match self.next.kind() {
-            PlannerKind::Rules => "the built-in rules",
+            PlannerKind::Rules => "the phrasebook",
             PlannerKind::Embedded => "the node's own language model",
             PlannerKind::Endpoint => "another endpoint",
         };

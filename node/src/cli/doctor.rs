@@ -389,7 +389,7 @@ fn language_model(config: &Config, data: &Path) -> Check {
         (None, true) => Check::note(
             name,
             format!(
-                "{} is not installed, so the built-in rules fill in arguments",
+                "{} is not installed, so the phrasebook fills in arguments",
                 file::FILE
             ),
         ),

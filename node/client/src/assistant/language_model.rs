@@ -199,7 +199,7 @@ pub async fn run(
         LanguageModelCommand::Disconnect => {
             let answer = client.delete(&["language-model"]).await?;
             output.show(answer, |_: Value| {
-                "disconnected; built-in rules answer questions".to_owned()
+                "disconnected; the phrasebook answers questions".to_owned()
             })?;
         }
     }
@@ -312,7 +312,7 @@ fn in_words(status: &LanguageModelStatus) -> String {
     let mut lines = Vec::new();
     match &status.connected {
         None => lines.push(
-            "no language model; built-in rules answer questions. Connect a model with \"troupe llm connect\""
+            "no language model; the phrasebook answers questions. Connect a model with \"troupe llm connect\""
                 .to_owned(),
         ),
         // Nodes of release 0.2 have no list.
@@ -388,7 +388,7 @@ fn choices_in_words(models: &[ModelChoice]) -> String {
         false => model.name.clone(),
     };
     match models {
-        [] => "no language model; built-in rules answer questions".to_owned(),
+        [] => "no language model; the phrasebook answers questions".to_owned(),
         models => models.iter().map(line).collect::<Vec<_>>().join("\n"),
     }
 }

@@ -89,7 +89,7 @@ fn in_words(status: NodeStatus, cluster: &ClusterStatus, warnings: &[Attention])
         let _ = writeln!(text, "tls      {}", certificate_in_words(certificate));
     }
     let planner = match status.planner {
-        PlannerKind::Rules => "built-in rules",
+        PlannerKind::Rules => "phrasebook",
         PlannerKind::Endpoint => "connected language model",
         PlannerKind::Embedded => "language model in the node",
     };

@@ -20,7 +20,7 @@ async fn rules_stand_in_for_a_failed_model_and_results_are_kept() {
     let answer = first["answer"].as_str().unwrap();
     assert!(
         answer.contains("7: done")
-            && answer.contains("built-in rules")
+            && answer.contains("the phrasebook")
             && answer.contains("credit is used up"),
         "{answer}"
     );

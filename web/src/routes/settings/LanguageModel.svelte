@@ -87,7 +87,7 @@
       </ul>
     {/if}
     <div class="space-y-6 p-4">
-      {#if models.length === 0}<p>No language model is connected. Built-in rules answer simple questions.</p>{/if}
+      {#if models.length === 0}<p>No language model is connected. The phrasebook answers simple questions.</p>{/if}
       {#if form || models.length === 0}
         {#key form?.edited}
           <ModelForm status={status.data} edited={form?.edited} onstatus={tried} oncancel={models.length > 0 ? () => (form = null) : undefined} />

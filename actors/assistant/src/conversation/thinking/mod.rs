@@ -481,7 +481,7 @@ impl Thinking {
         if causes.is_empty() {
             causes.push("the language model was disconnected".to_owned());
         }
-        let note = format!("the built-in rules answered, because {}", causes.join(", and "));
+        let note = format!("the phrasebook answered, because {}", causes.join(", and "));
         Response::Failed { said, note }
     }
 }

@@ -60,7 +60,7 @@ impl EmbeddedPlanner {
             Ok(written) => self.settled(request, &slots, written, by_rules),
             Err(error) => {
                 let note = format!(
-                    "the arguments were filled in by the built-in rules, because the node's own language model \
+                    "the arguments were filled in by the phrasebook, because the node's own language model \
                      failed ({error})"
                 );
                 by_rules.with_note(note)

@@ -1,7 +1,7 @@
 //! Planners fill the arguments of one tool from a question. They do not choose the tool.
 //!
 //! # Layout
-//! - `plan`: the trait, and the built-in rules as a planner; [`repair`]: what becomes of arguments that the schema does not accept
+//! - `plan`: the trait, and the phrasebook as a planner; [`repair`]: what becomes of arguments that the schema does not accept
 //! - [`embedded`]: a small language model in the node, with its [`file`](mod@file), its `prompt`, and the `support` that its values need
 //! - [`bench`](mod@bench): `troupe bench arguments`
 

@@ -131,7 +131,7 @@ async fn remove_language_model(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Disconnects all language models and deletes their API keys. Built-in rules answer questions again.
+/// Disconnects all language models and deletes their API keys. The phrasebook answers questions again.
 #[utoipa::path(
     delete, path = "/api/v1/language-model", tag = "node",
     responses((status = 204, description = "disconnected"))

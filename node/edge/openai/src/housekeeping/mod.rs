@@ -82,7 +82,7 @@ async fn by_model(
     match replied {
         Ok(reply) => (reply.ending == Ending::Complete).then_some((reply.text, usage)),
         Err(error) => {
-            tracing::debug!(%error, "the language model did not answer a background request; built-in rules answered");
+            tracing::debug!(%error, "the language model did not answer a background request; the phrasebook answered");
             None
         }
     }
