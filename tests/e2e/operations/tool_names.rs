@@ -42,9 +42,12 @@ async fn each_spelling_calls_finds_and_restricts_the_tool() {
         let with_key = [&call[..], &["--key", key.trim()][..]].concat();
         node.cli(&with_key).await.ok();
 
-        run(&node, "access deny everyone time --name no --tool", tool).await;
-        assert!(node.cli(&call).await.failed().contains("T4012"));
-        let explained = run(&node, "access explain admin", tool).await;
+        let rule = format!("access deny key:narrow-{number} time --name no --tool");
+        run(&node, &rule, tool).await;
+        // The rule hides the tool from the key, so the call has to name the server.
+        let in_full = ["tool", "call", SPELLINGS[0], "--key", key.trim()];
+        assert!(node.cli(&in_full).await.failed().contains("T4012"));
+        let explained = run(&node, &format!("access explain narrow-{number}"), tool).await;
         assert!(explained.starts_with("denied"), "{explained}");
         run(&node, "access remove", "no").await;
 

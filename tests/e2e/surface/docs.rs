@@ -87,22 +87,24 @@ fn the_contents_list_every_page() {
 
 #[test]
 fn only_the_upgrade_page_names_releases() {
-    // Figures such as "0.2 ms" have a unit.
-    let is_release = |[before, word, after]: [&str; 3]| {
-        let number = word.trim_matches(|c: char| !c.is_ascii_alphanumeric());
-        let is_version = number.len() == 3 && number.starts_with("0.");
-        let is_figure = ["s", "ms", "%", "times"].contains(&after.trim_end_matches(['.', ',', ';', ')']));
-        is_version && !is_figure && !before.starts_with('-') && before != "="
+    // A figure such as "0.2 to 0.3 ms" has a unit.
+    let is_release = |words: &&[&str]| {
+        let is_version = words[0].len() == 3 && words[0].starts_with("0.");
+        is_version && !words.iter().any(|word| ["s", "ms"].contains(word))
     };
     for (path, page) in manual() {
         let prose: String = page.split("```").step_by(2).collect();
-        let words: Vec<&str> = prose.split_whitespace().collect();
-        let mut named = words
-            .windows(3)
-            .filter(|near| is_release([near[0], near[1], near[2]]));
-        if !path.ends_with("upgrade.md") {
-            assert_eq!(named.next(), None, "{}", path.display());
-        }
+        let words = prose.split_whitespace();
+        let words: Vec<&str> = words
+            .map(|word| word.trim_matches(['.', ',', ';', ':', '(', ')']))
+            .collect();
+        let named = words.windows(4).find(is_release);
+        assert_eq!(
+            named.is_some(),
+            path.ends_with("upgrade.md"),
+            "{}: {named:?}",
+            path.display()
+        );
     }
 }
 

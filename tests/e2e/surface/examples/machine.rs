@@ -221,7 +221,9 @@ impl Machine {
 
     async fn run(&self, run: &Run<'_>) -> Result<(), String> {
         let mut text = self.here(run.text);
-        let mut addresses = text.split("://").skip(1);
+        let mut addresses = ["http://", "https://"]
+            .into_iter()
+            .flat_map(|scheme| text.split(scheme).skip(1));
         if let Some(address) = addresses.find(|address| !address.starts_with("127.0.0.1")) {
             return Err(format!("no service stands for {address}"));
         }

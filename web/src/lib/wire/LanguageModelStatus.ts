@@ -8,7 +8,7 @@ import type { LanguageModelTrial } from "./LanguageModelTrial";
  */
 export type LanguageModelStatus = { 
 /**
- * Default model; absent if built-in rules answer questions.
+ * Default model; absent if the phrasebook answers questions.
  */
 connected?: LanguageModel, 
 /**

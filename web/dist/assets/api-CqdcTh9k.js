@@ -1,1 +1,0 @@
-import{n as e,v as t,w as n,x as r,y as i}from"./session.svelte-DlEcImFh.js";var a=500,o={list:(e,t)=>i(`/virtual`,{search:e,limit:a},t),detail:(e,t)=>i(r`/virtual/${e}`,void 0,t),put:(e,t)=>n(r`/virtual/${e}`,t),remove:e=>t(r`/virtual/${e}`)},s=t=>e.addressOf(t.path);export{o as n,s as t};

@@ -1,1 +1,0 @@
-import{Vt as e}from"./session.svelte-DlEcImFh.js";import{st as t}from"./index-CHr3GvYH.js";import{l as n}from"./Problem-BNqioHPc.js";function r(r,i){let a=new n,o=()=>void a.load(i);return e(()=>{o();let e=typeof r==`number`?r:r();if(e!==null)return t(e,o,a)}),Object.assign(a,{read:o})}export{r as t};
