@@ -21,9 +21,10 @@ rules.html_block = rules.html_inline = (tokens, index) => escapeHtml(withoutComm
 codeAndTables(markdown, highlight);
 const codeBlock = rules.fence!;
 rules.fence = (tokens, index, ...rest) => {
-  const file = tokens[index]!.info.split(/\s+/).find((mark) => mark.includes("."));
+  const marks = tokens[index]!.info.split(/\s+/);
+  const caption = marks.includes("output") ? "Output" : marks.find((mark) => mark.includes("."));
   const block = codeBlock(tokens, index, ...rest);
-  return file ? `<figure><figcaption>${escapeHtml(file)}</figcaption>${block}</figure>` : block;
+  return caption ? `<figure><figcaption>${escapeHtml(caption)}</figcaption>${block}</figure>` : block;
 };
 
 export function render(page: string, source: string): { html: string; sections: Section[] } {
