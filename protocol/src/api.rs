@@ -72,6 +72,24 @@ impl<T> Page<T> {
             unanswered: Vec::new(),
         }
     }
+
+    /// The requested page of the items that match the query's search text, if it has one.
+    pub fn found(mut items: Vec<T>, query: &PageQuery, matches: impl Fn(&T, &str) -> bool) -> Self {
+        if let Some(search) = &query.search {
+            items.retain(|item| matches(item, search));
+        }
+        Self::slice(items.into_iter(), query.cursor.as_deref(), query.limit)
+    }
+
+    /// The same page with other items.
+    pub fn with_items<U>(self, items: Vec<U>) -> Page<U> {
+        Page {
+            items,
+            next_cursor: self.next_cursor,
+            total: self.total,
+            unanswered: self.unanswered,
+        }
+    }
 }
 
 /// The part of a list to return.

@@ -5,6 +5,7 @@
 //!
 //! # Layout
 //! - here: the steps that wait; `plan`: the report and the batch; `draft`: all drafts together
+//! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
 //!
 //! State: replicated (trees `setup_sources` and `setup_folder_error`).
@@ -12,8 +13,10 @@
 mod difference;
 mod draft;
 mod files;
+pub mod kinds;
 mod names;
 mod plan;
+pub mod references;
 mod tools;
 
 use std::collections::BTreeMap;

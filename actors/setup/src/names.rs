@@ -2,195 +2,159 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use troupe_protocol::access::{RuleApprover, RuleCaller};
 use troupe_protocol::pattern::matches;
 use troupe_protocol::server::name::BUILTIN_SERVER;
 use troupe_protocol::setup::Setup;
 
 use crate::Id;
 use crate::files::{Fault, closest};
+use crate::references::{self, Need, Reference, Target, Use};
 
-const FAULTS_MAX: usize = 100;
+/// Of faults, and of notes.
+const FINDINGS_MAX: usize = 100;
 
 /// The names that exist after a setup is applied.
 pub(super) struct Names<'a> {
     ids: BTreeSet<(&'a str, &'a str)>,
-    keys: HashSet<&'a str>,
     pub faults: Vec<Fault>,
-    /// Keys, which cannot be part of a setup, and patterns may be meant for later.
+    /// Names that may be meant for later, or that a removal leaves behind.
     pub notes: BTreeSet<String>,
 }
 
 impl<'a> Names<'a> {
     pub fn new(ids: impl Iterator<Item = &'a Id>, keys: HashSet<&'a str>) -> Self {
-        let ids = ids.map(|(table, name)| (table.as_str(), name.as_str()));
+        Self::with(ids.map(|(table, name)| (table.as_str(), name.as_str())), keys)
+    }
+
+    /// The names of the objects in a setup, and these keys.
+    pub fn of(setup: &'a Setup, keys: HashSet<&'a str>) -> Self {
+        let tables: [(&str, Vec<&String>); 9] = [
+            ("servers", setup.servers.keys().collect()),
+            ("virtual_servers", setup.virtual_servers.keys().collect()),
+            ("language_models", setup.language_models.keys().collect()),
+            ("groups", setup.groups.keys().collect()),
+            ("users", setup.users.keys().collect()),
+            ("rules", setup.rules.keys().collect()),
+            ("limits", setup.limits.keys().collect()),
+            ("guards", setup.guards.keys().collect()),
+            ("expectations", setup.expectations.keys().collect()),
+        ];
+        let mut ids = Vec::new();
+        for (table, names) in tables {
+            ids.extend(names.into_iter().map(|name| (table, name.as_str())));
+        }
+        Self::with(ids.into_iter(), keys)
+    }
+
+    fn with(ids: impl Iterator<Item = (&'a str, &'a str)>, keys: HashSet<&'a str>) -> Self {
+        let keys = keys.into_iter().map(|key| ("keys", key));
         Self {
-            ids: ids.chain([("servers", BUILTIN_SERVER)]).collect(),
-            keys,
+            ids: ids.chain(keys).chain([("servers", BUILTIN_SERVER)]).collect(),
             faults: Vec::new(),
             notes: BTreeSet::new(),
         }
     }
 
-    fn of(&self, tables: &'a [&'a str]) -> impl Iterator<Item = &'a str> {
-        tables.iter().flat_map(|table| {
-            self.ids
-                .range((*table, "")..)
-                .take_while(move |(own, _)| own == table)
-                .map(|(_, name)| *name)
-        })
-    }
-
-    fn require(&mut self, path: [&str; 3], what: &str, tables: &'a [&'a str], name: &'a str) {
-        if name.contains('*') && what == "server" {
-            if !self.of(tables).any(|known| matches(name, known)) {
-                self.notes
-                    .insert(format!("{}: no server matches `{name}` yet", path.join(".")));
-            }
-            return;
+    fn all(&self, target: Target) -> Vec<&'a str> {
+        let mut names = Vec::new();
+        for &table in tables_of(target) {
+            let ids = self.ids.range((table, "")..);
+            names.extend(ids.take_while(|id| id.0 == table).map(|id| id.1));
         }
-        let exists = tables.iter().any(|table| self.ids.contains(&(*table, name)));
-        if !exists && self.faults.len() < FAULTS_MAX {
-            let text = format!("no {what} matches `{name}`{}", closest(name, self.of(tables)));
-            self.faults.push(Fault::at(&path, text));
+        names
+    }
+
+    fn has(&self, reference: &Reference) -> bool {
+        let (target, name) = (reference.target, reference.name.as_str());
+        if target == Target::Account {
+            return true;
         }
-    }
-
-    fn server(&mut self, path: [&str; 3], name: &'a str) {
-        self.require(path, "server", &["servers", "virtual_servers"], name);
-    }
-
-    fn key(&mut self, name: &str) {
-        if !self.keys.contains(name) {
-            self.notes.insert(format!(
-                "the key {name} does not exist; rules and limits apply to it once it is created"
-            ));
+        if reference.is_pattern() && target != Target::Key {
+            return self.all(target).into_iter().any(|known| matches(name, known));
         }
+        let mut tables = tables_of(target).iter();
+        tables.any(|table| self.ids.contains(&(*table, name)))
     }
 
-    fn caller(&mut self, path: [&str; 3], caller: &'a RuleCaller) {
-        match caller {
-            RuleCaller::User(name) => self.require(path, "user", &["users"], name),
-            RuleCaller::Group(name) => self.require(path, "group", &["groups"], name),
-            RuleCaller::Key(name) => self.key(name),
-            RuleCaller::Everyone | RuleCaller::Role(_) => {}
-        }
+    /// The references of a setup that match none of the names.
+    pub fn dangling(&self, setup: &Setup) -> BTreeSet<Use> {
+        references::find(setup, |reference| !self.has(reference))
     }
 
-    /// The names of servers are not checked in objects that stay as they are: single commands accept servers that come later.
-    pub fn check(&mut self, wanted: &'a Setup, current: &Setup) {
-        self.check_users_and_rules(wanted, current);
-        for (name, server) in &wanted.virtual_servers {
-            if current.virtual_servers.get(name) == Some(server) {
+    /// Checks the objects of the files, and the stored objects that stay.
+    pub fn check(&mut self, wanted: &Setup, before: &Setup) {
+        let former = Names::of(before, self.all(Target::Key).into_iter().collect());
+        let added = self.ids.iter().filter(|id| !former.ids.contains(*id));
+        let added: BTreeSet<&str> = added.map(|id| id.0).collect();
+        // Without a new object, a removal is no rename, and nothing escapes what names the removed object.
+        let may_be_renamed = |target| tables_of(target).iter().any(|table| added.contains(table));
+        let stored = self.dangling(before);
+        for found in self.dangling(wanted) {
+            let reference = &found.reference;
+            let existed = former.has(reference);
+            if reference.need == Need::Prefix && !existed {
                 continue;
             }
-            for item in &server.items {
-                let path = ["virtual_servers", name, "items"];
-                self.require(path, "server", &["servers"], item.server.as_str());
-            }
+            let is_server = matches!(reference.target, Target::Server | Target::ServerOrVirtual);
+            let is_withdrawn = is_server && !may_be_renamed(reference.target);
+            // Single commands accept servers that come later.
+            let is_tolerated = stored.contains(&found) && (!existed || is_withdrawn);
+            self.report(&found, reference.is_required() && !is_tolerated, "");
         }
-        self.check_limits_and_guards(wanted, current);
-        for server in wanted.access.iter().flat_map(|access| &access.open_servers) {
-            self.require(["access", "open_servers", ""], "server", &["servers"], server);
-        }
-        if let Some(assistant) = &wanted.assistant {
-            let models = [
-                ("default_model", &assistant.default_model),
-                ("fallback_model", &assistant.fallback_model),
-            ];
-            for (field, model) in models {
-                if let Some(model) = model {
-                    let path = ["assistant", field, ""];
-                    self.require(path, "language model", &["language_models"], model);
-                }
-            }
-        }
-        self.check_expectations(wanted);
-    }
-
-    fn check_users_and_rules(&mut self, wanted: &'a Setup, current: &Setup) {
-        for (name, group) in &wanted.groups {
-            for server in &group.owns {
-                self.require(["groups", name, "owns"], "single server", &["servers"], server);
-            }
-        }
-        for (name, user) in &wanted.users {
-            for group in &user.groups {
-                self.require(["users", name, "groups"], "group", &["groups"], group);
-            }
-        }
-        for (name, rule) in &wanted.rules {
-            for caller in &rule.callers {
-                self.caller(["rules", name, "callers"], caller);
-            }
-            for approver in &rule.approvers {
-                if let RuleApprover::Other(caller) = approver {
-                    self.caller(["rules", name, "approvers"], caller);
-                }
-            }
-            if current.rules.get(name) != Some(rule) {
-                for server in &rule.servers {
-                    self.server(["rules", name, "servers"], server);
-                }
+        let in_files = Names::of(wanted, HashSet::new()).ids;
+        for found in &stored {
+            let (id, reference) = ((found.table, found.object.as_str()), &found.reference);
+            let stays = self.ids.contains(&id) && !in_files.contains(&id);
+            if stays && reference.need != Need::Attached && former.has(reference) {
+                let is_refused = reference.is_required() && may_be_renamed(reference.target);
+                let advice = " after this change; change or remove this object, which is not in the files";
+                self.report(found, is_refused, advice);
             }
         }
     }
 
-    fn check_limits_and_guards(&mut self, wanted: &'a Setup, current: &Setup) {
-        for (name, limit) in &wanted.limits {
-            // Keys and accounts without a user count as users of their own.
-            if let Some(user) = &limit.user
-                && !user.contains(':')
-                && user != "anonymous"
-            {
-                self.require(["limits", name, "user"], "user", &["users"], user);
-            }
-            if let Some(group) = &limit.group {
-                self.require(["limits", name, "group"], "group", &["groups"], group);
-            }
-            if let Some(key) = &limit.key {
-                self.key(key);
-            }
-            if let Some(server) = &limit.server
-                && current.limits.get(name) != Some(limit)
-            {
-                self.server(["limits", name, "server"], server);
-            }
-        }
-        for (name, guard) in &wanted.guards {
-            if current.guards.get(name) == Some(guard) {
-                continue;
-            }
-            let tables: &[&str] = match guard.hold_changed_tools {
-                true => &["servers"],
-                false => &["servers", "virtual_servers"],
-            };
-            for server in &guard.servers {
-                self.require(["guards", name, "servers"], "server", tables, server);
-            }
+    fn report(&mut self, found: &Use, is_refused: bool, advice: &str) {
+        let (target, name) = (found.reference.target, &found.reference.name);
+        let mut path = vec![found.table, found.object.as_str(), found.reference.field];
+        path.retain(|part| !part.is_empty());
+        let single = if is_refused && name.contains('*') {
+            "single "
+        } else {
+            ""
+        };
+        let text = format!("no {single}{} matches `{name}`{advice}", noun_of(target));
+        if is_refused && self.faults.len() < FINDINGS_MAX {
+            let hint = closest(name, self.all(target).into_iter());
+            self.faults.push(Fault::at(&path, text + &hint));
+        } else if !is_refused && self.notes.len() < FINDINGS_MAX {
+            self.notes.insert(match target {
+                Target::Key => {
+                    format!("the key {name} does not exist; rules and limits apply to it once it is created")
+                }
+                _ => format!("{}: {text}", path.join(".")),
+            });
         }
     }
+}
 
-    fn check_expectations(&mut self, wanted: &'a Setup) {
-        for (name, expectation) in &wanted.expectations {
-            let path = |field| ["expectations", name.as_str(), field];
-            self.caller(path("caller"), &expectation.caller);
-            // A statement about a pattern or an unknown key would hold whatever the rules say.
-            self.require(
-                path("server"),
-                "single server",
-                &["servers", "virtual_servers"],
-                &expectation.server,
-            );
-            if let RuleCaller::Key(key) = &expectation.caller
-                && !self.keys.contains(key.as_str())
-            {
-                let text = format!(
-                    "no key matches `{key}`{}",
-                    closest(key, self.keys.iter().copied())
-                );
-                self.faults.push(Fault::at(&path("caller"), text));
-            }
-        }
+fn tables_of(target: Target) -> &'static [&'static str] {
+    match target {
+        Target::Server => &["servers"],
+        Target::ServerOrVirtual => &["servers", "virtual_servers"],
+        Target::User => &["users"],
+        Target::Group => &["groups"],
+        Target::Key => &["keys"],
+        Target::LanguageModel => &["language_models"],
+        Target::Account => &[],
+    }
+}
+
+fn noun_of(target: Target) -> &'static str {
+    match target {
+        Target::Server | Target::ServerOrVirtual => "server",
+        Target::User | Target::Account => "user",
+        Target::Group => "group",
+        Target::Key => "key",
+        Target::LanguageModel => "language model",
     }
 }

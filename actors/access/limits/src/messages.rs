@@ -1,17 +1,15 @@
-//! Messages to the actor of limits, and the handle that reads, changes and applies limits.
+//! Messages to the actor of limits, and the handle that reads and applies limits.
 
 use std::fmt;
 use std::sync::Arc;
 
-use troupe_protocol::access::Principal;
-use troupe_protocol::limits::{Limit, LimitDefinition};
+use troupe_protocol::limits::Limit;
 use troupe_runtime::{Mailbox, Reply};
 use troupe_store::ReplicatedTree;
-use troupe_store::apply_changes::{apply_everywhere, apply_here};
+use troupe_store::apply_changes::apply_here;
 
 use crate::account::Account;
 use crate::shared::LimitsContext;
-use crate::{LIMITS_MAX, LimitError, definition};
 
 /// Messages to the actor.
 #[derive(strum::IntoStaticStr)]
@@ -29,7 +27,7 @@ pub enum LimitsMessage {
 /// A count that needs another loan.
 pub struct BorrowedCount(pub(super) Arc<Account>);
 
-/// Reads, changes and applies limits. Cheap to clone.
+/// Reads and applies limits. Cheap to clone.
 #[derive(Clone)]
 pub struct LimitsHandle {
     pub(super) mailbox: Mailbox<LimitsMessage>,
@@ -49,53 +47,9 @@ impl LimitsHandle {
         rules.all().map(|rule| rule.limit.clone()).collect()
     }
 
-    /// Sets a limit, in place of one of the same name. All nodes apply it when this returns.
-    ///
-    /// # Errors
-    /// When the definition is invalid, there are too many limits, or the write fails.
-    pub async fn set(
-        &self,
-        name: &str,
-        definition: LimitDefinition,
-        by: &Principal,
-    ) -> Result<Limit, LimitError> {
-        definition::check(name, &definition)?;
-        let rules = self.context.rules.load_full();
-        if rules.len() >= LIMITS_MAX && rules.get(name).is_none() {
-            return Err(LimitError::Full);
-        }
-        let limit = Limit {
-            name: name.to_owned(),
-            definition,
-            updated_at: jiff::Timestamp::now().into(),
-            updated_by: by.name.clone(),
-        };
-        self.context.trees.limits.put(name, &limit).await?;
-        self.apply_everywhere().await?;
-        Ok(limit)
-    }
-
-    /// The stored records, for changes in a larger batch.
+    /// The stored records, which `troupe_setup` writes.
     pub fn tree(&self) -> ReplicatedTree<Limit> {
         self.context.trees.limits.clone()
-    }
-
-    /// Removes a limit.
-    ///
-    /// # Errors
-    /// When there is none of this name, or the write is not taken.
-    pub async fn remove(&self, name: &str) -> Result<(), LimitError> {
-        match self.context.trees.limits.remove_existing(name).await? {
-            true => self.apply_everywhere().await,
-            false => Err(LimitError::NotFound(name.to_owned())),
-        }
-    }
-
-    /// Waits until all nodes apply the written records.
-    async fn apply_everywhere(&self) -> Result<(), LimitError> {
-        let refresh = |reply| LimitsMessage::Refresh { reply };
-        apply_everywhere(&self.mailbox, refresh, &self.context.trees.store).await?;
-        Ok(())
     }
 
     /// Applies all limits that this node has received.

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 use tokio::time::Instant;
 use troupe_cluster::testkit::Net;
 use troupe_protocol::access::Principal;
-use troupe_protocol::limits::{LimitDefinition, LimitPeriod, LimitShare, WhenUnavailable};
+use troupe_protocol::limits::{Limit, LimitDefinition, LimitPeriod, LimitShare, WhenUnavailable};
 use troupe_runtime::{Root, SystemConfig, testkit};
 use troupe_store::replicated::testkit::{Together, join, part};
 use troupe_store::{Store, WriteError};
@@ -60,11 +60,23 @@ impl Bed {
     }
 
     async fn set(&self, name: &str, definition: LimitDefinition) {
-        self.nodes[0]
-            .0
-            .set(name, definition, &Principal::node())
-            .await
-            .unwrap();
+        check_limit(name, &definition).unwrap();
+        let limit = Limit {
+            name: name.to_owned(),
+            definition,
+            updated_at: jiff::Timestamp::now().into(),
+            updated_by: Principal::node().name,
+        };
+        self.nodes[0].0.tree().put(name, &limit).await.unwrap();
+        self.refresh().await;
+    }
+
+    async fn remove(&self, name: &str) {
+        self.nodes[0].0.tree().remove(name).await.unwrap();
+        self.refresh().await;
+    }
+
+    async fn refresh(&self) {
         for (limits, _) in &self.nodes {
             limits.refresh().await;
         }
@@ -276,8 +288,7 @@ async fn each_person_has_a_limit_and_a_refused_call_counts_for_no_other() {
         allowed.push(bed.call_as(0, user).await.is_ok());
     }
     assert_eq!(allowed, [true, true, true, false, false, true, true, false]);
-    assert!(bed.nodes[0].0.remove("none").await.is_err());
-    bed.nodes[0].0.remove("all").await.unwrap();
+    bed.remove("all").await;
     assert!(bed.call_as(0, "bob").await.is_ok());
     bed.end().await;
 }
@@ -454,7 +465,7 @@ async fn a_limit_that_is_set_again_or_removed_and_set_again_goes_on_counting() {
         bed.set("all", daily.clone()).await;
         assert_eq!(bed.calls(&[0], 1).await, 1);
         bed.set("all", daily.clone()).await;
-        bed.nodes[0].0.remove("all").await.unwrap();
+        bed.remove("all").await;
         bed.rest(0).await;
         bed.set("all", daily).await;
         assert_eq!(bed.calls(&[0], 700).await as u64, calls - 1);

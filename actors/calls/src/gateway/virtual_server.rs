@@ -9,15 +9,12 @@ use std::time::Duration;
 
 use serde_json::value::RawValue;
 use troupe_policy::guards;
-use troupe_protocol::access::Principal;
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::edit::{self, json_string};
 use troupe_protocol::mcp::{Descriptor, Era, ListKind, method, names};
 use troupe_protocol::server::ServerName;
-use troupe_protocol::virtual_server::{
-    VirtualDefinition, VirtualDetail, VirtualItem, VirtualKind, VirtualWarning,
-};
-use troupe_registry::virtual_servers::{self, members, view};
+use troupe_protocol::virtual_server::{VirtualDetail, VirtualItem, VirtualKind, VirtualWarning};
+use troupe_registry::virtual_servers::{members, view};
 use troupe_registry::{VirtualServer, VirtualServerError};
 
 use super::aggregate::{listed, no_reference, required_uri, start_of, with_member};
@@ -40,29 +37,21 @@ impl Gateway {
         self.parts.virtual_servers.get(name).is_some()
     }
 
-    /// Stores a virtual server, unless an item could never be used. Temporary problems (a server is down, or has no such
-    /// tool) are warnings in the answer.
+    /// Refuses a virtual server with an item that could never be used. Temporary problems (a server is down, or has no such
+    /// tool) are warnings in its [detail](Self::detail_of).
     ///
     /// # Errors
-    /// When the definition says something that is not allowed, hides what is required, or cannot be kept.
-    pub async fn put_virtual(
-        &self,
-        name: ServerName,
-        definition: VirtualDefinition,
-        by: &Principal,
-    ) -> Result<VirtualDetail, VirtualServerError> {
-        virtual_servers::check_format(&definition, self.parts.registry.cluster_format())?;
-        let server = VirtualServer::checked(name.clone(), definition.clone(), &by.name)?;
-        for (item, found) in self.look_up(&server).await {
+    /// When an item hides an argument that its server requires.
+    pub async fn check_virtual(&self, server: &VirtualServer) -> Result<(), VirtualServerError> {
+        for (item, found) in self.look_up(server).await {
             if let Ok(thing) = found
                 && let Err(view::HiddenRequired { argument }) = view::shape(&thing, &item)
-                && let Some(index) = definition.items.iter().position(|chosen| *chosen == item)
+                && let Some(index) = server.definition.items.iter().position(|chosen| *chosen == item)
             {
                 return Err(VirtualServerError::hidden_required(index, &item, argument));
             }
         }
-        let kept = self.parts.virtual_servers.put(name, definition, by).await?;
-        Ok(self.detail_of(&kept).await)
+        Ok(())
     }
 
     /// Everything about a virtual server, with what of it does not fit the servers behind it now.
@@ -71,7 +60,8 @@ impl Gateway {
         Some(self.detail_of(&server).await)
     }
 
-    async fn detail_of(&self, server: &VirtualServer) -> VirtualDetail {
+    /// As [`Self::describe_virtual`], for a given record.
+    pub async fn detail_of(&self, server: &VirtualServer) -> VirtualDetail {
         let offered = self.look_up(server).await;
         let mut warnings = Vec::new();
         for (item, found) in &offered {

@@ -28,7 +28,7 @@ use crate::translation::merge;
 use crate::*;
 use troupe_connections::upstream::*;
 use troupe_outbound::{BuiltinError, BuiltinServer};
-use troupe_registry::virtual_servers::{self, VirtualServerError};
+use troupe_registry::virtual_servers::{self, VirtualServer, VirtualServerError, VirtualServersHandle};
 use troupe_registry::{RegistryError, RegistryHandle, SecretSealer};
 use troupe_runtime::{Deadline, Root, System, SystemConfig, testkit};
 use troupe_store::{RecordBatch, Store};
@@ -165,6 +165,7 @@ impl BuiltinServer for Strict {
 struct Bed {
     registry: RegistryHandle,
     gateway: Gateway,
+    virtual_servers: VirtualServersHandle,
     sessions: SessionsHandle,
     _root: Root,
     _folder: tempfile::TempDir,
@@ -238,7 +239,7 @@ impl Bed {
         let gateway = Gateway::new(
             upstreams,
             registry.clone(),
-            virtual_servers,
+            virtual_servers.clone(),
             sessions.clone(),
             parking,
             limits,
@@ -246,6 +247,7 @@ impl Bed {
         Self {
             registry,
             gateway,
+            virtual_servers,
             sessions,
             _root: root,
             _folder: folder,
@@ -443,9 +445,11 @@ impl Bed {
         let definition = json!({ "title": "Desk", "description": "for the desk", "items": items });
         let definition = serde_json::from_value(definition).unwrap();
         let name = ServerName::new("desk").unwrap();
-        self.gateway
-            .put_virtual(name, definition, &Principal::node())
-            .await
+        let desk = VirtualServer::checked(name, definition, "node")?;
+        self.gateway.check_virtual(&desk).await?;
+        self.virtual_servers.tree().put("desk", &desk).await.unwrap();
+        self.virtual_servers.refresh().await;
+        Ok(self.gateway.detail_of(&desk).await)
     }
 }
 

@@ -178,7 +178,7 @@ impl Catalogs {
     }
 
     /// Makes the copies those of the records. An older copy serves while a newer one is out of reach. Returns whether all are current.
-    pub(super) async fn follow(&self) -> bool {
+    pub async fn follow(&self) -> bool {
         let _changing = self.changing.lock().await;
         let (mut copies, mut are_current) = (BTreeMap::new(), true);
         let mut records: Vec<_> = self.all().collect();

@@ -237,19 +237,6 @@ impl Catalogs {
         self.records.show_everywhere().await;
         Ok(())
     }
-
-    /// Removes a catalogue with its requests. Servers that were installed from it stay.
-    ///
-    /// # Errors
-    /// When there is no such catalogue, or the write fails.
-    pub async fn remove(&self, name: &ServerName) -> Result<(), CatalogError> {
-        if !self.records.remove_existing(name.as_str()).await? {
-            return Err(CatalogError::NotFound(name.to_string()));
-        }
-        self.remove_requests(name).await?;
-        self.follow().await;
-        Ok(())
-    }
 }
 
 async fn blocking<T: Send + 'static>(

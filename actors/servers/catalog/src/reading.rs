@@ -14,7 +14,7 @@ use troupe_store::replicated::RecordVersion;
 
 use crate::draft::Draft;
 use crate::source::{Pass, Position, Source, Stop};
-use crate::{CATALOGS_MAX, CatalogError, CatalogRecord, Catalogs, blocking};
+use crate::{CatalogError, CatalogRecord, Catalogs, blocking};
 
 /// The time of a step for which a person waits, and of one in the background. Each step makes all nodes fetch the copy.
 const STEP_BY_HAND: Duration = Duration::from_secs(30);
@@ -35,15 +35,6 @@ impl Catalogs {
     /// # Errors
     /// When the source cannot be read; the entries are unchanged then.
     pub async fn add(&self, name: &ServerName, new: NewCatalog) -> Result<Catalog, CatalogError> {
-        let others = self
-            .all()
-            .filter(|(other, record)| other != name && !record.is_builtin)
-            .count();
-        if others >= CATALOGS_MAX && !new.builtin {
-            return Err(CatalogError::Invalid(format!(
-                "the limit of {CATALOGS_MAX} catalogues is reached; remove one"
-            )));
-        }
         let read = match (new.url, new.content, new.builtin) {
             (Some(url), None, false) => {
                 let source = Source::new(&url, new.headers)?;

@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::access::{Principal, Role};
-use troupe_protocol::server::ServerName;
 use troupe_protocol::server::catalog::{CatalogEntry, InstallRequest, InstallRequestState};
 use troupe_store::BlobId;
 
@@ -170,12 +169,5 @@ impl Catalogs {
         }
         self.count_requests();
         Ok(pending.len())
-    }
-
-    pub(super) async fn remove_requests(&self, catalog: &ServerName) -> Result<(), CatalogError> {
-        for (key, _) in self.stored_requests(&format!("{catalog}/")) {
-            self.requests.remove(&key).await?;
-        }
-        Ok(())
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use troupe_protocol::server::ServerName;
 use troupe_protocol::setup::CatalogSetup;
-use troupe_store::RecordBatch;
+use troupe_store::{RecordBatch, ReplicatedTree};
 
 use crate::source::Source;
 use crate::{CatalogError, CatalogRecord, Catalogs};
@@ -13,18 +13,22 @@ impl Catalogs {
     /// All catalogues; `None` for a file.
     pub fn export(&self) -> BTreeMap<String, Option<CatalogSetup>> {
         self.all()
-            .map(|(name, record)| (name.to_string(), setup_of(&record)))
+            .map(|(name, record)| (name.to_string(), record.setup()))
             .collect()
     }
 
-    /// Returns the catalogue as it is stored; `None` if there is none, or a file.
-    pub fn put_into(
+    /// The stored records.
+    pub fn tree(&self) -> ReplicatedTree<CatalogRecord> {
+        self.records.clone()
+    }
+
+    /// The record that a setup asks for: `known` if its source stays, `None` for no catalogue.
+    pub fn record_of(
         &self,
-        batch: &mut RecordBatch,
         name: &ServerName,
         wanted: &CatalogSetup,
-    ) -> Result<Option<CatalogSetup>, CatalogError> {
-        let known = self.records.get(name.as_str())?;
+        known: Option<CatalogRecord>,
+    ) -> Result<Option<CatalogRecord>, CatalogError> {
         let record = match wanted.builtin {
             None => CatalogRecord {
                 error: Some("not read yet".to_owned()),
@@ -36,18 +40,14 @@ impl Catalogs {
                 ));
             }
             Some(true) => self.builtin_record(name)?,
-            Some(false) if known.as_ref().is_some_and(|known| known.is_builtin) => {
-                self.remove_into(batch, name.as_str());
-                return Ok(None);
-            }
-            Some(false) => return Ok(known.as_ref().and_then(setup_of)),
+            Some(false) => return Ok(known.filter(|known| !known.is_builtin)),
         };
-        if known.is_none_or(|known| known.source != record.source || known.is_builtin != record.is_builtin) {
-            self.records.put_into(batch, name.as_str(), &record)?;
-        }
-        Ok(setup_of(&record))
+        let same =
+            known.filter(|known| known.source == record.source && known.is_builtin == record.is_builtin);
+        Ok(same.or(Some(record)))
     }
 
+    /// Removes a catalogue with its requests. Servers that were installed from it stay.
     pub fn remove_into(&self, batch: &mut RecordBatch, name: &str) {
         self.records.remove_into(batch, name);
         for key in self.requests.keys_with_prefix(&format!("{name}/")).flatten() {
@@ -56,18 +56,21 @@ impl Catalogs {
     }
 }
 
-fn setup_of(record: &CatalogRecord) -> Option<CatalogSetup> {
-    if record.is_builtin {
-        return Some(CatalogSetup::of_builtin(true));
+impl CatalogRecord {
+    /// `None` for a file.
+    pub fn setup(&self) -> Option<CatalogSetup> {
+        if self.is_builtin {
+            return Some(CatalogSetup::of_builtin(true));
+        }
+        let source = self.source.as_ref()?;
+        Some(CatalogSetup {
+            url: source.url.clone(),
+            headers: source
+                .headers
+                .iter()
+                .map(|(name, value)| (name.clone(), value.as_str().into()))
+                .collect(),
+            builtin: None,
+        })
     }
-    let source = record.source.as_ref()?;
-    Some(CatalogSetup {
-        url: source.url.clone(),
-        headers: source
-            .headers
-            .iter()
-            .map(|(name, value)| (name.clone(), value.as_str().into()))
-            .collect(),
-        builtin: None,
-    })
 }

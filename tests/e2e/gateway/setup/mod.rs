@@ -3,6 +3,7 @@
 mod access;
 mod apply;
 mod large;
+mod names;
 mod owners;
 mod round_trip;
 

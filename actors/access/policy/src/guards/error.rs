@@ -6,14 +6,9 @@ use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::AskError;
 use troupe_store::{StoreError, WriteError};
 
-use super::GUARDS_MAX;
-
 /// Why guards or accepted tools cannot be changed.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum GuardError {
-    /// There is none of this name.
-    #[error("guard {0:?} does not exist; list the guards with `troupe guard list`")]
-    NotFound(String),
     /// A part of the definition is wrong.
     #[error("{field} {reason}")]
     Invalid {
@@ -22,11 +17,6 @@ pub enum GuardError {
         /// What is wrong, and what would be right.
         reason: String,
     },
-    /// No room for another.
-    #[error(
-        "the maximum of {GUARDS_MAX} guards is reached; first remove a guard with `troupe guard remove NAME`"
-    )]
-    Full,
     /// The tool has no changed definition, or has changed again.
     #[error(
         "the change of the tool {tool} at server {server} is no longer current; list the current changes with \
@@ -68,9 +58,7 @@ impl GuardError {
 impl Coded for GuardError {
     fn code(&self) -> Code {
         match self {
-            Self::NotFound(_) => Code::GuardNotFound,
             Self::Invalid { .. } => Code::InvalidGuard,
-            Self::Full => Code::TooManyGuards,
             Self::NoSuchChange { .. } => Code::ToolChangeNotFound,
             Self::Store(error) => error.code(),
             Self::Write(error) => error.code(),

@@ -18,7 +18,7 @@ use troupe_store::{RecordBatch, ReplicatedTree};
 
 use super::definitions::{self, Compared, Definition};
 use super::kept::{self, FetchBlob, KEPT_SCHEME, KeptResult};
-use super::{GUARDS_MAX, GuardError, GuardsContext, definition};
+use super::{GuardError, GuardsContext};
 use crate::CallContext;
 
 /// Records that are removed with one write.
@@ -54,19 +54,6 @@ impl fmt::Debug for GuardsHandle {
     }
 }
 
-/// A guard that can be set: its definition was checked.
-#[derive(Debug)]
-pub struct CheckedGuard {
-    name: String,
-    definition: GuardDefinition,
-}
-
-impl CheckedGuard {
-    pub fn definition(&self) -> &GuardDefinition {
-        &self.definition
-    }
-}
-
 impl GuardsHandle {
     /// Whether there is nothing to check.
     pub(crate) fn is_empty(&self) -> bool {
@@ -78,30 +65,16 @@ impl GuardsHandle {
         self.context.view.load().guards.values().cloned().collect()
     }
 
-    /// Checks whether a guard with this definition can be [set](Self::set).
-    ///
     /// # Errors
-    /// When the definition is invalid or names an unknown secret, or there are too many guards.
-    pub async fn check_definition(
-        &self,
-        name: &str,
-        definition: GuardDefinition,
-    ) -> Result<CheckedGuard, GuardError> {
-        definition::check(name, &definition)?;
-        let view = self.context.view.load_full();
-        if view.guards.len() >= GUARDS_MAX && !view.guards.contains_key(name) {
-            return Err(GuardError::Full);
-        }
+    /// When the definition names an unknown secret.
+    pub async fn check_secret(&self, definition: &GuardDefinition) -> Result<(), GuardError> {
         let webhook = definition.webhook.as_ref();
         if let Some(secret) = webhook.and_then(|webhook| webhook.secret.as_ref())
             && !self.has_secret(secret).await
         {
             return Err(GuardError::unknown_secret(secret));
         }
-        Ok(CheckedGuard {
-            name: name.to_owned(),
-            definition,
-        })
+        Ok(())
     }
 
     async fn has_secret(&self, secret: &SecretName) -> bool {
@@ -114,37 +87,9 @@ impl GuardsHandle {
         vault.contains(secret)
     }
 
-    /// Sets a guard, in place of one of the same name. All nodes apply the guard when this returns.
-    ///
-    /// # Errors
-    /// When the write fails.
-    pub async fn set(&self, checked: CheckedGuard, by: &Principal) -> Result<Guard, GuardError> {
-        let CheckedGuard { name, definition } = checked;
-        let guard = Guard {
-            name,
-            definition,
-            updated_at: jiff::Timestamp::now().into(),
-            updated_by: by.name.clone(),
-        };
-        self.context.trees.guards.put(&guard.name, &guard).await?;
-        self.apply_everywhere().await?;
-        Ok(guard)
-    }
-
-    /// The stored records, for changes in a larger batch.
+    /// The stored records, which `troupe_setup` writes.
     pub fn tree(&self) -> ReplicatedTree<Guard> {
         self.context.trees.guards.clone()
-    }
-
-    /// Removes a guard.
-    ///
-    /// # Errors
-    /// When there is none of this name, or the write is not taken.
-    pub async fn remove(&self, name: &str) -> Result<(), GuardError> {
-        match self.context.trees.guards.remove_existing(name).await? {
-            true => self.apply_everywhere().await,
-            false => Err(GuardError::NotFound(name.to_owned())),
-        }
     }
 
     /// Waits until all nodes apply the written records.

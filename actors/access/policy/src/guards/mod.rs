@@ -39,7 +39,7 @@ pub use check::Checked;
 pub use definition::check as check_guard;
 pub use error::GuardError;
 pub use kept::FetchBlob;
-pub use messages::{CheckedGuard, GuardsHandle, GuardsMessage, SeenTools, is_kept, no_kept_result};
+pub use messages::{GuardsHandle, GuardsMessage, SeenTools, is_kept, no_kept_result};
 pub use screen::Screen;
 pub use webhook::webhook_request;
 

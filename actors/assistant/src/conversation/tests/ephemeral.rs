@@ -155,10 +155,9 @@ async fn a_turn_in_a_virtual_server_uses_only_its_tools() {
         {"server": "s", "name": "send_mail", "fixed": {"email": "office@example.org"}}]}))
     .unwrap();
     let name: ServerName = "office".parse().unwrap();
-    virtual_servers
-        .put(name.clone(), definition, &ada())
-        .await
-        .unwrap();
+    let office = troupe_registry::VirtualServer::checked(name.clone(), definition, "ada").unwrap();
+    virtual_servers.tree().put("office", &office).await.unwrap();
+    virtual_servers.refresh().await;
     let within = |text: &str| NewTurn {
         scope: Scope::Virtual { name: name.clone() },
         ..asks(text, None)

@@ -98,10 +98,9 @@ async fn a_conversation_uses_the_tools_of_its_virtual_server() {
     let definition =
         serde_json::from_value(json!({"items": [{"server": "s", "name": "send_mail"}]})).unwrap();
     let virtual_servers = &conversations.shared.services.virtual_servers;
-    virtual_servers
-        .put(name.clone(), definition, &ada())
-        .await
-        .unwrap();
+    let office = troupe_registry::VirtualServer::checked(name.clone(), definition, "ada").unwrap();
+    virtual_servers.tree().put("office", &office).await.unwrap();
+    virtual_servers.refresh().await;
 
     let opened = conversations
         .open_with(None, Some(name.clone()), None, &ada())

@@ -4,10 +4,6 @@ use thiserror::Error;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::ServerName;
 use troupe_protocol::virtual_server::VirtualItem;
-use troupe_runtime::AskError;
-use troupe_store::{StoreError, WriteError};
-
-use super::VIRTUAL_SERVERS_MAX;
 
 /// Why a virtual server cannot be kept, or is not there.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -32,20 +28,6 @@ pub enum VirtualServerError {
         argument: String,
         server: ServerName,
     },
-    /// No room for another.
-    #[error(
-        "the limit of {VIRTUAL_SERVERS_MAX} virtual servers is reached; remove an unused virtual server \
-         with `troupe virtual remove NAME`"
-    )]
-    Full,
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    /// The write was not taken.
-    #[error(transparent)]
-    Write(#[from] WriteError),
-    /// The actor did not answer.
-    #[error(transparent)]
-    Ask(#[from] AskError),
 }
 
 impl VirtualServerError {
@@ -72,10 +54,6 @@ impl Coded for VirtualServerError {
             Self::NotFound(_) => Code::VirtualServerNotFound,
             Self::Invalid { .. } => Code::InvalidVirtualServer,
             Self::HiddenRequired { .. } => Code::HiddenArgumentRequired,
-            Self::Full => Code::TooManyVirtualServers,
-            Self::Store(error) => error.code(),
-            Self::Write(error) => error.code(),
-            Self::Ask(error) => error.code(),
         }
     }
 }

@@ -1,24 +1,21 @@
-//! Messages to the keeper of virtual servers, and the handle for reading and changing them.
+//! Messages to the keeper of virtual servers, and the handle for reading them.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast;
-use troupe_protocol::access::Principal;
 use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_protocol::virtual_server::{VirtualDefinition, VirtualItem, VirtualKind, VirtualSummary};
-use troupe_runtime::{Deadline, Mailbox, Reply};
-use troupe_store::{ReplicatedTree, Store, WriteError};
+use troupe_runtime::{Mailbox, Reply};
+use troupe_store::apply_changes::apply_here;
+use troupe_store::{ReplicatedTree, Store};
 
 use super::{VirtualServerError, view};
 
-/// How long a change may take; a durable write, with room for a slow disk.
-const WRITE_WITHIN: Duration = Duration::from_secs(10);
 /// How many changes a slow subscriber may be behind before it has to look at everything again.
 const CHANGES_MAX: usize = 256;
 
@@ -142,37 +139,13 @@ pub type VirtualServers = BTreeMap<ServerName, Arc<VirtualServer>>;
 /// Messages to the keeper of virtual servers.
 #[derive(strum::IntoStaticStr)]
 pub enum VirtualServersMessage {
-    /// Keep one, in place of one of the same name.
-    Put {
-        server: Box<VirtualServer>,
-        reply: Reply<Result<Arc<VirtualServer>, VirtualServerError>>,
-    },
-    /// One was written, or not.
-    Kept {
-        name: ServerName,
-        written: Result<(), WriteError>,
-        /// The answer to who put it.
-        reply: Reply<Result<Arc<VirtualServer>, VirtualServerError>>,
-    },
-    Remove {
-        name: ServerName,
-        /// Whether this node has seen all that was acknowledged before.
-        is_up_to_date: bool,
-        reply: Reply<Result<(), VirtualServerError>>,
-    },
-    /// A removal was written, or not.
-    Removed {
-        written: Result<(), WriteError>,
-        /// The answer to who removed it.
-        reply: Reply<Result<(), VirtualServerError>>,
-    },
     /// Take what has changed at other nodes.
     CatchUp,
     /// As `CatchUp`, and say when it is done.
     Refresh { reply: Reply<()> },
 }
 
-/// Reads and changes virtual servers. Cheap to clone. Reads local state.
+/// Reads virtual servers. Cheap to clone. Reads local state.
 #[derive(Clone)]
 pub struct VirtualServersHandle {
     mailbox: Mailbox<VirtualServersMessage>,
@@ -223,60 +196,14 @@ impl VirtualServersHandle {
         self.shared.changes.subscribe()
     }
 
-    /// Keeps a virtual server, in place of one of the same name. It is durable when this returns.
-    ///
-    /// # Errors
-    /// When the definition says something that is not allowed, there are too many, or the write is not taken.
-    pub async fn put(
-        &self,
-        name: ServerName,
-        definition: VirtualDefinition,
-        by: &Principal,
-    ) -> Result<Arc<VirtualServer>, VirtualServerError> {
-        let server = Box::new(VirtualServer::checked(name, definition, &by.name)?);
-        self.change(|reply| VirtualServersMessage::Put { server, reply })
-            .await
-    }
-
-    /// The stored records, for changes in a larger batch.
+    /// The stored records, which `troupe_setup` writes.
     pub fn tree(&self) -> ReplicatedTree<VirtualServer> {
         super::tree(&self.store)
     }
 
-    /// Forgets a virtual server.
-    ///
-    /// # Errors
-    /// When there is none of this name, or the write is not taken.
-    pub async fn remove(&self, name: &ServerName) -> Result<(), VirtualServerError> {
-        let name = name.clone();
-        self.change(|reply| VirtualServersMessage::Remove {
-            name,
-            is_up_to_date: false,
-            reply,
-        })
-        .await
-    }
-
     /// Has the view show all records that this node has applied.
     pub async fn refresh(&self) {
-        let refreshed = self.mailbox.ask(
-            |reply| VirtualServersMessage::Refresh { reply },
-            Deadline::within(WRITE_WITHIN),
-        );
         // The caller has a deadline of its own.
-        let _ = refreshed.await;
-    }
-
-    /// Changes something, and answers once all nodes show it.
-    async fn change<T: Send>(
-        &self,
-        question: impl FnOnce(Reply<Result<T, VirtualServerError>>) -> VirtualServersMessage,
-    ) -> Result<T, VirtualServerError> {
-        let changed = self
-            .mailbox
-            .ask(question, Deadline::within(WRITE_WITHIN))
-            .await??;
-        self.store.show_everywhere().await;
-        Ok(changed)
+        let _ = apply_here(&self.mailbox, |reply| VirtualServersMessage::Refresh { reply }).await;
     }
 }

@@ -1,7 +1,7 @@
 //! Virtual servers: which there are, and how a thing of a registered server looks on one.
 //!
 //! # Layout
-//! - here: the actor, the only writer of its node
+//! - here: the actor, which follows the records
 //! - `messages`: its messages, [`VirtualServersHandle`]
 //! - `check`: what a definition may say, pure; [`view`]: things and calls as definitions change them, pure;
 //!   [`members`]: names that servers read in different ways, pure
@@ -30,9 +30,9 @@ pub use error::VirtualServerError;
 use messages::VirtualServersContext;
 pub use messages::{VirtualServer, VirtualServers, VirtualServersHandle, VirtualServersMessage};
 
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox, Reply, System};
-use troupe_store::replicated::{WRITE_WITHIN, nudge};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, WriteError};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, System};
+use troupe_store::replicated::nudge;
+use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed};
 
 /// The most virtual servers.
 pub const VIRTUAL_SERVERS_MAX: usize = 1_000;
@@ -92,54 +92,8 @@ impl Actor for VirtualServersActor {
         Ok(())
     }
 
-    async fn handle(
-        &mut self,
-        message: VirtualServersMessage,
-        ctx: &Context<Self>,
-    ) -> Result<(), ActorError> {
+    async fn handle(&mut self, message: VirtualServersMessage, _: &Context<Self>) -> Result<(), ActorError> {
         match message {
-            VirtualServersMessage::Put { server, reply } => {
-                self.catch_up()?;
-                match self.record_of(&server) {
-                    Ok(batch) => self.write(ctx, batch, |written| VirtualServersMessage::Kept {
-                        name: server.name,
-                        written,
-                        reply,
-                    }),
-                    Err(error) => reply.send(Err(error)),
-                }
-            }
-            VirtualServersMessage::Kept { name, written, reply } => {
-                self.catch_up()?;
-                reply.send(written.map_err(VirtualServerError::from).and_then(|()| {
-                    // Removed at another node in the same moment.
-                    let kept = self.shared.view.load().get(&name).map(Arc::clone);
-                    kept.ok_or(VirtualServerError::NotFound(name))
-                }));
-            }
-            VirtualServersMessage::Remove {
-                name,
-                is_up_to_date,
-                reply,
-            } => {
-                self.catch_up()?;
-                if self.shared.view.load().contains_key(&name) {
-                    let mut batch = RecordBatch::default();
-                    self.tree.remove_into(&mut batch, name.as_str());
-                    self.write(ctx, batch, |written| VirtualServersMessage::Removed {
-                        written,
-                        reply,
-                    });
-                } else if is_up_to_date {
-                    reply.send(Err(VirtualServerError::NotFound(name)));
-                } else {
-                    self.look_again(ctx, name, reply);
-                }
-            }
-            VirtualServersMessage::Removed { written, reply } => {
-                self.catch_up()?;
-                reply.send(written.map_err(VirtualServerError::from));
-            }
             VirtualServersMessage::CatchUp => self.catch_up()?,
             VirtualServersMessage::Refresh { reply } => {
                 self.catch_up()?;
@@ -157,53 +111,6 @@ impl Actor for VirtualServersActor {
 }
 
 impl VirtualServersActor {
-    fn record_of(&self, server: &VirtualServer) -> Result<RecordBatch, VirtualServerError> {
-        let view = self.shared.view.load();
-        if view.len() >= VIRTUAL_SERVERS_MAX && !view.contains_key(&server.name) {
-            return Err(VirtualServerError::Full);
-        }
-        let mut batch = RecordBatch::default();
-        self.tree.put_into(&mut batch, server.name.as_str(), server)?;
-        Ok(batch)
-    }
-
-    /// Writes beside the actor: other changes do not wait for a majority to have this one.
-    fn write(
-        &self,
-        ctx: &Context<Self>,
-        batch: RecordBatch,
-        message: impl FnOnce(Result<(), WriteError>) -> VirtualServersMessage + Send + 'static,
-    ) {
-        let store = self.store.clone();
-        ctx.spawn_to_self("write a virtual server", async move {
-            let deadline = Deadline::within(WRITE_WITHIN);
-            message(store.write_records(batch, deadline).await)
-        });
-    }
-
-    /// What was put at another node a moment ago may not have come here yet.
-    fn look_again(
-        &self,
-        ctx: &Context<Self>,
-        name: ServerName,
-        reply: Reply<Result<(), VirtualServerError>>,
-    ) {
-        let store = self.store.clone();
-        ctx.spawn_to_self("catch up before a refusal", async move {
-            match store.linearize(Deadline::within(WRITE_WITHIN)).await {
-                Ok(()) => VirtualServersMessage::Remove {
-                    name,
-                    is_up_to_date: true,
-                    reply,
-                },
-                Err(error) => VirtualServersMessage::Removed {
-                    written: Err(error),
-                    reply,
-                },
-            }
-        });
-    }
-
     /// Takes what has changed, here or at other nodes.
     fn catch_up(&mut self) -> Result<(), StoreError> {
         let keys = match self.feed.drain() {

@@ -3,7 +3,6 @@
 #![allow(clippy::unwrap_used)]
 
 use serde_json::json;
-use troupe_protocol::access::Principal;
 use troupe_protocol::virtual_server::VirtualKind;
 
 use super::*;
@@ -28,16 +27,21 @@ fn of(tool: &str) -> troupe_protocol::virtual_server::VirtualDefinition {
     .unwrap()
 }
 
+async fn put_desk(handle: &VirtualServersHandle, tool: &str) {
+    let desk = VirtualServer::checked(name("desk"), of(tool), "node").unwrap();
+    handle.tree().put("desk", &desk).await.unwrap();
+    handle.refresh().await;
+}
+
 #[tokio::test]
 async fn what_was_put_is_found_replaced_removed_and_outlives_the_actor() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let (root, handle) = start(&store).await;
-    let by = Principal::node();
     let mut changes = handle.subscribe();
-    handle.put(name("desk"), of("now"), &by).await.unwrap();
+    put_desk(&handle, "now").await;
     assert_eq!(changes.recv().await.unwrap(), name("desk"));
-    handle.put(name("desk"), of("then"), &by).await.unwrap();
+    put_desk(&handle, "then").await;
     root.shutdown().await;
 
     let (root, handle) = start(&store).await;
@@ -52,23 +56,14 @@ async fn what_was_put_is_found_replaced_removed_and_outlives_the_actor() {
     );
     assert!(desk.find_resource("file:///a/b").is_none());
     assert_eq!(desk.summary().resources_count, 2);
-    handle.remove(&name("desk")).await.unwrap();
-    let gone = handle.remove(&name("desk")).await.unwrap_err();
-    assert_eq!(gone, VirtualServerError::NotFound(name("desk")));
+    handle.tree().remove("desk").await.unwrap();
+    handle.refresh().await;
     assert!(handle.view().is_empty());
     root.shutdown().await;
 }
 
-#[tokio::test]
-async fn a_wrong_definition_is_not_kept() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::open(folder.path()).unwrap();
-    let (_root, handle) = start(&store).await;
-    let wrong = troupe_protocol::virtual_server::VirtualDefinition::default();
-    let refused = handle
-        .put(name("desk"), wrong, &Principal::node())
-        .await
-        .unwrap_err();
+#[test]
+fn a_wrong_definition_is_refused() {
+    let refused = VirtualServer::checked(name("desk"), Default::default(), "node").unwrap_err();
     assert!(matches!(refused, VirtualServerError::Invalid { .. }), "{refused}");
-    assert!(handle.view().is_empty());
 }

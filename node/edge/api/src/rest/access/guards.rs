@@ -8,7 +8,6 @@ use http::StatusCode;
 use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::guards::GuardError;
 use troupe_protocol::{
-    access::Principal,
     api::{Page, PageQuery},
     guard::{Guard, GuardDefinition, ToolAcceptance, ToolChange},
     health::HealthStatus,
@@ -17,6 +16,7 @@ use troupe_protocol::{
     server::ServerName,
 };
 use troupe_runtime::Deadline;
+use troupe_setup::kinds::{Guards, ObjectError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -42,15 +42,9 @@ async fn list_guards(
     State(state): State<ApiState>,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<Guard>> {
-    let mut guards = state.guards.list();
-    if let Some(search) = &query.search {
-        guards.retain(|guard| guard.name.contains(search.as_str()));
-    }
-    Json(Page::slice(
-        guards.into_iter(),
-        query.cursor.as_deref(),
-        query.limit,
-    ))
+    Json(Page::found(state.guards.list(), &query, |guard, search| {
+        guard.name.contains(search)
+    }))
 }
 
 /// Creates or replaces a guard. All nodes apply the guard when the response arrives.
@@ -65,7 +59,7 @@ async fn set_guard(
     ApiJson(KnownFields(definition)): ApiJson<KnownFields<GuardDefinition>>,
 ) -> ApiResult<Json<Guard>> {
     let audited = state.auditing(&caller, "guard.set", &name);
-    let set = set_with_baseline(&state, &name, definition, &caller.principal).await;
+    let set = set_with_baseline(&state, &name, &definition, &caller.principal.name).await;
     audited.ended(&set);
     Ok(Json(set?))
 }
@@ -74,28 +68,19 @@ async fn set_guard(
 async fn set_with_baseline(
     state: &ApiState,
     name: &str,
-    definition: GuardDefinition,
-    by: &Principal,
-) -> Result<Guard, GuardError> {
-    let is_only_virtual = |name: &&String| {
-        state.virtual_servers.get(name).is_some() && state.registry.view().get(name).is_none()
-    };
-    if let Some(name) = definition
-        .servers
-        .iter()
-        .find(is_only_virtual)
-        .filter(|_| definition.hold_changed_tools)
-    {
-        return Err(GuardError::Invalid {
-            field: "`servers`".to_owned(),
-            reason: format!(
-                "names the virtual server {name}, but `hold_changed_tools` applies to whole servers; name the servers behind {name}"
-            ),
-        });
-    }
-    let guard = state.guards.check_definition(name, definition).await?;
-    accept_current_tools(state, guard.definition()).await?;
-    state.guards.set(guard, by).await
+    definition: &GuardDefinition,
+    by: &str,
+) -> Result<Guard, ObjectError> {
+    let prepared = state.setups.prepare::<Guards>(name, definition, by).await?;
+    state
+        .guards
+        .check_secret(definition)
+        .await
+        .map_err(ObjectError::of)?;
+    accept_current_tools(state, definition)
+        .await
+        .map_err(ObjectError::of)?;
+    state.setups.store(prepared).await
 }
 
 /// Accepts the current tools of the servers whose changes a new guard will hold.
@@ -161,7 +146,7 @@ async fn remove_guard(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "guard.remove", &name);
-    let removed = state.guards.remove(&name).await;
+    let removed = state.setups.remove::<Guards>(&name).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)
@@ -177,16 +162,10 @@ async fn list_tool_changes(
     State(state): State<ApiState>,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> ApiResult<Json<Page<ToolChange>>> {
-    let mut changes = state.guards.tool_changes()?;
-    if let Some(search) = &query.search {
-        let has = |text: &str| text.contains(search.as_str());
-        changes.retain(|change| has(change.server.as_str()) || has(&change.tool));
-    }
-    Ok(Json(Page::slice(
-        changes.into_iter(),
-        query.cursor.as_deref(),
-        query.limit,
-    )))
+    let page = Page::found(state.guards.tool_changes()?, &query, |change, search| {
+        change.server.as_str().contains(search) || change.tool.contains(search)
+    });
+    Ok(Json(page))
 }
 
 /// Accepts the changed definition of a tool. All nodes offer the tool again when the response arrives.

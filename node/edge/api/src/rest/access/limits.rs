@@ -3,20 +3,17 @@
 use axum::{Json, extract::State};
 use http::StatusCode;
 use troupe_edge::{ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
-use troupe_identity::access::AccessError;
 use troupe_protocol::{
     access::Principal,
     api::{Page, PageQuery},
     known_fields::KnownFields,
     limits::{CallerLimit, Limit, LimitDefinition, ListedLimit},
 };
+use troupe_setup::kinds::Limits;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::access_explanation::named;
 use crate::state::ApiState;
-
-/// The caller of a node that requires no key.
-const ANONYMOUS: &str = "anonymous";
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -34,17 +31,11 @@ async fn list_limits(
     State(state): State<ApiState>,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<ListedLimit>> {
-    let mut limits = state.limits.list();
-    if let Some(search) = &query.search {
-        limits.retain(|limit| limit.name.contains(search.as_str()));
-    }
-    let page = Page::slice(limits.into_iter(), query.cursor.as_deref(), query.limit);
-    Json(Page {
-        items: state.limits.with_usage(page.items).await,
-        next_cursor: page.next_cursor,
-        total: page.total,
-        unanswered: page.unanswered,
-    })
+    let mut page = Page::found(state.limits.list(), &query, |limit, search| {
+        limit.name.contains(search)
+    });
+    let items = state.limits.with_usage(std::mem::take(&mut page.items)).await;
+    Json(page.with_items(items))
 }
 
 /// Lists the limits that apply to the caller: what is used, what is left, and when more is available.
@@ -97,23 +88,14 @@ async fn limits_of(
         let keys: Vec<String> = keys.into_iter().map(|key| key.name).collect();
         state.limits.counts_of(&caller, &keys)
     };
-    counts.retain(|count| {
-        let Limit { name, definition, .. } = count.limit();
-        query.search.as_deref().is_none_or(|search| name.contains(search))
-            && definition.server.as_deref().is_none_or(is_shown)
-    });
-    let page = Page::slice(counts.into_iter(), query.cursor.as_deref(), query.limit);
-    let mut items = state.limits.caller_limits(page.items).await;
+    counts.retain(|count| count.limit().definition.server.as_deref().is_none_or(is_shown));
+    let mut page = Page::found(counts, query, |count, search| count.limit().name.contains(search));
+    let mut items = state.limits.caller_limits(std::mem::take(&mut page.items)).await;
     for limit in &mut items {
         let prices = &mut limit.definition.prices;
         prices.retain(|tool, _| tool.split_once("__").is_none_or(|(server, _)| is_shown(server)));
     }
-    Page {
-        items,
-        next_cursor: page.next_cursor,
-        total: page.total,
-        unanswered: page.unanswered,
-    }
+    page.with_items(items)
 }
 
 /// Creates or replaces a limit. All nodes apply the limit when the response arrives. If the request changes only the
@@ -129,37 +111,12 @@ async fn set_limit(
     ApiJson(KnownFields(definition)): ApiJson<KnownFields<LimitDefinition>>,
 ) -> ApiResult<Json<Limit>> {
     let audited = state.auditing(&caller, "limit.set", &name);
-    if let Err(unknown) = check_callers(&state, &definition) {
-        audited.ended(&Err::<(), _>(&unknown));
-        return Err(unknown.into());
-    }
-    let set = state.limits.set(&name, definition, &caller.principal).await;
+    let set = state
+        .setups
+        .set::<Limits>(&name, &definition, &caller.principal.name)
+        .await;
     audited.ended(&set);
     Ok(Json(set?))
-}
-
-/// Refuses users, groups and keys that do not exist: a limit with a misspelt name would never apply.
-fn check_callers(state: &ApiState, definition: &LimitDefinition) -> Result<(), AccessError> {
-    let has_key = |name: &str| state.access.list().iter().any(|key| key.name == name);
-    // A key or account without a user counts as a user of its own: `key:NAME`, `oauth:NAME`.
-    let is_user = |name: &str| match name.split_once(':') {
-        Some(("key", key)) => has_key(key),
-        Some(_) => true,
-        None => name == ANONYMOUS || state.access.users().iter().any(|user| user.name == name),
-    };
-    if let Some(name) = definition.user.as_ref().filter(|name| !is_user(name)) {
-        return Err(AccessError::UserNotFound { name: name.clone() });
-    }
-    let is_group = |name: &str| state.access.groups().iter().any(|group| group.name == name);
-    if let Some(name) = definition.group.as_ref().filter(|name| !is_group(name)) {
-        return Err(AccessError::GroupNotFound { name: name.clone() });
-    }
-    match definition.key.as_ref().filter(|name| !has_key(name)) {
-        Some(name) => Err(AccessError::Rule(format!(
-            "key `{name}` does not exist; see `troupe key list`"
-        ))),
-        None => Ok(()),
-    }
 }
 
 /// Removes a limit.
@@ -173,7 +130,7 @@ async fn remove_limit(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "limit.remove", &name);
-    let removed = state.limits.remove(&name).await;
+    let removed = state.setups.remove::<Limits>(&name).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

@@ -24,6 +24,7 @@ use troupe_protocol::{
     },
 };
 use troupe_runtime::Deadline;
+use troupe_setup::kinds::{Catalogs, ObjectError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::servers;
@@ -77,7 +78,10 @@ async fn add_catalog(
     DocumentJson(new): DocumentJson<NewCatalog>,
 ) -> ApiResult<Json<Catalog>> {
     let audited = state.auditing(&caller, "catalog.add", name.as_str());
-    let added = state.catalogs.add(&name, new).await;
+    let added = match state.setups.check_room::<Catalogs>(name.as_str()) {
+        Ok(()) => state.catalogs.add(&name, new).await.map_err(ObjectError::of),
+        Err(full) => Err(full),
+    };
     audited.ended(&added);
     Ok(Json(added?))
 }
@@ -109,7 +113,7 @@ async fn remove_catalog(
     ApiPath(name): ApiPath<ServerName>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "catalog.remove", name.as_str());
-    let removed = state.catalogs.remove(&name).await;
+    let removed = state.setups.remove::<Catalogs>(name.as_str()).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

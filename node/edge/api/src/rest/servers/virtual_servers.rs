@@ -9,7 +9,8 @@ use troupe_protocol::{
     server::ServerName,
     virtual_server::{VirtualDefinition, VirtualDetail, VirtualSummary},
 };
-use troupe_registry::VirtualServerError;
+use troupe_registry::{VirtualServer, VirtualServerError};
+use troupe_setup::kinds::{ObjectError, VirtualServers};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -39,20 +40,12 @@ async fn list_virtual_servers(
     let shown = view
         .values()
         .filter_map(|server| viewer.virtual_server(server.summary()));
-    let mut found: Vec<VirtualSummary> = shown.collect();
-    if let Some(search) = &query.search {
-        let search = search.to_lowercase();
-        let has = |text: &str| text.to_lowercase().contains(&search);
-        found.retain(|server| {
-            let texts = [server.title.as_deref(), server.description.as_deref()];
-            has(server.name.as_str()) || texts.into_iter().flatten().any(has)
-        });
-    }
-    Json(Page::slice(
-        found.into_iter(),
-        query.cursor.as_deref(),
-        query.limit,
-    ))
+    let shown: Vec<VirtualSummary> = shown.collect();
+    Json(Page::found(shown, &query, |server, search| {
+        let has = |text: &str| text.to_lowercase().contains(&search.to_lowercase());
+        let texts = [server.title.as_deref(), server.description.as_deref()];
+        has(server.name.as_str()) || texts.into_iter().flatten().any(has)
+    }))
 }
 
 /// Returns a virtual server with its definition, and warnings about parts that do not match the current tools of its
@@ -84,12 +77,29 @@ async fn put_virtual_server(
 ) -> ApiResult<Json<VirtualDetail>> {
     let name = ServerName::new(&name)?;
     let audited = state.auditing(&caller, "virtual.put", name.as_str());
-    let put = state
-        .gateway
-        .put_virtual(name, definition, &caller.principal)
-        .await;
+    let put = set_usable(&state, name.as_str(), &definition, &caller.principal.name).await;
     audited.ended(&put);
-    Ok(Json(put?))
+    let server = put?;
+    Ok(Json(state.gateway.detail_of(&server).await))
+}
+
+/// Sets a virtual server, unless the tools of its servers show that an item could never be used.
+async fn set_usable(
+    state: &ApiState,
+    name: &str,
+    definition: &VirtualDefinition,
+    by: &str,
+) -> Result<VirtualServer, ObjectError> {
+    let prepared = state
+        .setups
+        .prepare::<VirtualServers>(name, definition, by)
+        .await?;
+    state
+        .gateway
+        .check_virtual(&prepared.record)
+        .await
+        .map_err(ObjectError::of)?;
+    state.setups.store(prepared).await
 }
 
 /// Deletes a virtual server. Its underlying servers stay unchanged.
@@ -104,7 +114,7 @@ async fn remove_virtual_server(
 ) -> ApiResult<StatusCode> {
     let name = ServerName::new(&name)?;
     let audited = state.auditing(&caller, "virtual.remove", name.as_str());
-    let removed = state.virtual_servers.remove(&name).await;
+    let removed = state.setups.remove::<VirtualServers>(name.as_str()).await;
     audited.ended(&removed);
     removed?;
     Ok(StatusCode::NO_CONTENT)

@@ -1,0 +1,98 @@
+//! A single command: an apply of one object, which reads only the records of its kind.
+
+use troupe_runtime::Deadline;
+use troupe_store::RecordBatch;
+use troupe_store::replicated::WRITE_WITHIN;
+
+use super::{Context, Kind, ObjectError, check_room, put};
+use crate::Setups;
+
+/// An object that is checked, and not stored yet.
+pub struct Prepared<K: Kind> {
+    pub record: K::Record,
+    batch: RecordBatch,
+}
+
+impl Setups {
+    /// Creates or replaces an object. All nodes use it when this returns.
+    ///
+    /// # Errors
+    /// When the definition is invalid, there are too many objects, or the write fails.
+    pub async fn set<K: Kind>(
+        &self,
+        name: &str,
+        wanted: &K::Definition,
+        by: &str,
+    ) -> Result<K::Record, ObjectError> {
+        let prepared = self.prepare::<K>(name, wanted, by).await?;
+        self.store(prepared).await
+    }
+
+    /// The first half of [`Self::set`], for callers that ask servers before the write.
+    pub async fn prepare<K: Kind>(
+        &self,
+        name: &str,
+        wanted: &K::Definition,
+        by: &str,
+    ) -> Result<Prepared<K>, ObjectError> {
+        let parts = &*self.parts;
+        // On a node that lags behind, a changed object could seem unchanged.
+        parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        K::check_callers(parts, wanted)?;
+        let is_only_virtual = |server: &str| {
+            parts.virtual_servers.get(server).is_some() && parts.registry.view().get(server).is_none()
+        };
+        let context = Context {
+            parts,
+            by,
+            is_only_virtual: &is_only_virtual,
+        };
+        let mut batch = RecordBatch::default();
+        let record = put::<K>(&context, &mut batch, name, wanted)?.ok_or_else(|| not_found::<K>(name))?;
+        self.check_room::<K>(name)?;
+        Ok(Prepared { record, batch })
+    }
+
+    /// The second half of [`Self::set`].
+    pub async fn store<K: Kind>(&self, prepared: Prepared<K>) -> Result<K::Record, ObjectError> {
+        self.write_object::<K>(prepared.batch).await?;
+        Ok(prepared.record)
+    }
+
+    /// Refuses a new name if the kind has its maximum of objects.
+    pub fn check_room<K: Kind>(&self, name: &str) -> Result<(), ObjectError> {
+        check_room::<K>(&self.parts, &[name], &[])
+    }
+
+    /// Removes an object. No node uses it when this returns.
+    ///
+    /// # Errors
+    /// When there is no such object, or the write fails.
+    pub async fn remove<K: Kind>(&self, name: &str) -> Result<(), ObjectError> {
+        // Another node may have written it a moment ago.
+        self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        if !K::tree(&self.parts).contains(name)? {
+            return Err(not_found::<K>(name));
+        }
+        let mut batch = RecordBatch::default();
+        K::remove_into(&self.parts, &mut batch, name);
+        self.write_object::<K>(batch).await
+    }
+
+    async fn write_object<K: Kind>(&self, batch: RecordBatch) -> Result<(), ObjectError> {
+        if !batch.is_empty() {
+            self.parts.store.write_whole(batch).await?;
+        }
+        K::refresh(&self.parts).await;
+        self.parts.store.show_everywhere().await;
+        Ok(())
+    }
+}
+
+fn not_found<K: Kind>(name: &str) -> ObjectError {
+    let (noun, command) = (K::NOUN, K::COMMAND);
+    ObjectError::Refused {
+        code: K::NOT_FOUND,
+        text: format!("{noun} {name:?} does not exist; see `troupe {command} list`"),
+    }
+}

@@ -1,0 +1,161 @@
+//! Kinds of objects that are one record each. Commands and files store and remove them with the same functions.
+//!
+//! # Layout
+//! - here: the description of a kind, and what both ways share; `command`: one object; `table`: all objects of a kind in a draft
+//! - one file for each kind. A kind that names other objects also has a place in `references`
+
+mod catalog;
+mod command;
+mod guard;
+mod limit;
+mod table;
+mod virtual_server;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use troupe_protocol::error::{Code, Coded};
+use troupe_protocol::setup::Setup;
+use troupe_store::{RecordBatch, ReplicatedTree, StoreError, WriteError};
+
+use crate::SetupParts;
+pub use catalog::Catalogs;
+pub use command::Prepared;
+pub use guard::Guards;
+pub use limit::Limits;
+use table::Table;
+pub use virtual_server::VirtualServers;
+
+/// Each kind comes after those that its check depends on.
+pub(crate) const KINDS: [Table; 4] = [
+    Table::of::<VirtualServers>(),
+    Table::of::<Catalogs>(),
+    Table::of::<Limits>(),
+    Table::of::<Guards>(),
+];
+
+/// A kind of object.
+pub trait Kind: 'static {
+    /// An object as a file or request has it.
+    type Definition: Send + Sync;
+    type Record: Clone + PartialEq + Serialize + DeserializeOwned + Send + Sync + 'static;
+
+    /// The table in a file.
+    const TABLE: &'static str;
+    const NOUN: &'static str;
+    /// The word after `troupe`.
+    const COMMAND: &'static str;
+    const OBJECTS_MAX: usize;
+    /// A name that does not count towards the maximum.
+    const UNCOUNTED: Option<&'static str> = None;
+    const NOT_FOUND: Code;
+    const FULL: Code;
+
+    fn tree(parts: &SetupParts) -> ReplicatedTree<Self::Record>;
+
+    fn objects(setup: &Setup) -> &BTreeMap<String, Self::Definition>;
+
+    fn objects_mut(setup: &mut Setup) -> &mut BTreeMap<String, Self::Definition>;
+
+    /// `None` if a file cannot describe the object.
+    fn definition(record: Self::Record) -> Option<Self::Definition>;
+
+    /// Checks a definition, and returns its record: `known` if nothing changes, `None` if the definition asks for no object.
+    fn record(
+        context: &Context<'_>,
+        name: &str,
+        wanted: &Self::Definition,
+        known: Option<Self::Record>,
+    ) -> Result<Option<Self::Record>, ObjectError>;
+
+    /// Refuses a command that names callers who do not exist. A file is checked as a whole, by `names`.
+    fn check_callers(_: &SetupParts, _: &Self::Definition) -> Result<(), ObjectError> {
+        Ok(())
+    }
+
+    fn remove_into(parts: &SetupParts, batch: &mut RecordBatch, name: &str) {
+        Self::tree(parts).remove_into(batch, name);
+    }
+
+    /// Waits until this node uses the records that it has received.
+    fn refresh(parts: &SetupParts) -> impl Future<Output = ()> + Send;
+}
+
+/// Who makes a change, and the state around it.
+pub struct Context<'a> {
+    pub(crate) parts: &'a SetupParts,
+    pub(crate) by: &'a str,
+    /// Whether a virtual server has this name, and no server.
+    pub(crate) is_only_virtual: &'a dyn Fn(&str) -> bool,
+}
+
+/// Why an object cannot be set or removed.
+#[derive(Debug, thiserror::Error)]
+pub enum ObjectError {
+    #[error("{text}")]
+    Refused { code: Code, text: String },
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl ObjectError {
+    /// Keeps the code and the text of an error.
+    pub fn of(error: impl Coded) -> Self {
+        Self::Refused {
+            code: error.code(),
+            text: error.to_string(),
+        }
+    }
+}
+
+impl Coded for ObjectError {
+    fn code(&self) -> Code {
+        match self {
+            Self::Refused { code, .. } => *code,
+            Self::Store(error) => error.code(),
+            Self::Write(error) => error.code(),
+        }
+    }
+}
+
+/// Checks an object and adds it to a batch, unless it is unchanged. Returns its record after the batch.
+fn put<K: Kind>(
+    context: &Context<'_>,
+    batch: &mut RecordBatch,
+    name: &str,
+    wanted: &K::Definition,
+) -> Result<Option<K::Record>, ObjectError> {
+    let tree = K::tree(context.parts);
+    let known = tree.get(name)?;
+    let record = K::record(context, name, wanted, known.clone())?;
+    if record != known {
+        match &record {
+            Some(record) => tree.put_into(batch, name, record)?,
+            None => K::remove_into(context.parts, batch, name),
+        }
+    }
+    Ok(record)
+}
+
+/// Refuses a change after which there would be too many objects.
+fn check_room<K: Kind>(parts: &SetupParts, set: &[&str], removed: &[&str]) -> Result<(), ObjectError> {
+    let mut names: BTreeSet<String> = K::tree(parts).keys().collect::<Result<_, _>>()?;
+    let stored = names.len();
+    names.extend(set.iter().map(|name| (*name).to_owned()));
+    let has_new = names.len() > stored;
+    for name in removed.iter().copied().chain(K::UNCOUNTED) {
+        names.remove(name);
+    }
+    if has_new && names.len() > K::OBJECTS_MAX {
+        let (max, noun, command) = (K::OBJECTS_MAX, K::NOUN, K::COMMAND);
+        let text = format!(
+            "there would be {} {noun}s, but the maximum is {max}; first remove a {noun} with `troupe {command} remove NAME`",
+            names.len()
+        );
+        return Err(ObjectError::Refused { code: K::FULL, text });
+    }
+    Ok(())
+}

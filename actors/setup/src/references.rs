@@ -1,0 +1,292 @@
+//! Which field of which object names which other object. Pure.
+//!
+//! The checks for names that match nothing and for objects in use follow from this list. A visitor may rewrite each name.
+//! Secrets, and names inside the condition of a rule, are not listed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use troupe_protocol::access::{AccessDefault, NewAccessRule, RuleApprover, RuleCaller};
+use troupe_protocol::guard::GuardDefinition;
+use troupe_protocol::limits::LimitDefinition;
+use troupe_protocol::server::ServerName;
+use troupe_protocol::setup::{AssistantSetup, Expectation, GroupSetup, Setup, UserSetup};
+use troupe_protocol::virtual_server::VirtualDefinition;
+
+/// The caller of a node that requires no key.
+const ANONYMOUS: &str = "anonymous";
+
+/// What a name stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Target {
+    Server,
+    ServerOrVirtual,
+    User,
+    Group,
+    Key,
+    LanguageModel,
+    /// A caller without a user, such as `oauth:NAME`. Troupe has no list of them.
+    Account,
+}
+
+/// How much a field depends on what it names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Need {
+    /// One object, which must exist.
+    One,
+    /// As `One`, but the removal of that object also removes the name.
+    Attached,
+    /// As `One`, or a pattern.
+    OneOrPattern,
+    /// A name or pattern that may be meant for later.
+    Later,
+    /// The part before `__` in the name of a tool: a server, a pattern, or a part of the tool's own name.
+    Prefix,
+}
+
+/// A name in a field of an object.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Reference {
+    pub field: &'static str,
+    pub target: Target,
+    pub need: Need,
+    pub name: String,
+}
+
+impl Reference {
+    pub fn is_pattern(&self) -> bool {
+        self.name.contains('*') && !matches!(self.need, Need::One | Need::Attached)
+    }
+
+    /// Whether an empty cluster refuses the name if it matches nothing.
+    pub fn is_required(&self) -> bool {
+        !self.is_pattern() && !matches!(self.need, Need::Later | Need::Prefix)
+    }
+}
+
+/// A reference with the table and name of its object. The name is empty for `access` and `assistant`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Use {
+    pub table: &'static str,
+    pub object: String,
+    pub reference: Reference,
+}
+
+/// Passes each reference to a function, and writes its name back.
+pub struct Visitor<'a>(&'a mut dyn FnMut(&mut Reference));
+
+impl Visitor<'_> {
+    fn names<'n>(
+        &mut self,
+        field: &'static str,
+        target: Target,
+        need: Need,
+        names: impl IntoIterator<Item = &'n mut String>,
+    ) {
+        for name in names {
+            let mut reference = Reference {
+                field,
+                target,
+                need,
+                name: std::mem::take(name),
+            };
+            (self.0)(&mut reference);
+            *name = reference.name;
+        }
+    }
+
+    fn tools<'n>(
+        &mut self,
+        field: &'static str,
+        need: Need,
+        tools: impl IntoIterator<Item = &'n mut String>,
+    ) {
+        for tool in tools {
+            if let Some((server, own)) = tool.split_once("__") {
+                let mut server = server.to_owned();
+                self.names(field, Target::ServerOrVirtual, need, [&mut server]);
+                *tool = format!("{server}__{own}");
+            }
+        }
+    }
+
+    fn caller(&mut self, field: &'static str, need_of_key: Need, caller: &mut RuleCaller) {
+        match caller {
+            RuleCaller::User(name) => self.names(field, Target::User, Need::One, [name]),
+            RuleCaller::Group(name) => self.names(field, Target::Group, Need::One, [name]),
+            RuleCaller::Key(name) => self.names(field, Target::Key, need_of_key, [name]),
+            RuleCaller::Everyone | RuleCaller::Role(_) => {}
+        }
+    }
+}
+
+/// A definition that names other objects.
+pub trait Refers: Clone {
+    fn visit(&mut self, visitor: &mut Visitor<'_>);
+
+    fn references(&self) -> Vec<Reference> {
+        let mut all = Vec::new();
+        let mut collect = |reference: &mut Reference| all.push(reference.clone());
+        self.clone().visit(&mut Visitor(&mut collect));
+        all
+    }
+
+    fn refers_to(&self, target: Target, name: &str) -> bool {
+        let is_meant = |reference: &Reference| reference.target == target && reference.name == name;
+        self.references().iter().any(is_meant)
+    }
+}
+
+/// Passes each reference of a setup to a function, with the table and name of its object. The function may change the name.
+pub fn visit(setup: &mut Setup, each: &mut dyn FnMut(&'static str, &str, &mut Reference)) {
+    fn table<T: Refers>(
+        table: &'static str,
+        objects: &mut BTreeMap<String, T>,
+        each: &mut dyn FnMut(&'static str, &str, &mut Reference),
+    ) {
+        for (name, object) in objects {
+            object.visit(&mut Visitor(&mut |reference| each(table, name, reference)));
+        }
+    }
+    table("virtual_servers", &mut setup.virtual_servers, each);
+    table("groups", &mut setup.groups, each);
+    table("users", &mut setup.users, each);
+    table("rules", &mut setup.rules, each);
+    table("limits", &mut setup.limits, each);
+    table("guards", &mut setup.guards, each);
+    table("expectations", &mut setup.expectations, each);
+    if let Some(access) = &mut setup.access {
+        access.visit(&mut Visitor(&mut |reference| each("access", "", reference)));
+    }
+    if let Some(assistant) = &mut setup.assistant {
+        assistant.visit(&mut Visitor(&mut |reference| each("assistant", "", reference)));
+    }
+}
+
+/// The references of a setup that fulfil a condition.
+pub fn find(setup: &Setup, is_meant: impl Fn(&Reference) -> bool) -> BTreeSet<Use> {
+    let mut found = BTreeSet::new();
+    visit(&mut setup.clone(), &mut |table, object, reference| {
+        if is_meant(reference) {
+            found.insert(Use {
+                table,
+                object: object.to_owned(),
+                reference: reference.clone(),
+            });
+        }
+    });
+    found
+}
+
+impl Refers for VirtualDefinition {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        for item in &mut self.items {
+            let mut name = item.server.to_string();
+            visitor.names("items", Target::Server, Need::One, [&mut name]);
+            // No server has an invalid name.
+            if let Ok(name) = ServerName::new(&name) {
+                item.server = name;
+            }
+        }
+    }
+}
+
+impl Refers for GroupSetup {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        visitor.names("owns", Target::Server, Need::Attached, &mut self.owns);
+    }
+}
+
+impl Refers for UserSetup {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        visitor.names("groups", Target::Group, Need::Attached, &mut self.groups);
+    }
+}
+
+impl Refers for NewAccessRule {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        for caller in &mut self.callers {
+            visitor.caller("callers", Need::Later, caller);
+        }
+        for approver in &mut self.approvers {
+            if let RuleApprover::Other(caller) = approver {
+                visitor.caller("approvers", Need::Later, caller);
+            }
+        }
+        visitor.names(
+            "servers",
+            Target::ServerOrVirtual,
+            Need::OneOrPattern,
+            &mut self.servers,
+        );
+        visitor.tools("tools", Need::Prefix, &mut self.tools);
+    }
+}
+
+impl Refers for LimitDefinition {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        // Keys and accounts without a user count as users of their own.
+        if let Some(user) = &mut self.user {
+            if let Some(mut key) = user.strip_prefix("key:").map(str::to_owned) {
+                visitor.names("user", Target::Key, Need::Later, [&mut key]);
+                *user = format!("key:{key}");
+            } else if user.contains(':') || user == ANONYMOUS {
+                visitor.names("user", Target::Account, Need::Later, [user]);
+            } else {
+                visitor.names("user", Target::User, Need::One, [user]);
+            }
+        }
+        visitor.names("group", Target::Group, Need::One, &mut self.group);
+        visitor.names("key", Target::Key, Need::Later, &mut self.key);
+        visitor.names(
+            "server",
+            Target::ServerOrVirtual,
+            Need::OneOrPattern,
+            &mut self.server,
+        );
+        visitor.names("model", Target::LanguageModel, Need::Later, &mut self.model);
+        visitor.tools("tool", Need::Prefix, &mut self.tool);
+        for (mut tool, price) in std::mem::take(&mut self.prices) {
+            visitor.tools("prices", Need::Later, [&mut tool]);
+            self.prices.insert(tool, price);
+        }
+    }
+}
+
+impl Refers for GuardDefinition {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        let target = match self.hold_changed_tools {
+            true => Target::Server,
+            false => Target::ServerOrVirtual,
+        };
+        visitor.names("servers", target, Need::OneOrPattern, &mut self.servers);
+        visitor.tools("tools", Need::Prefix, &mut self.tools);
+    }
+}
+
+impl Refers for Expectation {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        // A statement about a pattern or an unknown key would hold whatever the rules say.
+        visitor.caller("caller", Need::One, &mut self.caller);
+        visitor.names("server", Target::ServerOrVirtual, Need::One, [&mut self.server]);
+        visitor.tools("tool", Need::Prefix, &mut self.tool);
+    }
+}
+
+impl Refers for AccessDefault {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        visitor.names(
+            "open_servers",
+            Target::Server,
+            Need::Attached,
+            &mut self.open_servers,
+        );
+    }
+}
+
+impl Refers for AssistantSetup {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        let target = Target::LanguageModel;
+        visitor.names("default_model", target, Need::Attached, &mut self.default_model);
+        visitor.names("fallback_model", target, Need::Attached, &mut self.fallback_model);
+    }
+}
