@@ -26,10 +26,10 @@ use troupe_protocol::{
     api::{Page, PageQuery},
     error::Code,
     known_fields::KnownFields,
-    limits::LimitDefinition,
     time::Timestamp,
 };
 use troupe_registry::RegistryError;
+use troupe_setup::references::{Refers, Target};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use super::servers::server_accounts;
@@ -177,7 +177,7 @@ async fn link_account(
     ApiJson(NewLinkedAccount { account }): ApiJson<NewLinkedAccount>,
 ) -> ApiResult<Json<User>> {
     let audited = state.auditing(&caller, "user.link", &format!("{name} ({account})"));
-    let limits = limits_with(&state, |limit| limit.user.as_ref() == Some(&account));
+    let limits = limits_with(&state, Target::Account, &account);
     let linked = match limits.is_empty() {
         true => state.access.link_account(&name, &account).await,
         false => Err(state.access.in_use(&RuleCaller::User(account), limits)),
@@ -251,7 +251,7 @@ async fn remove_group(
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<StatusCode> {
     let audited = state.auditing(&caller, "group.remove", &name);
-    let limits = limits_with(&state, |limit| limit.group.as_ref() == Some(&name));
+    let limits = limits_with(&state, Target::Group, &name);
     let removed = match limits.is_empty() {
         true => state.access.remove_group(&name).await,
         false => Err(state.access.in_use(&RuleCaller::Group(name), limits)),
@@ -261,10 +261,10 @@ async fn remove_group(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// The limits with such a definition, as an error lists them.
-fn limits_with(state: &ApiState, is_meant: impl Fn(&LimitDefinition) -> bool) -> Vec<String> {
+/// The limits that name this caller, as an error lists them.
+fn limits_with(state: &ApiState, target: Target, name: &str) -> Vec<String> {
     let limits = state.limits.list().into_iter();
-    let meant = limits.filter(|limit| is_meant(&limit.definition));
+    let meant = limits.filter(|limit| limit.definition.refers_to(target, name));
     meant.map(|limit| format!("limit {}", limit.name)).collect()
 }
 

@@ -11,6 +11,7 @@ use troupe_protocol::{
 };
 use troupe_registry::{VirtualServer, VirtualServerError};
 use troupe_setup::kinds::{ObjectError, VirtualServers};
+use troupe_setup::{Plan, SetupError};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
@@ -100,6 +101,27 @@ async fn set_usable(
         .await
         .map_err(ObjectError::of)?;
     state.setups.store(prepared).await
+}
+
+/// Checks the virtual servers that a plan changes, as [`set_usable`] does. The tools of servers that also change are not known yet.
+pub(crate) async fn check_planned(state: &ApiState, plan: &Plan) -> Result<(), SetupError> {
+    let (before, after) = (&plan.before, &plan.after);
+    let stays =
+        |server: &ServerName| before.servers.get(server.as_str()) == after.servers.get(server.as_str());
+    for (name, definition) in &after.virtual_servers {
+        if before.virtual_servers.get(name) != Some(definition)
+            && let Ok(name) = ServerName::new(name)
+            && let Ok(server) = VirtualServer::checked(name, definition.clone(), "")
+            && server.servers().iter().all(stays)
+            && let Err(error) = state.gateway.check_virtual(&server).await
+        {
+            return Err(SetupError::Invalid(format!(
+                "virtual_servers.{}: {error}",
+                server.name
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Deletes a virtual server. Its underlying servers stay unchanged.

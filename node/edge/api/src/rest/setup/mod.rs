@@ -108,6 +108,7 @@ async fn apply_once(
     if !plan.report.failed_expectations.is_empty() {
         return Err(SetupError::Invalid(plan.report.failed_expectations.join("\n")));
     }
+    super::servers::virtual_servers::check_planned(state, &plan).await?;
     for (name, guard) in &plan.after.guards {
         if plan.before.guards.get(name) != Some(guard) {
             guards::accept_current_tools(state, guard)
