@@ -168,6 +168,12 @@ codes! {
     InvalidSetup = 2022, 422, "invalid setup",
         "A file of the setup has an error, or one of its expectations does not hold. Nothing was changed.",
         "Correct the lines that the error message names.";
+    RiskNotAccepted = 2023, 409, "risk not accepted",
+        "A strict apply would open a server, weaken a protection, stop something that works or destroy data. Nothing was changed.",
+        "Correct the files, or add the options `--accept` that the error message names.";
+    PlanChanged = 2024, 409, "plan changed",
+        "The files, the options or the cluster's setup differ from those of the plan with this digest. Nothing was changed.",
+        "Review a new dry run, and use its digest.";
 
     UpstreamUnreachable = 3001, 502, "server unreachable",
         "Troupe could not start the MCP server or connect to it, or the server rejected the request with an HTTP error. The server may still be starting.",

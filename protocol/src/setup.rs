@@ -13,6 +13,7 @@ use crate::guard::GuardDefinition;
 use crate::language_model::{ModelApi, ModelPrices};
 use crate::limits::LimitDefinition;
 use crate::server::{ClearText, NewServer};
+use crate::text::quoted;
 use crate::virtual_server::VirtualDefinition;
 
 /// The setup of a cluster. Each table has objects by their names.
@@ -142,6 +143,9 @@ pub struct GroupSetup {
     /// Whether the members are auditors, who read the audit log, the call records and the access rules.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub audits: bool,
+    /// Whether the members are planners, who export the setup and make dry runs of setup files.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub plans: bool,
 }
 
 /// A person or program.
@@ -219,7 +223,7 @@ pub struct SetupFile {
 }
 
 /// Request to apply a setup.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ApplySetup {
     /// Name that the objects remember, such as the name of the file.
@@ -232,6 +236,15 @@ pub struct ApplySetup {
     /// Remove the objects of this source that the files do not have.
     #[serde(default)]
     pub prune: bool,
+    /// Refuse the change if it has a risk that `accept` does not name. A dry run reports such risks in `unaccepted`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub strict: bool,
+    /// Risks that `strict` accepts: `KIND` for all of a kind, or `KIND:NAME` for those of one object.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accept: Vec<String>,
+    /// Refuse the request unless its plan has this digest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
 }
 
 /// The setup of a cluster as text.
@@ -256,6 +269,97 @@ pub struct SetupReport {
     pub missing_secrets: Vec<SecretName>,
     /// Warnings and advice.
     pub notes: Vec<String>,
+    /// `access` with groups in place of long lists of users, if it has such lists.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_by_group: Option<AccessImpact>,
+    /// Gains beside those in `access`, in words: roles, owners, auditors, planners, claims, and conditions of allow rules.
+    #[serde(default)]
+    pub rights: Vec<String>,
+    /// What the change opens, leaves unprotected, stops or destroys.
+    #[serde(default)]
+    pub risks: Vec<SetupRisk>,
+    /// With `strict`: the values that `accept` lacks. Only a dry run succeeds despite them.
+    #[serde(default)]
+    pub unaccepted: Vec<String>,
+    /// Whether objects that the files lack remain, and either belong to this source, or belong to none and give rights.
+    #[serde(default)]
+    pub has_extra_objects: bool,
+    /// Digest of the source, `prune`, the meaning of the files, and the setup before the change.
+    #[serde(default)]
+    pub digest: String,
+}
+
+impl SetupReport {
+    /// Advice with the options that a strict apply lacks, if it lacks any.
+    pub fn refusal(&self) -> Option<String> {
+        let options = self
+            .unaccepted
+            .iter()
+            .map(|value| format!("--accept {}", quoted(value)));
+        let options = Vec::from_iter(options).join(" ");
+        (!options.is_empty())
+            .then(|| format!("--strict refuses this change; to accept its risks, add {options}"))
+    }
+}
+
+/// A possible harm of a change.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
+pub struct SetupRisk {
+    /// Type of the harm.
+    pub kind: RiskKind,
+    /// Table of the object, such as `servers`.
+    pub table: String,
+    /// Name of the object; empty for `access`.
+    pub name: String,
+    /// What happens to the object.
+    pub text: String,
+}
+
+impl SetupRisk {
+    /// The value of `accept` for this risk.
+    pub fn acceptance(&self) -> String {
+        let name = if self.name.is_empty() {
+            &self.table
+        } else {
+            &self.name
+        };
+        format!("{}:{name}", self.kind)
+    }
+}
+
+impl std::fmt::Display for SetupRisk {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let object = format!("{} {}", self.table, self.name);
+        write!(f, "risk ({}): {}: {}", self.kind, object.trim_end(), self.text)
+    }
+}
+
+/// Type of a risk.
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    ToSchema,
+    strum::Display,
+    strum::EnumString,
+)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum RiskKind {
+    /// A server becomes open to every user, or a deny rule denies less.
+    Opens,
+    /// A protection is removed or weakened, or credentials go to another address or command.
+    Unprotects,
+    /// An enabled server, a virtual server or the default model stops working.
+    Stops,
+    /// A user or server is removed with its belongings.
+    Destroys,
 }
 
 /// A change of one object.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use troupe_protocol::setup::{FieldChange, Setup, SetupAction, SetupChange};
 use troupe_protocol::text::shortened;
+use troupe_secrets::sensitive::without_credentials;
 
 use super::{Id, SINGLE_TABLES};
 
@@ -75,7 +76,9 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, fields: &mut Ve
             .as_array()
             .is_some_and(|items| items.first().is_some_and(Value::is_object))
     };
-    if sides().all(Value::is_object) && (path.is_empty() || !keys.is_empty()) {
+    // Only its name tells whether such a value is a credential.
+    let is_pair = sides().any(|side| side["name"].is_string() && side["value"].is_string());
+    if sides().all(Value::is_object) && !is_pair && (path.is_empty() || !keys.is_empty()) {
         for key in keys {
             compare(
                 &below(key),
@@ -99,8 +102,8 @@ fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, fields: &mut Ve
             );
         }
     } else {
-        let [from, to] =
-            [from, to].map(|value| value.map(|value| shortened(&value.to_string(), VALUE_CHARS_MAX)));
+        let shown = |value: &Value| shortened(&without_credentials(path, value).to_string(), VALUE_CHARS_MAX);
+        let (from, to) = (from.map(shown), to.map(shown));
         fields.push(FieldChange {
             field: path.to_owned(),
             from,

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value, json};
 use troupe_protocol::setup::{Setup, SetupFile};
+use troupe_secrets::sensitive::{MASKED_CREDENTIAL, without_credentials};
 
 use crate::{Id, SINGLE_TABLES, SetupError};
 
@@ -50,7 +51,8 @@ impl Files {
                 } else {
                     ""
                 };
-                SetupError::Invalid(format!("{}:{line}: {}{advice}", file.name, error.message()))
+                let message = printable(error.message());
+                SetupError::Invalid(format!("{}:{line}: {message}{advice}", file.name))
             })?;
             let (value, mut faults) = (to_json(toml::Value::Table(table)), Vec::new());
             check_keys(&value, &SCHEMA, &mut Vec::new(), &mut faults);
@@ -100,6 +102,12 @@ impl Files {
         Ok((read, setup))
     }
 
+    pub fn have_masks(&self) -> bool {
+        self.files
+            .iter()
+            .any(|file| file.text.contains(MASKED_CREDENTIAL))
+    }
+
     pub fn has(&self, id: &Id) -> bool {
         self.places.contains_key(id)
     }
@@ -117,7 +125,7 @@ impl Files {
             .or(self.places.get(&(part(0), String::new())))
         {
             Some(position) => in_words(&self.files[*position], fault),
-            None => format!("{}: {}", dotted(&fault.path), fault.text),
+            None => format!("{}: {}", dotted(&fault.path), printable(&fault.text)),
         }
     }
 
@@ -137,14 +145,21 @@ fn error_of(count: usize, lines: impl Iterator<Item = String>) -> SetupError {
     )
 }
 
-fn typed(value: &Value) -> Result<Setup, Fault> {
+pub(super) fn typed(value: &Value) -> Result<Setup, Fault> {
     let text = value.to_string();
     serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(&text)).map_err(|error| {
         let path = error.path().iter().map(|part| match part {
             serde_path_to_error::Segment::Seq { index } => index.to_string(),
             other => other.to_string(),
         });
-        let text = error.inner().to_string();
+        let mut text = error.inner().to_string();
+        // A value in the wrong place may be a credential that no name gives away.
+        if text.starts_with("invalid type")
+            && let (Some(start), Some(end)) = (text.find(['"', '`']), text.rfind(", expected"))
+            && start < end
+        {
+            text = format!("{}{}", text[..start].trim_end(), &text[end..]);
+        }
         // The position is that in the JSON text.
         Fault {
             path: path.collect(),
@@ -196,12 +211,23 @@ fn check_keys(value: &Value, schema: &Value, path: &mut Vec<String>, faults: &mu
             let known = schema["properties"].as_object().into_iter().flat_map(Map::keys);
             faults.push(Fault {
                 path: path.clone(),
-                text: format!("unknown key{}", closest(&key, known.map(String::as_str))),
+                text: unknown_key(&key, &Vec::from_iter(known.map(String::as_str))),
             });
         } else if own.is_object() {
             check_keys(member, own, path, faults);
         }
         path.pop();
+    }
+}
+
+/// The closest key misleads unless it is similar.
+fn unknown_key(key: &str, known: &[&str]) -> String {
+    let is_similar = |known: &&str| {
+        strsim::osa_distance(key, known) * 3 <= key.len() || known.ends_with(&format!("_{key}"))
+    };
+    match closest(key, known.iter().copied().filter(is_similar)) {
+        advice if advice.is_empty() => format!("unknown key; the known keys are {}", known.join(", ")),
+        advice => format!("unknown key{advice}"),
     }
 }
 
@@ -222,8 +248,14 @@ fn in_words(file: &SetupFile, fault: &Fault) -> String {
         file.name,
         line_at(&file.text, start),
         dotted(&fault.path),
-        fault.text
+        printable(&fault.text)
     )
+}
+
+/// A message without the credentials that it quotes.
+pub(super) fn printable(text: &str) -> String {
+    let masked = without_credentials("", &text.into());
+    masked.as_str().unwrap_or_default().to_owned()
 }
 
 fn dotted(path: &[String]) -> String {
@@ -269,7 +301,7 @@ fn to_json(value: toml::Value) -> Value {
 }
 
 /// The text of a setup. Equal setups have equal texts.
-pub(super) fn text_of(setup: &Setup) -> Result<String, SetupError> {
+pub(super) fn text_of(mut setup: Value) -> Result<String, SetupError> {
     fn for_toml(value: &mut Value, is_free_form: bool) {
         match value {
             Value::Array(items) => items.iter_mut().for_each(|item| for_toml(item, is_free_form)),
@@ -290,9 +322,8 @@ pub(super) fn text_of(setup: &Setup) -> Result<String, SetupError> {
             other => *other = json!({ JSON_KEY: other.to_string() }),
         }
     }
-    let mut value = json!(setup);
-    for_toml(&mut value, false);
-    toml::to_string(&value).map_err(|error| SetupError::Internal(error.to_string()))
+    for_toml(&mut setup, false);
+    toml::to_string(&setup).map_err(|error| SetupError::Internal(error.to_string()))
 }
 
 /// Advice with the known name that is most similar.

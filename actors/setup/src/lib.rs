@@ -7,6 +7,7 @@
 //! - here: the steps that wait; `plan`: the report and the batch; `draft`: all drafts together
 //! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
+//! - `rights`: who gains what; `risks`: what `--strict` refuses; `redaction`: masked credentials
 //!
 //! State: replicated (trees `setup_sources` and `setup_folder_error`).
 
@@ -16,13 +17,18 @@ mod files;
 pub mod kinds;
 mod names;
 mod plan;
+mod redaction;
 pub mod references;
+mod rights;
+mod risks;
 mod tools;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
+use sha2::{Digest, Sha256};
 use troupe_assistant::tools::document::ToolDocument;
 use troupe_catalog::Catalogs;
 use troupe_identity::access::{self, AccessError, AccessHandle};
@@ -34,7 +40,9 @@ use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::server::NewServer;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
-use troupe_protocol::setup::{ApplySetup, CatalogSetup, ExportedSetup, ManagedObject, Setup, SetupFile};
+use troupe_protocol::setup::{
+    ApplySetup, CatalogSetup, ExportedSetup, ManagedObject, RiskKind, Setup, SetupFile, SetupRisk,
+};
 use troupe_registry::{RegistryDraft, RegistryError, RegistryHandle, SecretSealer, VirtualServersHandle};
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{Conflict, WRITE_WITHIN, staged_tree};
@@ -51,6 +59,9 @@ type Id = (String, String);
 /// Tables that are one object, without a name.
 const SINGLE_TABLES: [&str; 2] = ["access", "assistant"];
 const SOURCE_CHARS_MAX: usize = 100;
+const DIGEST_BYTES: usize = 16;
+/// Stands for an OpenAPI document in a plan that is never committed.
+const NOT_FETCHED: &str = "(not fetched)";
 const ERROR_KEY: &str = "error";
 /// The trees on which a plan depends, beside those of access and the registry.
 const OTHER_TREES: [&str; 7] = [
@@ -87,6 +98,12 @@ pub enum SetupError {
     #[error("{0}")]
     Invalid(String),
     #[error("{0}")]
+    Risky(String),
+    #[error(
+        "the files, the options or the cluster's setup differ from those of the plan with this digest; review a new dry run"
+    )]
+    PlanChanged,
+    #[error("{0}")]
     Internal(String),
     #[error(transparent)]
     Access(#[from] AccessError),
@@ -104,6 +121,8 @@ impl Coded for SetupError {
     fn code(&self) -> Code {
         match self {
             Self::Invalid(_) => Code::InvalidSetup,
+            Self::Risky(_) => Code::RiskNotAccepted,
+            Self::PlanChanged => Code::PlanChanged,
             Self::Internal(_) => Code::Internal,
             Self::Access(error) => error.code(),
             Self::Models(error) => error.code(),
@@ -230,17 +249,6 @@ impl Setups {
                     "the catalogue {name} is left out, because it was added as a file"
                 ));
             }
-            for entry in draft.registry.entries() {
-                if let Some(transport) = &entry.operation.transport
-                    && transport.has_clear_credentials()
-                {
-                    notes.push(format!(
-                        "the URL or command of {} seems to contain a credential; replace it with \
-                         ${{secret:NAME}}",
-                        entry.name
-                    ));
-                }
-            }
             let objects = difference::objects_of(&setup);
             let mut names = names::Names::new(objects.keys(), draft.directory.key_names());
             names.check(&setup, &Setup::default());
@@ -252,7 +260,7 @@ impl Setups {
                 ));
             }
             Ok(ExportedSetup {
-                text: files::text_of(&setup)?,
+                text: files::text_of(redaction::masked(&setup, &mut notes))?,
                 notes,
             })
         })
@@ -260,6 +268,7 @@ impl Setups {
     }
 
     /// Checks a setup, and changes nothing. `describe` fetches and checks the OpenAPI document or gRPC descriptors of a server.
+    /// It may leave a document unfetched only for a plan that will not be committed.
     ///
     /// # Errors
     /// The errors in the files; a conflict if the cluster's setup has changed meanwhile.
@@ -270,28 +279,42 @@ impl Setups {
         tools: Vec<Arc<ToolDocument>>,
         describe: impl Fn(NewServer) -> F,
     ) -> Result<Plan, SetupError> {
-        let source = request.source.clone();
-        if !(1..=SOURCE_CHARS_MAX).contains(&source.chars().count()) || source.contains(char::is_control) {
-            return Err(SetupError::Invalid(format!(
-                "`source` must be one line of 1 to {SOURCE_CHARS_MAX} characters"
-            )));
-        }
-        // A failed or slow `>` leaves an empty file.
-        let is_empty = |file: &&SetupFile| file.text.trim_start_matches('\u{feff}').trim().is_empty();
-        if let Some(file) = request.files.iter().find(is_empty).filter(|_| request.prune) {
-            return Err(SetupError::Invalid(format!(
-                "{} is empty; to prune all that it had, write a comment into it",
-                file.name
-            )));
-        }
+        check_request(request)?;
         let given = request.files.clone();
-        let (files, mut wanted) = blocking(move || Files::read(given)).await?;
+        let (files, wanted) = blocking(move || Files::read(given)).await?;
         self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
         let mut changes = self
             .parts
             .store
             .follow(&[access::TREES, troupe_registry::TREES, &OTHER_TREES[..]].concat());
-        let draft = self.draft().await?;
+        let (draft, this) = (self.draft().await?, self.clone());
+        let order = Order {
+            files,
+            source: request.source.clone(),
+            prune: request.prune,
+            by: by.to_owned(),
+            tools,
+        };
+        let reading = blocking(move || {
+            let before = draft.export();
+            let digest = this.digest(&order, &wanted, &before)?;
+            let wanted = match order.files.have_masks() {
+                true => redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?,
+                false => wanted,
+            };
+            Ok((draft, order, before, wanted, digest))
+        });
+        let (draft, order, before, mut wanted, digest) = reading.await?;
+        // Files that were not reviewed must not cause a request.
+        if request
+            .digest
+            .as_ref()
+            .is_some_and(|reviewed| *reviewed != digest)
+        {
+            return Err(SetupError::PlanChanged);
+        }
+        self.check_format(&wanted, &order.files)?;
+        let (mut has_new_descriptions, mut notes) = (false, Vec::new());
         for (name, server) in wanted
             .servers
             .iter_mut()
@@ -300,26 +323,25 @@ impl Setups {
             if !draft.registry.reuse_description(name, server) {
                 let described = describe(server.clone()).await;
                 let described =
-                    described.map_err(|error| files.error(&[Fault::at(&["servers", name], error)]))?;
+                    described.map_err(|error| order.files.error(&[Fault::at(&["servers", name], error)]))?;
                 (server.openapi, server.grpc) = (described.openapi, described.grpc);
+                notes.extend(stand_in_for_document(name, server));
+                has_new_descriptions = true;
             }
         }
-        let (this, order) = (
-            self.clone(),
-            Order {
-                files,
-                source,
-                prune: request.prune,
-                by: by.to_owned(),
-                tools,
-            },
-        );
+        let this = self.clone();
         let plan = blocking(move || {
-            let mut plan = this.plan_in(draft, &wanted, &order)?;
+            let mut plan = this.plan_in(draft, before, &wanted, &order)?;
             this.parts.store.guard_changes(&mut plan.batch)?;
             Ok(plan)
         });
-        let plan = plan.await?;
+        let mut plan = plan.await?;
+        plan.has_new_descriptions = has_new_descriptions;
+        plan.report.digest = digest;
+        plan.report.notes.extend(notes);
+        if request.strict {
+            plan.report.unaccepted = unaccepted(&plan.report.risks, &request.accept);
+        }
         let changed = match changes.drain().filter(|_| !request.dry_run) {
             None => None,
             Some(TreeChange::Everything) => Some(Conflict {
@@ -337,6 +359,25 @@ impl Setups {
             }
         };
         changed.map_or(Ok(plan), |conflict| Err(WriteError::Conflict(conflict).into()))
+    }
+
+    /// Equal for all callers and at all nodes. Comments, the order of keys and the names of files do not count.
+    fn digest(&self, order: &Order, wanted: &Setup, before: &Setup) -> Result<String, SetupError> {
+        let mut wanted = json!(wanted);
+        wanted.sort_all_objects();
+        let all = serde_json::to_vec(&(&order.source, order.prune, wanted, before, self.managed()?))
+            .map_err(|error| SetupError::Internal(error.to_string()))?;
+        Ok(hex::encode(&Sha256::digest(all)[..DIGEST_BYTES]))
+    }
+
+    fn check_format(&self, wanted: &Setup, files: &Files) -> Result<(), SetupError> {
+        match wanted.groups.iter().find(|(_, group)| group.plans) {
+            Some((name, _)) if self.parts.registry.cluster_format() < ClusterFormat::V4 => {
+                let text = "some nodes cannot store this field; upgrade all nodes first";
+                Err(files.error(&[Fault::at(&["groups", name, "plans"], text)]))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Makes all changes of a plan, or none. All nodes use them when this returns.
@@ -364,6 +405,58 @@ impl Setups {
         }
         Ok(())
     }
+}
+
+fn check_request(request: &ApplySetup) -> Result<(), SetupError> {
+    let source = &request.source;
+    if !(1..=SOURCE_CHARS_MAX).contains(&source.chars().count()) || source.contains(char::is_control) {
+        return Err(SetupError::Invalid(format!(
+            "`source` must be one line of 1 to {SOURCE_CHARS_MAX} characters"
+        )));
+    }
+    // A failed or slow `>` leaves an empty file.
+    let is_empty = |file: &&SetupFile| file.text.trim_start_matches('\u{feff}').trim().is_empty();
+    if let Some(file) = request.files.iter().find(is_empty).filter(|_| request.prune) {
+        return Err(SetupError::Invalid(format!(
+            "{} is empty; to prune all that it had, write a comment into it",
+            file.name
+        )));
+    }
+    for accepted in &request.accept {
+        let kind = accepted.split(':').next().unwrap_or_default();
+        if kind.parse::<RiskKind>().is_err() {
+            return Err(SetupError::Invalid(format!(
+                "`{kind}` is no kind of risk; accept opens, unprotects, stops or destroys"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// The values that `accept` lacks.
+fn unaccepted(risks: &[SetupRisk], accept: &[String]) -> Vec<String> {
+    let of_other_kinds = risks
+        .iter()
+        .filter(|risk| !accept.contains(&risk.kind.to_string()));
+    let needed: BTreeSet<String> = of_other_kinds.map(SetupRisk::acceptance).collect();
+    needed
+        .into_iter()
+        .filter(|value| !accept.contains(value))
+        .collect()
+}
+
+/// Lets the plan go on without a document that was not fetched. Returns the note about it.
+fn stand_in_for_document(name: &str, server: &mut NewServer) -> Option<String> {
+    let source = server
+        .openapi
+        .as_mut()
+        .filter(|source| source.document.is_none())?;
+    let origin = risks::origin_of(source.url.as_ref()?);
+    source.base_url.get_or_insert(origin);
+    source.document = Some(NOT_FETCHED.to_owned());
+    Some(format!(
+        "servers.{name}: the OpenAPI document is unchecked, because a dry run sends no secret, and a planner's makes no request"
+    ))
 }
 
 async fn blocking<T: Send + 'static>(

@@ -4,20 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use troupe_assistant::tools::document::ToolDocument;
-use troupe_policy::Known;
+use troupe_policy::Policy;
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::names_credential;
+use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{Setup, SetupAction, SetupReport};
 use troupe_store::RecordBatch;
 
-use crate::difference::{between, objects_of};
+use crate::difference::{Objects, between, objects_of};
 use crate::draft::Draft;
-use crate::files::{Fault, Files};
+use crate::files::{Fault, Files, printable};
 use crate::names::Names;
+use crate::rights;
+use crate::risks::{openness, risks_of};
 use crate::tools::Tools;
-use crate::{Id, SetupError, Setups, SourceRecord};
+use crate::{Id, SINGLE_TABLES, SetupError, Setups, SourceRecord};
 
-/// Failed expectations, and doubtful names.
+/// Failed expectations, doubtful names, and the objects in a note.
 const FINDINGS_SHOWN_MAX: usize = 20;
 
 /// The source of each object.
@@ -39,6 +42,8 @@ pub struct Plan {
     /// The setups before and after the change.
     pub before: Setup,
     pub after: Setup,
+    /// Whether the change has OpenAPI documents or gRPC descriptors that are not stored yet.
+    pub has_new_descriptions: bool,
     pub(super) draft: Draft,
     pub(super) batch: RecordBatch,
 }
@@ -54,13 +59,13 @@ impl Setups {
     pub(super) fn plan_in(
         &self,
         mut draft: Draft,
+        before: Setup,
         wanted: &Setup,
         order: &Order,
     ) -> Result<Plan, SetupError> {
         let Order {
             files, source, by, ..
         } = order;
-        let before = draft.export();
         let sources = self.stored_sources()?;
         let objects = objects_of(&before);
         let former_policy = draft.directory.policy();
@@ -74,9 +79,10 @@ impl Setups {
             .collect();
         let mut report = SetupReport::default();
         if !order.prune && !left_over.is_empty() {
+            report.has_extra_objects = true;
             report.notes.push(format!(
                 "objects of the source {source} that the files no longer have: {}; --prune removes them",
-                left_over.len()
+                listed(&Vec::from_iter(&left_over))
             ));
         }
         let pruned = if order.prune { left_over } else { BTreeSet::new() };
@@ -119,7 +125,7 @@ impl Setups {
         report.notes.extend(notes_on_sources(order, &sources, &pruned));
 
         let policy = draft.directory.policy();
-        let mut known = draft.known();
+        let known = draft.known();
         let contradictions = policy.contradictions(&Vec::from_iter(&expectations), &known);
         for (name, reason) in wanted.expectations.keys().zip(contradictions) {
             if let Some(reason) = reason
@@ -130,27 +136,25 @@ impl Setups {
             }
         }
         if !report.changes.is_empty() {
-            note_changes(&mut known, &report);
-            report.access = policy.impact_since(&former_policy, known);
+            report.access = rights::impact_of(&former_policy, &policy, known, &report.changes);
+            report.access_by_group = rights::by_group(&report.access, &policy);
+            report.rights =
+                Vec::from_iter(rights::gained(&before, &after).iter().map(|line| printable(line)));
+            let lost = belongings_lost(&former_policy, &pruned);
+            report.risks = risks_of(&before, &after, &report.access, &doubts, &lost);
         }
 
         let mut batch = draft.take_batch()?;
         let owned = sources_after(order, &draft, &sources, &objects, &objects_after);
-        let adopted = owned
-            .keys()
-            .filter(|id| objects.contains_key(*id) && !sources.contains_key(*id))
-            .count();
-        if adopted > 0 {
-            report.notes.push(format!(
-                "existing objects that the source {source} manages from now on: {adopted}"
-            ));
-        }
+        note_adopted(source, &sources, &owned, &objects, &mut report);
+        note_unmanaged(&after, &owned, &objects_after, &mut report);
         self.store_sources(&mut batch, &sources, &owned)?;
         self.note_secrets(wanted, &draft, &mut report);
         Ok(Plan {
             report,
             before,
             after,
+            has_new_descriptions: false,
             draft,
             batch,
         })
@@ -277,17 +281,70 @@ fn changes_of_other_sources(order: &Order, sources: &Sources, report: &SetupRepo
     faults
 }
 
-/// Notes the changes that matter for the impact on access.
-fn note_changes(known: &mut Known, report: &SetupReport) {
-    for change in &report.changes {
-        match (change.table.as_str(), change.action) {
-            ("servers", SetupAction::Add) => known.new_servers.extend([change.name.clone()]),
-            ("virtual_servers", SetupAction::Add) => {
-                known.new_servers.extend([format!("virtual/{}", change.name)])
-            }
-            ("users" | "groups", _) => known.has_changed_callers = true,
-            _ => {}
+/// What removed users and servers lose, in words.
+fn belongings_lost(policy: &Policy, removed: &BTreeSet<Id>) -> BTreeMap<Id, Vec<String>> {
+    let mut keys: BTreeMap<Id, usize> = BTreeMap::new();
+    for principal in policy.principals() {
+        let caller = policy.caller(&principal);
+        if let (Some(_), Some(user)) = (caller.key(), caller.user()) {
+            *keys.entry(("users".to_owned(), user.name.clone())).or_default() += 1;
         }
+    }
+    keys.retain(|id, _| removed.contains(id));
+    let in_words = |count: usize| format!("{count} {}", if count == 1 { "key" } else { "keys" });
+    keys.into_iter()
+        .map(|(id, count)| (id, vec![in_words(count)]))
+        .collect()
+}
+
+fn note_adopted(
+    source: &str,
+    sources: &Sources,
+    owned: &Sources,
+    objects: &Objects,
+    report: &mut SetupReport,
+) {
+    let adopted = owned
+        .keys()
+        .filter(|id| objects.contains_key(*id) && !sources.contains_key(*id))
+        .count();
+    if adopted > 0 {
+        report.notes.push(format!(
+            "existing objects that the source {source} manages from now on: {adopted}"
+        ));
+    }
+}
+
+/// Names the objects that belong to no source.
+fn note_unmanaged(after: &Setup, owned: &Sources, objects: &Objects, report: &mut SetupReport) {
+    let is_built_in = |(table, name): &Id| {
+        SINGLE_TABLES.contains(&table.as_str()) || (table == "catalogs" && name == BUILTIN_CATALOG)
+    };
+    let is_open = openness(after);
+    let (giving, others): (Vec<&Id>, Vec<&Id>) = objects
+        .keys()
+        .filter(|id| !owned.contains_key(*id) && !is_built_in(id))
+        .partition(|id| rights::gives_rights(after, id, &is_open));
+    if !giving.is_empty() {
+        report.has_extra_objects = true;
+        report.notes.push(format!(
+            "objects that no source manages, and that give rights: {}",
+            listed(&giving)
+        ));
+    }
+    if !others.is_empty() {
+        report
+            .notes
+            .push(format!("objects that no source manages: {}", listed(&others)));
+    }
+}
+
+fn listed(ids: &[&Id]) -> String {
+    let shown = ids.iter().take(FINDINGS_SHOWN_MAX);
+    let shown = Vec::from_iter(shown.map(|(table, name)| format!("{table} {name}"))).join(", ");
+    match ids.len().saturating_sub(FINDINGS_SHOWN_MAX) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
     }
 }
 

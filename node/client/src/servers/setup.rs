@@ -11,6 +11,7 @@ use clap::Args;
 use troupe_machine::read_setup_files;
 use troupe_protocol::{
     access::AccessImpact,
+    error::Code,
     setup::{ApplySetup, ExportedSetup, FieldChange, Setup, SetupAction, SetupReport},
     text::escaped,
 };
@@ -22,6 +23,8 @@ use crate::output::{Output, quoted};
 
 /// New OpenAPI documents are fetched one after another.
 const APPLIED_WITHIN: Duration = Duration::from_secs(900);
+/// The exit code of `--exit-code`.
+const DIFFERS: u8 = 5;
 
 #[derive(Debug, Args)]
 pub struct ExportArgs {
@@ -45,6 +48,29 @@ pub struct ApplyArgs {
     /// Show the changes and check the expectations, but change nothing.
     #[arg(long)]
     dry_run: bool,
+    /// With --dry-run: exit with 5 if the cluster differs from the files.
+    ///
+    /// It differs if an object would change, if the source has objects that the files lack, or if an object that no source
+    /// manages gives rights: an allow rule, an open server, a user with a higher role or a group, or a group with claims
+    /// or delegations.
+    #[arg(long, requires = "dry_run")]
+    exit_code: bool,
+    /// Refuse a change with a risk that --accept does not name. A dry run then exits with 1.
+    #[arg(long)]
+    strict: bool,
+    /// Accept all risks of a kind, or those of one object; can be repeated.
+    ///
+    /// `opens`: a server becomes open to every user, or a deny rule denies less. `unprotects`: a guard, limit, ask rule or
+    /// sandbox may protect less, or credentials go to another address or command. `stops`: an enabled server, a virtual
+    /// server or the default model stops working. `destroys`: a user or server is removed with its belongings.
+    #[arg(long, value_name = "KIND[:NAME]", requires = "strict")]
+    accept: Vec<String>,
+    /// Refuse unless the plan has this digest, which a dry run prints.
+    ///
+    /// The digest covers the source, --prune, the meaning of the files and the cluster's setup, but no document that is
+    /// fetched from a URL.
+    #[arg(long, value_name = "DIGEST")]
+    digest: Option<String>,
     /// Remove the objects of this source that the files no longer have.
     ///
     /// Removing a user removes the user's keys. An empty file is refused.
@@ -97,17 +123,30 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         files,
         dry_run: args.dry_run,
         prune: args.prune,
+        strict: args.strict,
+        accept: args.accept,
+        digest: args.digest,
     };
-    let answer = client.post_within(&["setup"], &request, APPLIED_WITHIN).await?;
-    let holds = answer["failed_expectations"]
-        .as_array()
-        .is_some_and(Vec::is_empty);
-    output.show(answer, |report: SetupReport| in_words(&report, args.dry_run))?;
-    Ok(if holds {
-        ExitCode::SUCCESS
-    } else {
-        ExitCode::FAILURE
-    })
+    let answer = match client.post_within(&["setup"], &request, APPLIED_WITHIN).await {
+        // These errors have a line for each finding.
+        Err(error)
+            if !output.json
+                && (error.has_code(Code::InvalidSetup) || error.has_code(Code::RiskNotAccepted)) =>
+        {
+            return Err(CliError::Failed(error.to_string()));
+        }
+        answer => answer?,
+    };
+    let report: SetupReport =
+        serde_json::from_value(answer.clone()).map_err(|error| CliError::unknown_format(&error))?;
+    output.show(answer, |_: serde_json::Value| in_words(&report, args.dry_run))?;
+    if !report.failed_expectations.is_empty() || !report.unaccepted.is_empty() {
+        return Ok(ExitCode::FAILURE);
+    }
+    if args.exit_code && (report.has_extra_objects || !report.changes.is_empty()) {
+        return Ok(ExitCode::from(DIFFERS));
+    }
+    Ok(ExitCode::SUCCESS)
 }
 
 fn in_words(report: &SetupReport, is_dry_run: bool) -> String {
@@ -134,10 +173,12 @@ fn in_words(report: &SetupReport, is_dry_run: bool) -> String {
         }
     }
     if report.access != AccessImpact::default() {
-        impact_in_words(&report.access)
+        impact_in_words(report.access_by_group.as_ref().unwrap_or(&report.access))
             .lines()
             .for_each(|impact| line(impact.to_owned()));
     }
+    report.rights.iter().for_each(|right| line(right.clone()));
+    report.risks.iter().for_each(|risk| line(risk.to_string()));
     report
         .access
         .warnings
@@ -154,6 +195,12 @@ fn in_words(report: &SetupReport, is_dry_run: bool) -> String {
         .failed_expectations
         .iter()
         .for_each(|failed| line(format!("FAILED {failed}")));
+    if let Some(refusal) = report.refusal() {
+        line(format!("FAILED {refusal}"));
+    }
+    if !report.digest.is_empty() {
+        line(format!("digest: {}", report.digest));
+    }
     let [added, changed, removed] = counts;
     line(match is_dry_run {
         _ if report.changes.is_empty() => "no changes".to_owned(),

@@ -6,6 +6,7 @@ mod large;
 mod names;
 mod owners;
 mod round_trip;
+mod strict;
 
 use std::time::Duration;
 

@@ -10,6 +10,7 @@
 //! - here: the search through a text and its decoded forms; `decode`: these forms
 //! - `formats`, `named`: secrets; `personal`: e-mail addresses, card and account numbers
 //! - `mask`: masking of texts and JSON; `lines`: of output that comes line by line; `schema`: JSON Schemas that masked values fit
+//! - `settings`: masking of the cluster's own settings
 
 mod decode;
 mod formats;
@@ -18,6 +19,7 @@ mod mask;
 mod named;
 mod personal;
 mod schema;
+mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -31,6 +33,7 @@ use decode::Plain;
 pub use lines::LineMasker;
 pub use mask::{Found, Masker, Purpose, uri_tag};
 pub use schema::admit_masks;
+pub use settings::{MASKED_CREDENTIAL, without_credentials};
 
 /// Base64 within Base64 is decoded to this depth.
 const BASE64_DEPTH_MAX: usize = 2;

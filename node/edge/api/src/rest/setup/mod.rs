@@ -5,13 +5,16 @@ mod folder;
 use std::collections::BTreeSet;
 
 use axum::{Json, extract::State};
+use troupe_adapters::openapi::{self, DocumentError, Fetching};
 use troupe_connections::upstream::is_secret_at_server;
 use troupe_policy::audit::NewAuditEvent;
 use troupe_protocol::{
-    access::Principal,
+    access::{Principal, Role},
+    error::Code,
     server::{NewServer, ServerName},
     setup::{ApplySetup, ExportedSetup, ManagedObject, SetupAction, SetupReport},
 };
+use troupe_secrets::sensitive::without_credentials;
 use troupe_setup::{Plan, SetupError};
 use troupe_store::WriteError;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -23,7 +26,7 @@ use super::access::{self, guards};
 use super::servers::{descriptions, server_accounts};
 use crate::state::ApiState;
 use troupe_edge::extract::DocumentJson;
-use troupe_edge::{ApiResult, Caller};
+use troupe_edge::{ApiError, ApiResult, Caller};
 
 /// This route has no timeout: a setup is not interrupted between its write and its audit entries.
 pub const PATH: &str = "/api/v1/setup";
@@ -38,24 +41,35 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(list_managed))
 }
 
-/// Returns the setup as one TOML file. Secrets appear by name only.
+/// Returns the setup as one TOML file. Secrets appear by name only, and credentials in clear text are masked.
 #[utoipa::path(get, path = "/api/v1/setup", tag = "setup", responses((status = 200, body = ExportedSetup)))]
-async fn export_setup(State(state): State<ApiState>) -> ApiResult<Json<ExportedSetup>> {
-    Ok(Json(state.setups.export().await?))
+async fn export_setup(State(state): State<ApiState>, caller: Caller) -> ApiResult<Json<ExportedSetup>> {
+    let audited = state.auditing(&caller, "setup.export", "");
+    let exported = state.setups.export().await;
+    audited.ended(&exported);
+    Ok(Json(exported?))
 }
 
-/// Applies a setup: all changes, or none.
+/// Applies a setup: all changes, or none. Planners can make dry runs only.
 #[utoipa::path(post, path = "/api/v1/setup", tag = "setup", request_body = ApplySetup, responses((status = 200, body = SetupReport)))]
 async fn apply_setup(
     State(state): State<ApiState>,
     caller: Caller,
     DocumentJson(request): DocumentJson<ApplySetup>,
 ) -> ApiResult<Json<SetupReport>> {
-    let audited = (!request.dry_run).then(|| state.auditing(&caller, "setup.apply", &request.source));
-    let applied = Box::pin(apply(&state, &request, &caller.principal)).await;
-    if let Some(audited) = audited {
-        audited.ended(&applied);
+    let action = if request.dry_run {
+        "setup.plan"
+    } else {
+        "setup.apply"
+    };
+    let audited = state.auditing(&caller, action, &request.source);
+    if !request.dry_run && !caller.principal.may(Role::Admin) {
+        let detail = "only administrators apply a setup; planners can use --dry-run";
+        audited.ended(&Err::<(), _>(detail));
+        return Err(ApiError::new(Code::Forbidden, detail));
     }
+    let applied = Box::pin(apply(&state, &request, &caller.principal)).await;
+    audited.ended(&applied);
     Ok(Json(applied?))
 }
 
@@ -76,6 +90,65 @@ async fn list_managed(State(state): State<ApiState>, caller: Caller) -> ApiResul
     Ok(Json(managed))
 }
 
+async fn make_plan(
+    state: &ApiState,
+    request: &ApplySetup,
+    by: &Principal,
+    sends_secrets: bool,
+) -> Result<Plan, SetupError> {
+    let describe = |mut server: NewServer| async move {
+        if server.openapi.is_some() && !sends_secrets {
+            describe_without_secrets(&mut server, by)
+                .await
+                .map_err(|error| error.to_string())?;
+        } else {
+            descriptions::prepare(state, &mut server)
+                .await
+                .map_err(|error| error.problem().detail.clone())?;
+        }
+        Ok(server)
+    };
+    state
+        .setups
+        .plan(request, &by.name, state.router.all_tools(), describe)
+        .await
+}
+
+/// Leaves the OpenAPI document unfetched if the caller is a planner, or if the document may need a credential.
+async fn describe_without_secrets(server: &mut NewServer, by: &Principal) -> Result<(), DocumentError> {
+    let Some(source) = &mut server.openapi else {
+        return Ok(());
+    };
+    let url = serde_json::json!(source.url);
+    let fetching = Fetching {
+        ca_certificate: server.ca_certificate.clone().filter(|pem| !pem.is_empty()),
+        is_offline: !by.may(Role::Admin) || without_credentials("url", &url) != url,
+        ..Fetching::default()
+    };
+    match openapi::prepare(source, &fetching).await {
+        Err(DocumentError::Unreachable { .. }) if fetching.is_offline || !server.headers.is_empty() => Ok(()),
+        prepared => prepared.map(drop),
+    }
+}
+
+/// Refuses what only a dry run may report.
+fn check(report: &SetupReport) -> Result<(), SetupError> {
+    if !report.failed_expectations.is_empty() {
+        return Err(SetupError::Invalid(report.failed_expectations.join("\n")));
+    }
+    match report.refusal() {
+        Some(advice) => {
+            let risks = report
+                .risks
+                .iter()
+                .filter(|risk| report.unaccepted.contains(&risk.acceptance()));
+            let lines: Vec<_> = risks.map(ToString::to_string).chain([advice]).collect();
+            Err(SetupError::Risky(lines.join("\n")))
+        }
+        None => Ok(()),
+    }
+}
+
 async fn apply(state: &ApiState, request: &ApplySetup, by: &Principal) -> Result<SetupReport, SetupError> {
     let mut plans = 1;
     loop {
@@ -91,22 +164,17 @@ async fn apply_once(
     request: &ApplySetup,
     by: &Principal,
 ) -> Result<SetupReport, SetupError> {
-    let describe = |mut server: NewServer| async move {
-        descriptions::prepare(state, &mut server)
-            .await
-            .map_err(|error| error.problem().detail.clone())?;
-        Ok(server)
-    };
     state.vault.refresh().await;
-    let mut plan = state
-        .setups
-        .plan(request, &by.name, state.router.all_tools(), describe)
-        .await?;
+    // A plan that may still be refused sends no secret.
+    let sends_secrets = !request.dry_run && !request.strict;
+    let mut plan = Box::pin(make_plan(state, request, by, sends_secrets)).await?;
     if request.dry_run {
         return Ok(plan.report);
     }
-    if !plan.report.failed_expectations.is_empty() {
-        return Err(SetupError::Invalid(plan.report.failed_expectations.join("\n")));
+    check(&plan.report)?;
+    if !sends_secrets && plan.has_new_descriptions {
+        plan = Box::pin(make_plan(state, request, by, true)).await?;
+        check(&plan.report)?;
     }
     super::servers::virtual_servers::check_planned(state, &plan).await?;
     for (name, guard) in &plan.after.guards {

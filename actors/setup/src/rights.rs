@@ -1,0 +1,177 @@
+//! The part of a plan that declares who gets which access and which rights. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use troupe_policy::{Known, Policy};
+use troupe_protocol::access::{AccessImpact, Role, RuleCaller, RuleEffect};
+use troupe_protocol::setup::{GroupSetup, Setup, SetupAction, SetupChange, UserSetup};
+
+use crate::Id;
+use crate::risks::rule_covers;
+
+/// Longer lists of callers are shown as groups.
+const CALLERS_LISTED_MAX: usize = 20;
+
+/// The calls that callers gain and lose.
+pub(super) fn impact_of(
+    before: &Policy,
+    after: &Policy,
+    mut known: Known,
+    changes: &[SetupChange],
+) -> AccessImpact {
+    // The policies compare rules, not items. So all that a virtual server offers with other items counts as gained.
+    let mut refilled = Known::default();
+    for change in changes {
+        let has_other_items = change.fields.iter().any(|field| field.field.starts_with("items"));
+        match (change.table.as_str(), change.action) {
+            ("servers", SetupAction::Add) => known.new_servers.extend([change.name.clone()]),
+            ("virtual_servers", SetupAction::Add) => {
+                known.new_servers.extend([format!("virtual/{}", change.name)])
+            }
+            ("virtual_servers", SetupAction::Change) if has_other_items => {
+                refilled.new_servers.insert(format!("virtual/{}", change.name));
+                let same = known
+                    .virtual_servers
+                    .iter()
+                    .find(|(server, _)| server.name.as_str() == change.name);
+                refilled.virtual_servers.extend(same.cloned());
+            }
+            ("users" | "groups", _) => known.has_changed_callers = true,
+            _ => {}
+        }
+    }
+    let mut impact = after.impact_since(before, known);
+    if !refilled.virtual_servers.is_empty() {
+        let offered = after.impact_since(before, refilled);
+        impact.gains.extend(offered.gains);
+        impact.warnings.extend(offered.warnings);
+    }
+    impact
+}
+
+/// The impact with groups in place of long lists of users; `None` if it has no long list.
+pub(super) fn by_group(impact: &AccessImpact, policy: &Policy) -> Option<AccessImpact> {
+    let mut all = impact.gains.iter().chain(&impact.losses);
+    if all.all(|affected| affected.callers.len() <= CALLERS_LISTED_MAX) {
+        return None;
+    }
+    let with_claims: Vec<_> = policy.groups().filter(|group| !group.claims.is_empty()).collect();
+    let mut members: BTreeMap<RuleCaller, Vec<RuleCaller>> = BTreeMap::new();
+    for user in policy.users().filter(|user| !user.is_deactivated) {
+        let claimed = with_claims
+            .iter()
+            .filter(|group| group.claims.iter().any(|claim| user.claims.contains(claim)));
+        let groups = user.groups.iter().chain(claimed.map(|group| &group.name));
+        for group in groups
+            .cloned()
+            .map(RuleCaller::Group)
+            .chain([RuleCaller::Everyone])
+        {
+            members
+                .entry(group)
+                .or_default()
+                .push(RuleCaller::User(user.name.clone()));
+        }
+    }
+    let mut members = Vec::from_iter(members);
+    members.sort_by_key(|(_, users)| std::cmp::Reverse(users.len()));
+    let mut short = impact.clone();
+    let all = short.gains.iter_mut().chain(&mut short.losses);
+    for affected in all.filter(|affected| affected.callers.len() > CALLERS_LISTED_MAX) {
+        let whole = BTreeSet::from_iter(std::mem::take(&mut affected.callers));
+        let mut rest = whole.clone();
+        for (group, users) in &members {
+            if users.iter().all(|user| whole.contains(user)) && users.iter().any(|user| rest.contains(user)) {
+                affected.callers.push(group.clone());
+                for user in users {
+                    rest.remove(user);
+                }
+            }
+        }
+        affected.callers.extend(rest);
+    }
+    Some(short)
+}
+
+/// What a group permits beyond calls.
+fn delegated(group: &GroupSetup) -> Vec<String> {
+    let mut rights: Vec<_> = group
+        .owns
+        .iter()
+        .map(|server| format!("owner of {server}"))
+        .collect();
+    rights.extend(group.audits.then(|| "auditor".to_owned()));
+    rights.extend(group.plans.then(|| "planner".to_owned()));
+    rights
+}
+
+/// The gains that the impact cannot show, in words.
+pub(super) fn gained(before: &Setup, after: &Setup) -> Vec<String> {
+    let mut lines = Vec::new();
+    let is_active = |user: &&UserSetup| user.is_deactivated != Some(true);
+    for (name, user) in after.users.iter().filter(|(_, user)| is_active(user)) {
+        let former = before.users.get(name).filter(is_active);
+        if let Some(role) = user.role
+            && role > former.and_then(|former| former.role).unwrap_or(Role::User)
+        {
+            lines.push(format!("user:{name} gains the role {role}"));
+        }
+        for group in user
+            .groups
+            .iter()
+            .filter(|group| former.is_none_or(|former| !former.groups.contains(group)))
+        {
+            for right in after.groups.get(group).into_iter().flat_map(delegated) {
+                lines.push(format!("user:{name} becomes {right}, as a member of {group}"));
+            }
+        }
+    }
+    for (name, group) in &after.groups {
+        let former = before.groups.get(name).cloned().unwrap_or_default();
+        let (had, has) = (delegated(&former), delegated(group));
+        for right in has.iter().filter(|right| !had.contains(right)) {
+            lines.push(format!("each member of group:{name} becomes {right}"));
+        }
+        for claim in group.claims.iter().filter(|claim| !former.claims.contains(claim)) {
+            lines.push(format!(
+                "accounts with the claim {claim} gain all rights of group:{name}"
+            ));
+        }
+    }
+    // The impact counts conditions without comparing them, and describes the present only.
+    for (name, rule) in after
+        .rules
+        .iter()
+        .filter(|(_, rule)| rule.effect == RuleEffect::Allow)
+    {
+        let former = before.rules.get(name);
+        let is_beyond_impact =
+            rule.condition.is_some() || former.is_some_and(|former| former.expires_at.is_some());
+        if is_beyond_impact && !former.is_some_and(|former| rule_covers(former, rule)) {
+            lines.push(format!(
+                "the rule {name} may allow more calls: {}",
+                rule.in_words()
+            ));
+        }
+    }
+    lines
+}
+
+/// Whether an object gives a caller a role, a delegation or calls.
+pub(super) fn gives_rights(setup: &Setup, (table, name): &Id, is_open: impl Fn(&str) -> bool) -> bool {
+    match table.as_str() {
+        "users" => setup.users.get(name).is_some_and(|user| {
+            user.is_deactivated != Some(true) && (user.role.is_some() || !user.groups.is_empty())
+        }),
+        "groups" => setup
+            .groups
+            .get(name)
+            .is_some_and(|group| *group != GroupSetup::default()),
+        "rules" => setup
+            .rules
+            .get(name)
+            .is_some_and(|rule| rule.effect == RuleEffect::Allow),
+        "servers" => is_open(name),
+        _ => false,
+    }
+}
