@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use troupe_assistant::tools::document::ToolDocument;
 use troupe_policy::arguments_read_by;
-use troupe_protocol::access::NewAccessRule;
+use troupe_protocol::access::{NewAccessRule, RuleEffect};
 use troupe_protocol::condition::may_have_argument;
 use troupe_protocol::pattern::{matches, names_tool, without_server};
 use troupe_protocol::server::name::BUILTIN_SERVER;
@@ -76,7 +76,7 @@ impl<'a> Tools<'a> {
         })
     }
 
-    /// Probable mistakes in the rules and virtual servers that change. They are no errors, because tools can come later.
+    /// Probable mistakes in the rules, guards, limits and virtual servers that change. They are no errors, because tools can come later.
     pub fn doubts(&self) -> Vec<Fault> {
         let mut doubts = Vec::new();
         for (name, rule) in self
@@ -86,6 +86,20 @@ impl<'a> Tools<'a> {
             .filter(|(name, rule)| self.before.rules.get(*name) != Some(rule))
         {
             doubts.extend(self.doubts_of_rule(name, rule));
+        }
+        for (name, guard) in &self.after.guards {
+            if self.before.guards.get(name) != Some(guard) {
+                doubts.extend(self.doubts_of_tools(["guards", name, "tools"], &guard.servers, &guard.tools));
+            }
+        }
+        for (name, limit) in &self.after.limits {
+            if self.before.limits.get(name) != Some(limit) {
+                doubts.extend(self.doubts_of_tools(
+                    ["limits", name, "tool"],
+                    limit.server.as_slice(),
+                    limit.tool.as_slice(),
+                ));
+            }
         }
         let virtual_servers = self.after.virtual_servers.iter();
         for (name, server) in
@@ -107,6 +121,15 @@ impl<'a> Tools<'a> {
             }
         }
         doubts
+    }
+
+    /// Guards and limits select tools as rules do, but no server means all servers.
+    fn doubts_of_tools(&self, path: [&str; 3], servers: &[String], tools: &[String]) -> Vec<Fault> {
+        let mut rule = NewAccessRule::new(RuleEffect::Deny, Vec::new(), servers.to_vec());
+        rule.servers.extend(servers.is_empty().then(|| "*".to_owned()));
+        rule.tools = tools.to_vec();
+        let doubts = self.doubts_of_rule("", &rule).into_iter();
+        doubts.map(|doubt| Fault::at(&path, doubt.text)).collect()
     }
 
     fn doubts_of_rule(&self, name: &str, rule: &NewAccessRule) -> Vec<Fault> {

@@ -139,6 +139,7 @@ impl Policy {
             .flat_map(|rule| &rule.definition.callers)
             .collect();
         let has_conditions = policies.iter().any(|policy| policy.has_conditions_on_callers());
+        let names_roles = named.iter().any(|caller| matches!(caller, RuleCaller::Role(_)));
         let mut principals = self.principals();
         principals.extend(
             before
@@ -154,8 +155,13 @@ impl Policy {
                 |key| RuleCaller::Key(key.name.clone()),
             );
             let is_named = has_conditions || named.contains(&caller);
-            // Any other key of a user shares the user's fate.
-            if key.is_some_and(|key| key.user.is_some()) && !named.contains(&caller) {
+            // Any other key of a user shares the user's fate, unless rules tell their roles apart.
+            let has_other_role = |policy: &&Self| {
+                let user = policy.caller(&principal).user();
+                user.is_some_and(|user| user.role != policy.role_of(&principal))
+            };
+            let is_apart = is_named || (names_roles && policies.iter().any(has_other_role));
+            if key.is_some_and(|key| key.user.is_some()) && !is_apart {
                 continue;
             }
             let facts = policies.map(|policy| {
