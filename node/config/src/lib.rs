@@ -142,6 +142,8 @@ pub struct NodeConfig {
     pub setup_folder: String,
     /// Whether objects that leave the setup folder are removed.
     pub setup_prune: bool,
+    /// Whether a change of the setup folder with a risk is refused.
+    pub setup_strict: bool,
 }
 
 impl NodeConfig {
@@ -168,6 +170,7 @@ impl Default for NodeConfig {
             shutdown_timeout_ms: const { Bounded::new(10 * SECOND_MS) },
             setup_folder: String::new(),
             setup_prune: false,
+            setup_strict: false,
         }
     }
 }

@@ -54,6 +54,7 @@ Exit codes:
   2  the arguments or settings are invalid
   3  no running node was found
   4  the API key is missing or invalid, or its role does not permit the command
+  5  the cluster differs from the files (apply --exit-code)
 
 Every node serves the manual at /manual: http://127.0.0.1:7500/manual";
 

@@ -195,6 +195,10 @@ pub struct NewGroup {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub audits: Option<bool>,
+    /// Whether the members are planners. Default: the current value of an existing group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub plans: Option<bool>,
 }
 
 /// A group of users. Access rules name it as `group:NAME`.
@@ -227,6 +231,10 @@ pub struct Delegation {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     pub audits: bool,
+    /// Whether the members are planners, who export the setup and make dry runs of setup files.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    pub plans: bool,
 }
 
 impl Delegation {

@@ -92,7 +92,7 @@ pub enum UserCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum GroupCommand {
-    /// Add a group, or change its single sign-on accounts (--claim), its servers (--owns) or --audits.
+    /// Add a group, or change its single sign-on accounts (--claim), its servers (--owns), --audits or --plans.
     Add {
         /// Name of the group.
         name: String,
@@ -124,6 +124,12 @@ pub enum GroupCommand {
         /// Take --audits back.
         #[arg(long, conflicts_with = "audits")]
         no_audits: bool,
+        /// Let the members run `troupe export` and `troupe apply --dry-run`.
+        #[arg(long)]
+        plans: bool,
+        /// Take --plans back.
+        #[arg(long, conflicts_with = "plans")]
+        no_plans: bool,
     },
     /// List the groups and their members.
     List,
@@ -238,6 +244,8 @@ pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -
             no_owns,
             audits,
             no_audits,
+            plans,
+            no_plans,
         } => {
             let groups = read::<Page<Group>>(
                 client
@@ -261,6 +269,7 @@ pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -
                         claims: Some(claims),
                         owns: (no_owns || !owns.is_empty()).then_some(owns),
                         audits: (audits || no_audits).then_some(audits),
+                        plans: (plans || no_plans).then_some(plans),
                     },
                 )
                 .await?;
@@ -376,7 +385,7 @@ fn users_in_words(users: Vec<User>) -> String {
 }
 
 fn groups_in_words(groups: Vec<Group>, users: &[User]) -> String {
-    let mut table = Table::new(&["name", "members", "claims", "owns", "audits"]);
+    let mut table = Table::new(&["name", "members", "claims", "owns", "audits", "plans"]);
     for group in groups {
         let members = users.iter().filter(|user| user.groups.contains(&group.name));
         let members: Vec<&str> = members.map(|user| user.name.as_str()).collect();
@@ -386,6 +395,7 @@ fn groups_in_words(groups: Vec<Group>, users: &[User]) -> String {
             group.claims.join(", "),
             group.delegation.owns.join(", "),
             if group.delegation.audits { "yes" } else { "" }.to_owned(),
+            if group.delegation.plans { "yes" } else { "" }.to_owned(),
         ]);
     }
     table.or("no groups; create one with `troupe group add NAME`")

@@ -24,6 +24,8 @@ pub enum Delegates {
     Owners,
     Auditors,
     OwnersAndAuditors,
+    /// The handler keeps them to dry runs.
+    Planners,
 }
 
 impl Delegates {
@@ -32,6 +34,7 @@ impl Delegates {
             Self::Owners => "the server's owners",
             Self::Auditors => "auditors",
             Self::OwnersAndAuditors => "the server's owners and auditors",
+            Self::Planners => "planners",
         }
     }
 }
@@ -55,6 +58,7 @@ const ADMIN: Access = Access::Role(Role::Admin);
 const OPERATOR_OR_OWNER: Access = Access::Delegated(Role::Operator, Delegates::Owners);
 const ADMIN_OR_OWNER: Access = Access::Delegated(Role::Admin, Delegates::Owners);
 const ADMIN_OR_AUDITOR: Access = Access::Delegated(Role::Admin, Delegates::Auditors);
+const ADMIN_OR_PLANNER: Access = Access::Delegated(Role::Admin, Delegates::Planners);
 const READER_OF_RULES: Access = Access::Delegated(Role::Admin, Delegates::OwnersAndAuditors);
 
 pub const RULES: &[Rule] = &[
@@ -129,8 +133,8 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/servers/{name}/upgrade", ADMIN),
     rule("GET", "/api/v1/sandbox", OPERATOR),
     // the setup as files
-    rule("GET", "/api/v1/setup", ADMIN),
-    rule("POST", "/api/v1/setup", ADMIN),
+    rule("GET", "/api/v1/setup", ADMIN_OR_PLANNER),
+    rule("POST", "/api/v1/setup", ADMIN_OR_PLANNER),
     rule("GET", "/api/v1/setup/sources", READER_OF_RULES),
     rule("GET", "/api/v1/access/matrix", READER_OF_RULES),
     // catalogues

@@ -19,6 +19,7 @@
   let claims = $state(before?.claims ?? []);
   let owns = $state(before?.owns ?? []);
   let audits = $state(before?.audits ?? false);
+  let plans = $state(before?.plans ?? false);
   let servers = $state.raw<string[]>([]);
   /** Whether the group exists while its members are still being added. */
   let isCreated = $state(false);
@@ -35,7 +36,7 @@
       if (!before && !isCreated && taken.includes(name.trim())) throw new Error(`The group ${name.trim()} already exists. Edit that group instead.`);
       // Nodes of earlier releases refuse these fields.
       const delegation = owns.length > 0 || audits || before?.owns || before?.audits ? { owns, audits } : {};
-      const { name: saved } = await groups.put({ name: name.trim(), claims, ...delegation });
+      const { name: saved } = await groups.put({ name: name.trim(), claims, ...delegation, ...(plans || before?.plans ? { plans } : {}) });
       isCreated = true;
       // Another administrator may have changed users since the dialog was opened.
       for (const change of membershipChanges(saved, members, await users.list())) {
@@ -71,6 +72,10 @@
     <div>
       <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-audits-hint" bind:checked={audits} />Auditors</label>
       <p id="{id}-audits-hint" class="hint">The members read the audit log, the call records and the access rules.</p>
+    </div>
+    <div>
+      <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-plans-hint" bind:checked={plans} />Planners</label>
+      <p id="{id}-plans-hint" class="hint">The members export the setup and make dry runs of setup files.</p>
     </div>
     {#if error}<Problem {error} />{/if}
   </form>

@@ -59,6 +59,7 @@
                 {group.name} <Managed table="groups" name={group.name} />
                 {#if group.owns}<span class="text-muted block text-xs font-normal">Owns {group.owns.join(", ")}</span>{/if}
                 {#if group.audits}<span class="text-muted block text-xs font-normal">Auditors</span>{/if}
+                {#if group.plans}<span class="text-muted block text-xs font-normal">Planners</span>{/if}
               </td>
               <td class="w-full">
                 {#if members.length === 0}

@@ -70,9 +70,12 @@ impl<'a> Caller<'a> {
             return all;
         }
         for Group { name, delegation, .. } in self.groups.values() {
-            if (delegation.audits || !delegation.owns.is_empty()) && self.is_member_of(name) {
+            if (delegation.audits || delegation.plans || !delegation.owns.is_empty())
+                && self.is_member_of(name)
+            {
                 all.owns.extend_from_slice(&delegation.owns);
                 all.audits |= delegation.audits;
+                all.plans |= delegation.plans;
             }
         }
         all.owns.sort();

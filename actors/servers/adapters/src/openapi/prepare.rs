@@ -42,6 +42,8 @@ pub struct Fetching {
     pub headers: BTreeMap<String, SecretString>,
     /// Trusted certificates in PEM format.
     pub ca_certificate: Option<String>,
+    /// Whether no request may be made.
+    pub is_offline: bool,
 }
 
 /// Fetches the document if only its URL is given, with the files to which it refers. Checks that it has operations and the
@@ -64,6 +66,7 @@ pub async fn prepare(source: &mut OpenApiSource, fetching: &Fetching) -> Result<
         service,
         headers: caller_name::filled_in(headers, None),
         ca_certificate: fetching.ca_certificate.as_deref(),
+        is_offline: fetching.is_offline,
         deadline,
     };
     let text = match (source.document.take(), &source.url) {
@@ -279,12 +282,18 @@ struct Fetcher<'a> {
     service: Option<Url>,
     headers: HeaderMap,
     ca_certificate: Option<&'a str>,
+    is_offline: bool,
     deadline: Deadline,
 }
 
 impl Fetcher<'_> {
     /// The text at a URL, and its URL after redirects.
     async fn fetch(&self, url: Url) -> Result<(String, Url), NotFetched> {
+        if self.is_offline {
+            return Err(NotFetched::Unreachable(
+                "this dry run makes no request".to_owned(),
+            ));
+        }
         let client = http_client::for_server(&url, self.ca_certificate).map_err(NotFetched::Unreachable)?;
         let get = || client.get(url.clone()).timeout(self.deadline.remaining());
         let failed = |error| NotFetched::Unreachable(http_client::with_remedy(in_words(&error)));

@@ -29,7 +29,7 @@ impl EdgeState {
     }
 
     pub fn is_delegate(&self, principal: &Principal, delegates: Delegates, path: &str) -> bool {
-        let Delegation { owns, audits } = self.delegation(principal);
+        let Delegation { owns, audits, plans } = self.delegation(principal);
         let server = path
             .strip_prefix(SERVERS_PATH)
             .and_then(|rest| rest.split('/').next());
@@ -37,6 +37,7 @@ impl EdgeState {
         match delegates {
             Delegates::Owners => is_owner,
             Delegates::Auditors => audits,
+            Delegates::Planners => plans,
             Delegates::OwnersAndAuditors => is_owner || audits,
         }
     }

@@ -66,6 +66,7 @@ impl DirectoryDraft {
                         claims: group.claims.clone(),
                         owns: group.delegation.owns.clone(),
                         audits: group.delegation.audits,
+                        plans: group.delegation.plans,
                     },
                 )
             })
@@ -129,6 +130,7 @@ impl DirectoryDraft {
             claims: Some(wanted.claims.clone()),
             owns: Some(wanted.owns.clone()),
             audits: Some(wanted.audits),
+            plans: Some(wanted.plans),
         };
         let group = self.state.directory().group(&new, by, now())?;
         if self.state.directory().groups.get(name) != Some(&group) {

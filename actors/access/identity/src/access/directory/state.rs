@@ -197,6 +197,7 @@ impl Directory {
         let delegation = Delegation {
             owns,
             audits: new.audits.unwrap_or(former.audits),
+            plans: new.plans.unwrap_or(former.plans),
         };
         if known.is_none() && self.groups.len() >= self.capacity.groups_max {
             return Err(AccessError::Full {

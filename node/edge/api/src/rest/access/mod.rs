@@ -234,6 +234,12 @@ async fn put_group(
     if let Some(audits) = new.audits {
         subject = format!("{subject}, audits: {audits}");
     }
+    if let Some(plans) = new.plans {
+        if plans && state.registry.cluster_format() < troupe_protocol::cluster::ClusterFormat::V4 {
+            return Err(RegistryError::EarlierRelease { field: "plans" }.into());
+        }
+        subject = format!("{subject}, plans: {plans}");
+    }
     let audited = state.auditing(&caller, "group.put", &subject);
     let put = state.access.put_group(new, &caller.principal).await;
     audited.ended(&put);

@@ -113,6 +113,7 @@ async fn fetching(
     Fetching {
         headers,
         ca_certificate: ca_certificate.filter(|pem| !pem.is_empty()),
+        is_offline: false,
     }
 }
 

@@ -96,6 +96,8 @@ async fn problem_with(state: &ApiState, files: Result<Vec<SetupFile>, String>) -
             files: files?,
             dry_run: false,
             prune: state.config.node.setup_prune,
+            strict: state.config.node.setup_strict,
+            ..ApplySetup::default()
         };
         Box::pin(super::apply(state, &request, &Principal::node()))
             .await
