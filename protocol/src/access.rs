@@ -183,6 +183,15 @@ pub struct Principal {
     #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub acts_for: Option<KeyId>,
+    /// Whether the key has restrictions. It then reaches only the conversations and documents that it has created.
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restricted: bool,
+    /// Whether the principal is in a permitted call of a tool for documents, which reads added documents despite
+    /// `is_restricted`.
+    #[cfg_attr(test, ts(skip))]
+    #[serde(skip)]
+    pub calls_document_tool: bool,
     /// The virtual server through which the principal makes this request.
     #[cfg_attr(test, ts(skip))]
     #[serde(skip)]
@@ -260,6 +269,8 @@ impl Principal {
             tools: ToolsShown::Full,
             client: ClientFit::default(),
             acts_for: None,
+            is_restricted: false,
+            calls_document_tool: false,
             via: None,
             client_headers: BTreeMap::new(),
         }
@@ -283,6 +294,12 @@ impl Principal {
     /// The key that owns the principal's data, unless a user does.
     pub fn owning_key(&self) -> Option<KeyId> {
         self.acts_for.or(self.key_id)
+    }
+
+    /// The key, if it is restricted and shares its identity with a user or another key, whose data it must not reach.
+    pub fn confined_key(&self) -> Option<KeyId> {
+        let shares_identity = self.user.is_some() || self.acts_for.is_some();
+        self.key_id.filter(|_| self.is_restricted && shares_identity)
     }
 
     /// Whether this is the identity of the principal, or of a user that was linked to it.
@@ -366,6 +383,10 @@ pub struct KeyInfo {
     #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
+    /// Whether the key is refused because the user on whom it depends is deactivated.
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_user_deactivated: bool,
     /// Restrictions of the key.
     #[cfg_attr(test, ts(as = "Option<KeyScope>", optional))]
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
@@ -386,6 +407,20 @@ pub struct KeyInfo {
     #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
+}
+
+/// A change that someone else made to the caller's user, keys or accounts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct ChangeByOther {
+    /// Time of the change.
+    pub at: Timestamp,
+    /// Name of the user or key that made the change.
+    pub actor: String,
+    /// Action in the audit log, such as `key.create`.
+    pub action: String,
+    /// Subject of the action, such as the name of a key.
+    pub subject: String,
 }
 
 /// Request for a new API key.

@@ -155,6 +155,10 @@ pub struct Me {
     /// What the caller's groups permit beyond the role.
     #[serde(flatten)]
     pub delegation: crate::access::Delegation,
+    /// Name of the user behind the key or account, if known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub user: Option<String>,
     /// ID of the node.
     pub node_id: NodeId,
     /// Name of the node.

@@ -257,6 +257,10 @@ pub struct AccessRule {
     pub created_at: Timestamp,
     /// Principal that created the rule.
     pub created_by: String,
+    /// Whether an owner of the servers wrote the definition, and not an administrator.
+    #[cfg_attr(test, ts(as = "Option<bool>", optional))]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_owner: bool,
 }
 
 /// Definition of an access rule.

@@ -270,6 +270,12 @@ pub struct KeyScope {
 }
 
 impl KeyScope {
+    /// Whether the key may use everything of this server.
+    pub fn includes_all_of(&self, server: &str) -> bool {
+        let has_server = self.servers.is_empty() || crate::pattern::matches_any(&self.servers, server);
+        has_server && self.tools.is_empty() && !self.read_only && self.virtual_servers.is_empty()
+    }
+
     /// Whether the key has no restrictions.
     pub fn is_everything(&self) -> bool {
         *self == Self::default()

@@ -27,6 +27,7 @@
   import { type Theme, theme } from "$lib/theme.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import { routes } from "../routes";
+  import ChangesByOthers from "./ChangesByOthers.svelte";
   import GoTo from "./GoTo.svelte";
   import Loading from "./Loading.svelte";
   import Logo from "./Logo.svelte";
@@ -168,6 +169,7 @@
         <WifiOff class="size-3.5" aria-hidden="true" />The connection to Troupe is lost. Reconnecting …
       </p>
     {/if}
+    {#if session.me?.user}{#key session.me.user}<ChangesByOthers user={session.me.user} />{/key}{/if}
     {#if session.may("operator") && here?.href !== "/chat"}<StatusStrip onsearch={() => (isSearching = true)} />{/if}
     <main bind:this={main} id="main" tabindex="-1" class={["min-h-0 flex-1 outline-none", cluster.isOld && "grayscale"]}>
       {#if isLoading}<Loading />{/if}

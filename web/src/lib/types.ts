@@ -40,6 +40,7 @@ export type { Candidate } from "./wire/Candidate";
 export type { Catalog } from "./wire/Catalog";
 export type { CatalogEntry } from "./wire/CatalogEntry";
 export type { CatalogEntryDetail } from "./wire/CatalogEntryDetail";
+export type { ChangeByOther } from "./wire/ChangeByOther";
 export type { ClusterEvent } from "./wire/ClusterEvent";
 export type { ClusterEventPage } from "./wire/ClusterEventPage";
 export type { ClusterStatus } from "./wire/ClusterStatus";

@@ -37,6 +37,7 @@ fn rule(
         definition,
         created_at: then(),
         created_by: "ada".to_owned(),
+        is_of_owner: false,
     }
 }
 
@@ -92,6 +93,7 @@ fn team(rules: Vec<AccessRule>) -> Team {
             user: Some(user),
             scope: KeyScope::default(),
             expires_at: None,
+            is_self_made: false,
         }],
         ..PolicyRecords::default()
     };

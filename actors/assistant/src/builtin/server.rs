@@ -206,12 +206,17 @@ impl Builtin {
     ) -> Result<Value, BuiltinError> {
         check(tool, &arguments)?;
         let (documents, deadline) = (&self.services.documents, call.deadline);
+        // The gate has permitted this tool, also to a restricted key.
+        let reader = &Principal {
+            calls_document_tool: true,
+            ..principal.clone()
+        };
         match tool {
             "list_servers" => self.list_servers(arguments, principal).await,
             "find_tools" => self.find_tools(arguments, principal, deadline).await,
-            "search_documents" => documents::search(&self.services, arguments, principal, deadline).await,
-            "list_documents" => documents::list(documents, arguments, principal),
-            "find_similar_pictures" => documents::similar(documents, arguments, principal, deadline).await,
+            "search_documents" => documents::search(&self.services, arguments, reader, deadline).await,
+            "list_documents" => documents::list(documents, arguments, reader),
+            "find_similar_pictures" => documents::similar(documents, arguments, reader, deadline).await,
             "cluster_status" => {
                 let status = (self.services.status)();
                 Ok(structured(status.clone(), status))
@@ -221,11 +226,9 @@ impl Builtin {
                 let super::calculator::Calculate { expression } = read(arguments)?;
                 Ok(self.services.calculator.calculate(&expression).await)
             }
-            "query_tables" => {
-                Ok(reading::tables(&self.services, read(arguments)?, principal, deadline).await)
-            }
-            "read_document" => Ok(reading::document(documents, read(arguments)?, principal, deadline).await),
-            "look_at_picture" => Ok(reading::picture(documents, read(arguments)?, principal, deadline).await),
+            "query_tables" => Ok(reading::tables(&self.services, read(arguments)?, reader, deadline).await),
+            "read_document" => Ok(reading::document(documents, read(arguments)?, reader, deadline).await),
+            "look_at_picture" => Ok(reading::picture(documents, read(arguments)?, reader, deadline).await),
             "read_result" => Ok(reading::result(&self.services, read(arguments)?, principal, deadline).await),
             "look_at_screen" => Ok(screen::look(&self.services, principal, deadline).await),
             "search_chats" => Ok(chats::search(&self.services, read(arguments)?, principal).await),

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use futures::FutureExt;
 use serde_json::Value;
-use troupe_protocol::access::Principal;
+use troupe_protocol::access::{Principal, ToolAnnotations};
 use troupe_protocol::conversation::{Scope, ToolCall};
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::id::{ConversationId, TurnId};
@@ -67,8 +67,19 @@ impl ConversationActor {
         let (turn_id, principal) = (current.turn_id, current.principal.clone());
         let eyes = Arc::clone(&self.shared.services.eyes);
         let deadline = current.deadline.earlier(Deadline::within(LOOK_WITHIN));
+        // The look passes no gate, so a restricted key needs the right to the tool that does the same.
+        let access = self.shared.approval_within(&current.scope).access;
+        let reads = ToolAnnotations::of_hints([Some(true), None, None, None]);
+        let may_look = !principal.is_restricted
+            || access.shows_tool(&principal, crate::tools::SERVER_NAME, "look_at_screen", reads);
         let work = async move {
-            let seen = eyes.look(&principal, glance.want, glance.age_max, deadline).await;
+            let seen = match may_look {
+                true => eyes.look(&principal, glance.want, glance.age_max, deadline).await,
+                false => Err(Problem::new(
+                    Code::AccessDenied,
+                    "the API key may not call `look_at_screen`",
+                )),
+            };
             let seen = Box::new(seen.map(Box::new));
             ConversationMessage::Seen { turn_id, seen }
         };

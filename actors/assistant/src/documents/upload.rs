@@ -135,7 +135,7 @@ impl DocumentsHandle {
         pending.retain(|record| !view.documents.contains_key(&record.id));
         let stored = view.documents.values().map(|entry| &entry.record);
         let all = stored.chain(pending.iter().map(Arc::as_ref));
-        let own = all.filter(|record| record.giver.is(principal));
+        let own = all.filter(|record| principal.has_identity(record.giver.identity()));
         let (count, bytes) = own.fold((0, new.size_bytes), |(count, bytes), record| {
             (count + 1, bytes + record.size_bytes)
         });

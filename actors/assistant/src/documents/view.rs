@@ -150,9 +150,13 @@ impl View {
     }
 
     /// Whether the principal may read and search the document: its giver, the owner of its collection, and everyone if the
-    /// collection is shared. No role adds to this.
+    /// collection is shared. No role adds to this. A restricted key reads further documents than its own only through the
+    /// tools that it may call, and never the files of other conversations.
     pub fn shows(&self, record: &DocumentRecord, principal: &Principal) -> bool {
-        record.giver.is(principal)
+        if principal.is_restricted && (!principal.calls_document_tool || record.is_produced()) {
+            return record.giver.is(principal);
+        }
+        principal.has_identity(record.giver.identity())
             || self
                 .collections
                 .get(&record.collection)
@@ -161,6 +165,9 @@ impl View {
 
     /// Whether the principal may remove the document: its giver, the owner of its collection, and administrators.
     pub fn may_remove(&self, record: &DocumentRecord, principal: &Principal) -> bool {
+        if principal.confined_key().is_some() {
+            return record.giver.is(principal);
+        }
         record.giver.is(principal)
             || principal.may(Role::Admin)
             || self

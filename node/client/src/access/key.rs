@@ -269,6 +269,7 @@ fn list_in_words(keys: Vec<KeyInfo>) -> String {
         "tools shown",
         "key",
         "created",
+        "created by",
         "last used",
         "expires",
     ];
@@ -280,17 +281,26 @@ fn list_in_words(keys: Vec<KeyInfo>) -> String {
             let _ = writeln!(rotated, "the old secret of {} stays valid until {end}", key.name);
         }
         let used = or_dash(key.last_used_at.map(ago));
+        let mut user = or_dash(key.user);
+        if key.is_user_deactivated {
+            user.push_str(" (deactivated)");
+        }
+        let mut expires = or_dash(key.expires_at);
+        if key.expires_at.is_some_and(|end| end <= now) {
+            expires.push_str(" (expired)");
+        }
         table.row([
             key.id.to_string(),
             key.name,
             key.role.to_string(),
-            or_dash(key.user),
+            user,
             scope_in_words(&key.scope),
             tools_in_words(key.tools, &key.client),
             key.hint,
             ago(key.created_at),
+            key.created_by,
             used,
-            or_dash(key.expires_at),
+            expires,
         ]);
     }
     format!("{}{rotated}", table.or("no keys"))

@@ -1,7 +1,7 @@
 //! Authentication and access checks: a key, token or browser session becomes a principal; the rules are in [`super::rules`].
 
 use axum::{
-    extract::Request,
+    extract::{MatchedPath, Request},
     response::{IntoResponse, Response},
 };
 use http::{HeaderMap, HeaderValue, Method, header};
@@ -15,7 +15,7 @@ use crate::address::CookieScope;
 use crate::caller::{Caller, Proof, unauthenticated};
 use crate::peer::{FromNode, asserted_principal};
 use crate::problem::{ApiError, ApiResult};
-use crate::rules::{Access, MEMBERS_PATH};
+use crate::rules::{Access, MEMBERS_PATH, Restricted, restricted_at};
 use crate::state::EdgeState;
 use crate::{cors, resource, withdrawals};
 
@@ -154,8 +154,38 @@ fn check_role(state: &EdgeState, access: Access, request: &Request, caller: Call
         {
             Err(forbidden(principal, required))
         }
-        _ => Ok(caller),
+        _ => check_restrictions(state, request, principal).map(|()| caller),
     }
+}
+
+/// Refuses a restricted key at the routes whose rules do not admit it.
+fn check_restrictions(state: &EdgeState, request: &Request, principal: &Principal) -> ApiResult<()> {
+    if !principal.is_restricted {
+        return Ok(());
+    }
+    let Some(route) = request.extensions().get::<MatchedPath>() else {
+        return Ok(()); // an unknown path, or a call to an MCP address, which the gate decides
+    };
+    let is_admitted = match restricted_at(request.method(), route.as_str()) {
+        Restricted::Refused => false,
+        Restricted::Admitted => true,
+        Restricted::WithWholeServer => {
+            let mut segments = route.as_str().split('/').zip(request.uri().path().split('/'));
+            let server = segments.find(|(pattern, _)| pattern.starts_with('{'));
+            let policy = state.access.policy().load();
+            let key = policy.caller(principal).key();
+            key.zip(server)
+                .is_some_and(|(key, (_, server))| key.scope.includes_all_of(server))
+        }
+    };
+    if is_admitted {
+        return Ok(());
+    }
+    let detail = format!(
+        "the restrictions of the {} do not include this request; use an API key without restrictions",
+        principal.in_words()
+    );
+    Err(ApiError::new(Code::Forbidden, detail))
 }
 
 /// The caller: by key, else by session, else anonymous if the route is open.

@@ -39,6 +39,16 @@ impl Delegates {
     }
 }
 
+/// Whether a key with restrictions, or a browser session of such a key, may use a route that its role permits.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Restricted {
+    Refused,
+    /// The route has nothing of the key's user, or its handler applies the restrictions.
+    Admitted,
+    /// Only if the key may call every tool of the server in the path.
+    WithWholeServer,
+}
+
 /// A route with the access that it requires.
 #[derive(Debug, Clone, Copy)]
 pub struct Rule {
@@ -46,10 +56,37 @@ pub struct Rule {
     /// The path as in the router.
     pub path: &'static str,
     pub access: Access,
+    pub restricted: Restricted,
 }
 
+/// A route that refuses restricted keys.
 const fn rule(method: &'static str, path: &'static str, access: Access) -> Rule {
-    Rule { method, path, access }
+    Rule {
+        method,
+        path,
+        access,
+        restricted: Restricted::Refused,
+    }
+}
+
+/// A route with [`Restricted::Admitted`].
+const fn scoped(method: &'static str, path: &'static str, access: Access) -> Rule {
+    Rule {
+        method,
+        path,
+        access,
+        restricted: Restricted::Admitted,
+    }
+}
+
+/// A route with [`Restricted::WithWholeServer`].
+const fn of_server(method: &'static str, path: &'static str, access: Access) -> Rule {
+    Rule {
+        method,
+        path,
+        access,
+        restricted: Restricted::WithWholeServer,
+    }
 }
 
 const USER: Access = Access::Role(Role::User);
@@ -72,22 +109,23 @@ pub const RULES: &[Rule] = &[
         "/.well-known/oauth-protected-resource/{*part}",
         Access::Public,
     ),
-    rule("GET", "/metrics", OPERATOR),
-    rule("GET", "/api/openapi.json", USER),
+    scoped("GET", "/metrics", OPERATOR),
+    scoped("GET", "/api/openapi.json", USER),
     // signing in
     rule("GET", "/api/v1/login", Access::Public),
     rule("POST", "/api/v1/login", Access::Public),
     rule("GET", "/api/v1/login/account", Access::Public),
     rule("GET", "/api/v1/login/account/callback", Access::Public),
     rule("POST", "/api/v1/logout", Access::Public),
-    rule("GET", "/api/v1/me", USER),
+    scoped("GET", "/api/v1/me", USER),
+    rule("GET", "/api/v1/me/audit", USER),
     // the node
-    rule("GET", "/api/v1/status", OPERATOR),
-    rule("GET", "/api/v1/live", USER), // each topic asks for its own role
-    rule("GET", "/api/v1/live/feed", OPERATOR),
+    scoped("GET", "/api/v1/status", OPERATOR),
+    scoped("GET", "/api/v1/live", USER), // each topic asks for its own role
+    scoped("GET", "/api/v1/live/feed", OPERATOR),
     rule("GET", "/api/v1/log", ADMIN), // errors can quote the arguments and addresses of servers
     rule("POST", "/api/v1/doctor", ADMIN),
-    rule("GET", "/api/v1/models", OPERATOR),
+    scoped("GET", "/api/v1/models", OPERATOR),
     rule("POST", "/api/v1/models/{name}/fetch", ADMIN),
     rule("GET", "/api/v1/language-model", ADMIN),
     rule("PUT", "/api/v1/language-model", ADMIN),
@@ -100,7 +138,7 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/records/{tree}/{key}", ADMIN),
     rule("DELETE", "/api/v1/records/{tree}/{key}", ADMIN),
     // the cluster
-    rule("GET", "/api/v1/cluster", OPERATOR),
+    scoped("GET", "/api/v1/cluster", OPERATOR),
     rule("POST", "/api/v1/cluster/invitations", ADMIN),
     rule("GET", "/api/v1/cluster/backup", ADMIN),
     rule("GET", "/api/v1/cluster/blobs/{id}", ADMIN), // requests of other nodes, whose principal is `node`
@@ -108,134 +146,134 @@ pub const RULES: &[Rule] = &[
     rule("POST", "/api/v1/cluster/members/{id}/{command}", OPERATOR),
     rule("DELETE", "/api/v1/cluster/members/{id}", ADMIN),
     // servers
-    rule("GET", "/api/v1/servers", USER),
+    scoped("GET", "/api/v1/servers", USER),
     rule("POST", "/api/v1/servers", ADMIN),
     rule("POST", "/api/v1/servers/test", ADMIN),
     rule("POST", "/api/v1/servers/import", ADMIN),
-    rule("GET", "/api/v1/servers/{name}", USER),
+    scoped("GET", "/api/v1/servers/{name}", USER),
     rule("PATCH", "/api/v1/servers/{name}", ADMIN_OR_OWNER),
     rule("DELETE", "/api/v1/servers/{name}", ADMIN),
     rule("POST", "/api/v1/servers/{name}/move", ADMIN),
-    rule("POST", "/api/v1/servers/{name}/probe", OPERATOR_OR_OWNER),
-    rule("POST", "/api/v1/servers/{name}/restart", OPERATOR_OR_OWNER),
-    rule("GET", "/api/v1/servers/{name}/oauth", OPERATOR),
+    of_server("POST", "/api/v1/servers/{name}/probe", OPERATOR_OR_OWNER),
+    of_server("POST", "/api/v1/servers/{name}/restart", OPERATOR_OR_OWNER),
+    of_server("GET", "/api/v1/servers/{name}/oauth", OPERATOR),
     rule("POST", "/api/v1/servers/{name}/oauth/start", ADMIN),
     rule("GET", "/api/v1/oauth/callback", Access::Public), // the state and code of a login are secret
     rule("GET", "/api/v1/oauth/client", Access::Public),   // authorization servers have no key
-    rule("GET", "/api/v1/servers/{name}/tools", USER),
-    rule("GET", "/api/v1/servers/{name}/resources", USER),
-    rule("GET", "/api/v1/servers/{name}/prompts", USER),
-    rule("GET", "/api/v1/servers/{name}/log", OPERATOR_OR_OWNER),
-    rule("GET", "/api/v1/servers/{name}/health", USER),
-    rule("POST", "/api/v1/servers/{name}/tools/{tool}/call", USER),
-    rule("POST", "/api/v1/servers/{name}/resources/read", USER),
-    rule("POST", "/api/v1/servers/{name}/prompts/{prompt}/get", USER),
+    scoped("GET", "/api/v1/servers/{name}/tools", USER),
+    scoped("GET", "/api/v1/servers/{name}/resources", USER),
+    scoped("GET", "/api/v1/servers/{name}/prompts", USER),
+    of_server("GET", "/api/v1/servers/{name}/log", OPERATOR_OR_OWNER),
+    scoped("GET", "/api/v1/servers/{name}/health", USER),
+    scoped("POST", "/api/v1/servers/{name}/tools/{tool}/call", USER),
+    scoped("POST", "/api/v1/servers/{name}/resources/read", USER),
+    scoped("POST", "/api/v1/servers/{name}/prompts/{prompt}/get", USER),
     rule("POST", "/api/v1/servers/{name}/upgrade", ADMIN),
-    rule("GET", "/api/v1/sandbox", OPERATOR),
+    scoped("GET", "/api/v1/sandbox", OPERATOR),
     // the setup as files
     rule("GET", "/api/v1/setup", ADMIN_OR_PLANNER),
     rule("POST", "/api/v1/setup", ADMIN_OR_PLANNER),
     rule("GET", "/api/v1/setup/sources", READER_OF_RULES),
     rule("GET", "/api/v1/access/matrix", READER_OF_RULES),
     // catalogues
-    rule("GET", "/api/v1/catalogs", USER),
+    scoped("GET", "/api/v1/catalogs", USER),
     rule("PUT", "/api/v1/catalogs/{name}", ADMIN),
     rule("DELETE", "/api/v1/catalogs/{name}", ADMIN),
     rule("POST", "/api/v1/catalogs/{name}/refresh", ADMIN),
-    rule("GET", "/api/v1/catalog-entries", USER),
-    rule("GET", "/api/v1/catalog-entries/{name}", USER),
+    scoped("GET", "/api/v1/catalog-entries", USER),
+    scoped("GET", "/api/v1/catalog-entries/{name}", USER),
     rule("POST", "/api/v1/catalog-entries/{name}/install", ADMIN),
     rule("POST", "/api/v1/catalog-entries/{name}/requests", USER),
     rule("DELETE", "/api/v1/catalog-entries/{name}/requests", ADMIN),
-    rule("GET", "/api/v1/catalog-requests", USER), // other callers than administrators see their own
+    scoped("GET", "/api/v1/catalog-requests", USER), // other callers than administrators see their own
     rule("GET", "/api/v1/catalog-upgrades", ADMIN),
     // virtual servers
-    rule("GET", "/api/v1/virtual", USER),
-    rule("GET", "/api/v1/virtual/{name}", ADMIN), // fixed values may be confidential
+    scoped("GET", "/api/v1/virtual", USER),
+    rule("GET", "/api/v1/virtual/{name}", ADMIN_OR_AUDITOR), // fixed values may be confidential
     rule("PUT", "/api/v1/virtual/{name}", ADMIN),
     rule("DELETE", "/api/v1/virtual/{name}", ADMIN),
     // tools and questions
-    rule("GET", "/api/v1/tools", USER),
-    rule("GET", "/api/v1/tools/search", USER),
-    rule("GET", "/api/v1/tools/outcomes", OPERATOR),
+    scoped("GET", "/api/v1/tools", USER),
+    scoped("GET", "/api/v1/tools/search", USER),
+    scoped("GET", "/api/v1/tools/outcomes", OPERATOR),
     rule("DELETE", "/api/v1/tools/outcomes", ADMIN),
-    rule("POST", "/api/v1/ask", USER),
-    rule("GET", "/api/v1/examples", USER),
-    rule("GET", "/api/v1/language-models", USER),
-    rule("GET", "/api/v1/results/{name}/rows", USER),
-    rule("GET", "/api/v1/results/{name}/csv", USER),
-    rule("GET", "/api/v1/conversations", USER),
-    rule("POST", "/api/v1/conversations", USER),
-    rule("GET", "/api/v1/conversations/{id}", USER),
-    rule("PATCH", "/api/v1/conversations/{id}", USER),
-    rule("DELETE", "/api/v1/conversations/{id}", USER),
-    rule("POST", "/api/v1/conversations/{id}/messages", USER),
-    rule("POST", "/api/v1/conversations/{id}/approval", USER),
-    rule("POST", "/api/v1/conversations/{id}/form", USER),
-    rule("POST", "/api/v1/conversations/{id}/cancel", USER),
-    rule("GET", "/api/v1/instructions", USER),
-    rule("PUT", "/api/v1/instructions", USER),
+    scoped("POST", "/api/v1/ask", USER),
+    scoped("GET", "/api/v1/examples", USER),
+    scoped("GET", "/api/v1/language-models", USER),
+    scoped("GET", "/api/v1/results/{name}/rows", USER),
+    scoped("GET", "/api/v1/results/{name}/csv", USER),
+    scoped("GET", "/api/v1/conversations", USER),
+    scoped("POST", "/api/v1/conversations", USER),
+    scoped("GET", "/api/v1/conversations/{id}", USER),
+    scoped("PATCH", "/api/v1/conversations/{id}", USER),
+    scoped("DELETE", "/api/v1/conversations/{id}", USER),
+    scoped("POST", "/api/v1/conversations/{id}/messages", USER),
+    scoped("POST", "/api/v1/conversations/{id}/approval", USER),
+    scoped("POST", "/api/v1/conversations/{id}/form", USER),
+    scoped("POST", "/api/v1/conversations/{id}/cancel", USER),
+    scoped("GET", "/api/v1/instructions", USER),
+    scoped("PUT", "/api/v1/instructions", USER),
     // limits and the record of calls
     rule("GET", "/api/v1/call-records", ADMIN_OR_AUDITOR),
     rule("GET", "/api/v1/call-records/export", ADMIN_OR_AUDITOR),
-    rule("GET", "/api/v1/limits", ADMIN),
+    rule("GET", "/api/v1/limits", ADMIN_OR_AUDITOR),
     rule("PUT", "/api/v1/limits/{name}", ADMIN),
     rule("DELETE", "/api/v1/limits/{name}", ADMIN),
-    rule("GET", "/api/v1/users/{name}/limits", ADMIN),
-    rule("GET", "/api/v1/me/limits", USER),
+    rule("GET", "/api/v1/users/{name}/limits", ADMIN_OR_AUDITOR),
+    scoped("GET", "/api/v1/me/limits", USER),
     // approvals and guards
-    rule("GET", "/api/v1/approvals", USER), // callers see their own calls, and those on which they can decide
-    rule("POST", "/api/v1/approvals/{id}", USER),
-    rule("GET", "/api/v1/guards", ADMIN),
+    scoped("GET", "/api/v1/approvals", USER), // callers see their own calls, and those on which they can decide
+    scoped("POST", "/api/v1/approvals/{id}", USER),
+    rule("GET", "/api/v1/guards", ADMIN_OR_AUDITOR),
     rule("PUT", "/api/v1/guards/{name}", ADMIN),
     rule("DELETE", "/api/v1/guards/{name}", ADMIN),
     rule("GET", "/api/v1/tools/changes", ADMIN),
     rule("POST", "/api/v1/servers/{name}/tools/{tool}/accept", ADMIN),
     // documents
-    rule("GET", "/api/v1/documents", USER),
-    rule("POST", "/api/v1/documents", USER),
-    rule("GET", "/api/v1/documents/check", USER),
-    rule("GET", "/api/v1/documents/search", USER),
-    rule("GET", "/api/v1/documents/{id}", USER),
-    rule("DELETE", "/api/v1/documents/{id}", USER),
-    rule("GET", "/api/v1/documents/{id}/file", USER),
-    rule("GET", "/api/v1/documents/{id}/passages", USER),
-    rule("GET", "/api/v1/documents/{id}/similar", USER),
-    rule("GET", "/api/v1/collections", USER),
+    scoped("GET", "/api/v1/documents", USER),
+    scoped("POST", "/api/v1/documents", USER),
+    scoped("GET", "/api/v1/documents/check", USER),
+    scoped("GET", "/api/v1/documents/search", USER),
+    scoped("GET", "/api/v1/documents/{id}", USER),
+    scoped("DELETE", "/api/v1/documents/{id}", USER),
+    scoped("GET", "/api/v1/documents/{id}/file", USER),
+    scoped("GET", "/api/v1/documents/{id}/passages", USER),
+    scoped("GET", "/api/v1/documents/{id}/similar", USER),
+    scoped("GET", "/api/v1/collections", USER),
     rule("PATCH", "/api/v1/collections/{name}", USER),
     // observation
-    rule("GET", "/api/v1/overview", OPERATOR),
-    rule("GET", "/api/v1/events", OPERATOR),
-    rule("GET", "/api/v1/call-history", OPERATOR),
-    rule("GET", "/api/v1/call-history/calls", OPERATOR),
+    scoped("GET", "/api/v1/overview", OPERATOR),
+    scoped("GET", "/api/v1/events", OPERATOR),
+    scoped("GET", "/api/v1/call-history", OPERATOR),
+    scoped("GET", "/api/v1/call-history/calls", OPERATOR),
     rule(
         "PUT",
         "/api/v1/servers/{name}/tools/{tool}/expected-duration",
         OPERATOR,
     ),
-    rule("GET", "/api/v1/actors/summary", OPERATOR),
-    rule("GET", "/api/v1/actors", OPERATOR),
-    rule("GET", "/api/v1/actors/tree", OPERATOR),
-    rule("GET", "/api/v1/actors/{id}", OPERATOR),
+    scoped("GET", "/api/v1/actors/summary", OPERATOR),
+    scoped("GET", "/api/v1/actors", OPERATOR),
+    scoped("GET", "/api/v1/actors/tree", OPERATOR),
+    scoped("GET", "/api/v1/actors/{id}", OPERATOR),
     rule("POST", "/api/v1/actors/{id}/{command}", OPERATOR),
-    rule("GET", "/api/v1/traces", OPERATOR),
-    rule("GET", "/api/v1/traces/{correlation_id}", OPERATOR),
-    rule("GET", "/api/v1/dead-letters", OPERATOR),
-    rule("GET", "/api/v1/calls", OPERATOR),
+    scoped("GET", "/api/v1/traces", OPERATOR),
+    scoped("GET", "/api/v1/traces/{correlation_id}", OPERATOR),
+    scoped("GET", "/api/v1/dead-letters", OPERATOR),
+    scoped("GET", "/api/v1/calls", OPERATOR),
     rule("DELETE", "/api/v1/calls/{id}", OPERATOR),
-    rule("GET", "/api/v1/call-statistics", OPERATOR),
+    scoped("GET", "/api/v1/call-statistics", OPERATOR),
     // the screen of the caller
     rule("GET", "/api/v1/screen", USER),
     rule("POST", "/api/v1/screen", USER),
     rule("DELETE", "/api/v1/screen", USER),
     rule("GET", "/api/v1/screen/frame", USER),
-    rule("GET", "/api/v1/screen/switch", USER),
+    scoped("GET", "/api/v1/screen/switch", USER),
     rule("PUT", "/api/v1/screen/switch", OPERATOR),
     // keys, secrets and the audit log
-    rule("GET", "/api/v1/keys", USER), // other callers than administrators can manage only their own keys
-    rule("POST", "/api/v1/keys", USER),
-    rule("DELETE", "/api/v1/keys/{id}", USER),
-    rule("POST", "/api/v1/keys/{id}/rotate", USER),
+    scoped("GET", "/api/v1/keys", USER), // other callers than administrators can manage only their own keys
+    scoped("POST", "/api/v1/keys", USER),
+    scoped("DELETE", "/api/v1/keys/{id}", USER),
+    scoped("POST", "/api/v1/keys/{id}/rotate", USER),
     rule("POST", "/api/v1/login-link", ADMIN),
     rule("GET", "/api/v1/secrets", ADMIN),
     rule("PUT", "/api/v1/secrets/{name}", ADMIN),
@@ -243,61 +281,70 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/secret-sources", ADMIN),
     rule("GET", "/api/v1/audit", ADMIN_OR_AUDITOR),
     // accounts at servers; only administrators see those of others
-    rule("GET", "/api/v1/accounts", USER),
-    rule("PUT", "/api/v1/accounts/{server}", USER),
-    rule("DELETE", "/api/v1/accounts/{server}", USER),
-    rule("POST", "/api/v1/accounts/{server}/login", USER),
-    rule("GET", "/api/v1/accounts/{server}/log", USER),
+    scoped("GET", "/api/v1/accounts", USER),
+    scoped("PUT", "/api/v1/accounts/{server}", USER),
+    scoped("DELETE", "/api/v1/accounts/{server}", USER),
+    scoped("POST", "/api/v1/accounts/{server}/login", USER),
+    of_server("GET", "/api/v1/accounts/{server}/log", USER),
     // users, groups and what they may call
-    rule("GET", "/api/v1/users", ADMIN),
+    rule("GET", "/api/v1/users", ADMIN_OR_AUDITOR),
     rule("POST", "/api/v1/users", ADMIN),
-    rule("GET", "/api/v1/users/{name}", ADMIN),
+    rule("GET", "/api/v1/users/{name}", ADMIN_OR_AUDITOR),
     rule("PATCH", "/api/v1/users/{name}", ADMIN),
     rule("DELETE", "/api/v1/users/{name}", ADMIN),
     rule("POST", "/api/v1/users/{name}/invitation", ADMIN),
     rule("POST", "/api/v1/users/{name}/accounts", ADMIN),
     rule("DELETE", "/api/v1/users/{name}/accounts/{account}", ADMIN),
-    rule("GET", "/api/v1/groups", ADMIN),
+    rule("GET", "/api/v1/groups", ADMIN_OR_AUDITOR),
     rule("POST", "/api/v1/groups", ADMIN),
     rule("DELETE", "/api/v1/groups/{name}", ADMIN),
     rule("GET", "/api/v1/access/rules", READER_OF_RULES),
     rule("POST", "/api/v1/access/rules", ADMIN_OR_OWNER),
     rule("DELETE", "/api/v1/access/rules/{id}", ADMIN_OR_OWNER),
-    rule("POST", "/api/v1/access/explain", ADMIN),
+    rule("POST", "/api/v1/access/explain", ADMIN_OR_AUDITOR),
     rule("POST", "/api/v1/access/preview", ADMIN_OR_OWNER),
     rule("GET", "/api/v1/access/default", READER_OF_RULES),
     rule("PUT", "/api/v1/access/default", ADMIN),
     // the official registry API
-    rule("GET", "/v0.1/servers", Access::Registry),
-    rule("GET", "/v0.1/servers/{name}/versions", Access::Registry),
-    rule("GET", "/v0.1/servers/{name}/versions/{version}", Access::Registry),
+    scoped("GET", "/v0.1/servers", Access::Registry),
+    scoped("GET", "/v0.1/servers/{name}/versions", Access::Registry),
+    scoped("GET", "/v0.1/servers/{name}/versions/{version}", Access::Registry),
     rule("POST", "/v0.1/publish", ADMIN),
     // the OpenAI API
-    rule("GET", "/v1/models", USER),
-    rule("GET", "/v1/models/{*id}", USER),
-    rule("POST", "/v1/chat/completions", USER),
-    rule("POST", "/v1/completions", USER),
-    rule("POST", "/v1/responses", USER),
-    rule("GET", "/v1/responses/{id}", USER),
-    rule("DELETE", "/v1/responses/{id}", USER),
-    rule("GET", "/v1/responses/{id}/input_items", USER),
-    rule("POST", "/v1/embeddings", USER),
-    rule("POST", "/v1/audio/transcriptions", USER),
-    rule("POST", "/v1/audio/speech", USER),
-    rule("GET", "/v1/realtime", USER),
+    scoped("GET", "/v1/models", USER),
+    scoped("GET", "/v1/models/{*id}", USER),
+    scoped("POST", "/v1/chat/completions", USER),
+    scoped("POST", "/v1/completions", USER),
+    scoped("POST", "/v1/responses", USER),
+    scoped("GET", "/v1/responses/{id}", USER),
+    scoped("DELETE", "/v1/responses/{id}", USER),
+    scoped("GET", "/v1/responses/{id}/input_items", USER),
+    scoped("POST", "/v1/embeddings", USER),
+    scoped("POST", "/v1/audio/transcriptions", USER),
+    scoped("POST", "/v1/audio/speech", USER),
+    scoped("GET", "/v1/realtime", USER),
     // MCP
-    rule("*", "/mcp", Access::Open),
-    rule("*", "/mcp/servers/{name}", Access::Open),
-    rule("GET", "/mcp/sse", Access::Open),
-    rule("POST", "/mcp/messages", Access::Open),
-    rule("GET", "/mcp/servers/{name}/sse", Access::Open),
-    rule("POST", "/mcp/servers/{name}/messages", Access::Open),
-    rule("*", "/mcp/virtual/{name}", Access::Open),
+    scoped("*", "/mcp", Access::Open),
+    scoped("*", "/mcp/servers/{name}", Access::Open),
+    scoped("GET", "/mcp/sse", Access::Open),
+    scoped("POST", "/mcp/messages", Access::Open),
+    scoped("GET", "/mcp/servers/{name}/sse", Access::Open),
+    scoped("POST", "/mcp/servers/{name}/messages", Access::Open),
+    scoped("*", "/mcp/virtual/{name}", Access::Open),
 ];
 
 /// The access that a route requires. For a method that the path does not support, the first entry of the path applies. A path
 /// without an entry requires an administrator.
 pub fn access_of(method: &Method, path: &str) -> Access {
+    rule_of(method, path).map_or(ADMIN, |rule| rule.access)
+}
+
+/// Whether restricted keys may use a route.
+pub fn restricted_at(method: &Method, path: &str) -> Restricted {
+    rule_of(method, path).map_or(Restricted::Refused, |rule| rule.restricted)
+}
+
+fn rule_of(method: &Method, path: &str) -> Option<&'static Rule> {
     let method = if method == Method::HEAD {
         "GET"
     } else {
@@ -306,7 +353,7 @@ pub fn access_of(method: &Method, path: &str) -> Access {
     let mut lines = RULES.iter().filter(|rule| rule.path == path);
     let first = lines.clone().next();
     let fitting = lines.find(|rule| rule.method == method || rule.method == "*");
-    fitting.or(first).map_or(ADMIN, |rule| rule.access)
+    fitting.or(first)
 }
 
 /// The access for a path without a route: only the paths of the web UI are public, so that callers without a key learn nothing.

@@ -9,6 +9,7 @@ use troupe_connections::upstream::{PackageLocks, ServerSource, UpstreamsHandle};
 use troupe_monitoring::events::EventsHandle;
 use troupe_placement::{PlacementHandle, PlacementParts};
 use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle};
+use troupe_protocol::server::ServerName;
 use troupe_registry::RegistryHandle;
 use troupe_secrets::secret_sources::{self, SecretsInUse};
 
@@ -94,7 +95,10 @@ pub(super) fn build(
         upstreams.exchange_tokens(exchange);
     }
     upstreams.gate().limit_by(Arc::new(records.limits.clone()));
-    let approvals = ApprovalsHandle::new(store, access.policy().clone(), audit_log.clone(), guards.clone());
+    let (weak, policy) = (upstreams.downgrade(), access.policy().clone());
+    let is_personal =
+        move |server: &ServerName| weak.upgrade().is_none_or(|up| up.has_personal_accounts(server));
+    let approvals = ApprovalsHandle::new(store, policy, audit_log.clone(), guards.clone(), is_personal);
     upstreams.gate().approve_with(approvals.clone());
     upstreams.gate().guard_with(guards.clone());
     guards.tag_uris_with(ground.cluster_key.as_bytes());

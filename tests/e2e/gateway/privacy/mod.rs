@@ -1,7 +1,8 @@
 //! One person puts a marked word into a chat, a document, a token and an account. A user, an operator and an administrator
-//! then read every route and topic of every node, and find it nowhere.
+//! then read every route and topic of every node, and find it nowhere. Nor does a restricted key of that person.
 
 mod live;
+mod restricted;
 mod routes;
 mod sharing_advice;
 
@@ -66,6 +67,20 @@ async fn key_of(cluster: &Cluster, name: &str, role: &str) -> String {
         .await;
     }
     key
+}
+
+/// A key of each role, and a restricted key of Ada.
+async fn keys_of_others(cluster: &Cluster) -> Vec<(&'static str, String)> {
+    let scope = json!({ "servers": ["wiki"], "read_only": true });
+    let key = json!({ "name": "ada-wiki", "role": "operator", "user": "ada", "scope": scope });
+    let restricted = text(&cluster.nodes[0].api.post("/api/v1/keys", &key).await.ok()["key"]);
+    // All nodes know the restricted key once they know the later ones.
+    let mut others = Vec::new();
+    for role in ["user", "operator", "admin"] {
+        others.push((role, key_of(cluster, &format!("the-{role}"), role).await));
+    }
+    others.push(("restricted", restricted));
+    others
 }
 
 async fn add_mailbox(node: &Node, options: &[&str]) {
@@ -195,10 +210,7 @@ async fn no_role_reads_the_data_of_another_person() {
     // Ada is an operator, to see the steps of her own turns. Of the others, only the user has an account.
     let ada_key = key_of(&cluster, "ada", "operator").await;
     let ada = first.api.with_key(Some(&ada_key));
-    let mut others = Vec::new();
-    for role in ["user", "operator", "admin"] {
-        others.push((role, key_of(&cluster, &format!("the-{role}"), role).await));
-    }
+    let others = keys_of_others(&cluster).await;
     let ask = json!({
         "effect": "ask", "callers": ["user:ada"], "servers": ["mail"], "tools": ["forward"], "approvers": ["user:lead"],
     });
@@ -263,7 +275,10 @@ async fn no_role_reads_the_data_of_another_person() {
         for (role, key) in &others {
             let who = format!("{role} at node {number}");
             routes::read_all(node, key, &things, &who, &mut leaks).await;
-            leaks.search(&format!("{who}, MCP"), &over_mcp(node, key).await);
+            match *role {
+                "restricted" => restricted::try_the_rest(node, key, &things, &mut leaks).await,
+                _ => leaks.search(&format!("{who}, MCP"), &over_mcp(node, key).await),
+            }
         }
         leaks.search("the node's log", &node.log());
     }

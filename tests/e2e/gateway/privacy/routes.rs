@@ -9,7 +9,7 @@ use super::{ARGUMENT, Leaks, RESOURCE, Things, text};
 const ROUTES: &str = include_str!("routes.txt");
 
 /// The lines of the table: treatment, method, path and the rest.
-fn table() -> impl Iterator<Item = [&'static str; 4]> {
+pub fn table() -> impl Iterator<Item = [&'static str; 4]> {
     let lines = ROUTES
         .lines()
         .filter(|line| !line.is_empty() && !line.starts_with('#'));

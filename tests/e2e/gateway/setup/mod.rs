@@ -4,6 +4,7 @@ mod access;
 mod apply;
 mod large;
 mod names;
+mod owner_rules;
 mod owners;
 mod round_trip;
 mod strict;

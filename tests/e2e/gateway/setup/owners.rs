@@ -6,7 +6,7 @@ use troupe_tests::{Cluster, Node, cli, eventually};
 
 use super::{PATIENCE, apply, assert_has, company, export};
 
-const TEAMS: &str = r#"
+pub(super) const TEAMS: &str = r#"
 [servers.payroll]
 url = "http://127.0.0.1:9/mcp"
 enabled = false
@@ -37,7 +37,7 @@ async fn key_of(node: &Node, user: &str, scope: Value) -> String {
         .to_owned()
 }
 
-async fn api_of(node: &Node, user: &str) -> Api {
+pub(super) async fn api_of(node: &Node, user: &str) -> Api {
     node.api.with_key(Some(&key_of(node, user, json!({})).await))
 }
 

@@ -17,10 +17,10 @@ async function namesOf(list: Promise<{ name: string }[]>): Promise<string[]> {
   return list.then((items) => items.map(({ name }) => name)).catch(() => []);
 }
 
-/** Only administrators can list users, groups and the keys of others. */
+/** Only administrators and auditors can list users, groups and the keys of others. */
 export async function readKnown(): Promise<Known> {
   const servers = knownServers();
-  if (!session.may("admin")) return { ...NOTHING_KNOWN, servers: await servers };
+  if (!session.readsRecords) return { ...NOTHING_KNOWN, servers: await servers };
   const lists = await Promise.all([...[users.list(), groups.list(), keys.list()].map(namesOf), servers]);
   const [userNames = [], groupNames = [], keyNames = [], serverNames = []] = lists;
   return { users: userNames, groups: groupNames, keys: keyNames, servers: serverNames };

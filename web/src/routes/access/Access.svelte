@@ -14,20 +14,20 @@
 
   let { params }: { params?: { tab?: string | null } } = $props();
 
-  const [isAdmin, { readsRules, readsRecords }] = [session.may("admin"), session];
+  const { readsRules, readsRecords } = session;
   const pages = [
-    { text: "Users", href: "/access", page: UserList, exact: true, isShown: isAdmin },
-    { text: "Groups", href: "/access/groups", page: GroupList, isShown: isAdmin },
-    { text: "API keys", href: "/access/keys", page: KeyList, isShown: isAdmin },
-    { text: "Access rules", href: isAdmin ? "/access/rules" : "/access", page: RuleList, exact: !isAdmin, isShown: readsRules },
+    { text: "Users", href: "/access", page: UserList, exact: true, isShown: readsRecords },
+    { text: "Groups", href: "/access/groups", page: GroupList, isShown: readsRecords },
+    { text: "API keys", href: "/access/keys", page: KeyList, isShown: readsRecords },
+    { text: "Access rules", href: readsRecords ? "/access/rules" : "/access", page: RuleList, exact: !readsRecords, isShown: readsRules },
     { text: "Who may use what", href: "/access/matrix", page: Matrix, isShown: readsRules },
-    { text: "Limits", href: "/access/limits", page: LimitList, isShown: isAdmin },
-    { text: "Guards", href: "/access/guards", page: GuardList, isShown: isAdmin },
+    { text: "Limits", href: "/access/limits", page: LimitList, isShown: readsRecords },
+    { text: "Guards", href: "/access/guards", page: GuardList, isShown: readsRecords },
     { text: "Call records", href: "/access/calls", page: CallRecordList, isShown: readsRecords },
     { text: "Audit log", href: "/access/audit", page: AuditList, isShown: readsRecords },
   ].filter(({ isShown }) => isShown);
 
-  const isFirst = $derived(!params?.tab || params.tab === (isAdmin ? "users" : "rules"));
+  const isFirst = $derived(!params?.tab || params.tab === (readsRecords ? "users" : "rules"));
   const page = $derived(isFirst ? pages[0] : pages.find(({ href }) => href === `/access/${params?.tab}`));
 </script>
 

@@ -71,7 +71,7 @@
     <ListField label="Owned servers" bind:values={owns} known={servers} placeholder="Add a server" hint="The members manage the settings, access rules and approvals of these servers, but not their commands, addresses or sandboxes." />
     <div>
       <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-audits-hint" bind:checked={audits} />Auditors</label>
-      <p id="{id}-audits-hint" class="hint">The members read the audit log, the call records and the access rules.</p>
+      <p id="{id}-audits-hint" class="hint">The members read the audit log, the call records and all access settings.</p>
     </div>
     <div>
       <label class="flex items-center gap-2 text-sm"><input type="checkbox" aria-describedby="{id}-plans-hint" bind:checked={plans} />Planners</label>

@@ -6,6 +6,7 @@
   import { plural } from "$lib/format";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
+  import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { Group, User } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
@@ -36,7 +37,7 @@
   <div class="panel-head">
     <h2>Groups</h2>
     <p class="text-muted text-xs">Access rules and limits can apply to a group.</p>
-    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add group</button>
+    {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add group</button>{/if}
   </div>
   {#if list.error && !list.data}
     <div class="p-4"><Problem error={list.error} what="The groups could not be loaded" again={read} /></div>
@@ -72,8 +73,10 @@
               </td>
               <td class="text-muted hidden md:table-cell">{group.claims.join(", ") || "–"}</td>
               <td class="text-right whitespace-nowrap">
-                <button type="button" class="btn btn-small" aria-label="Edit {group.name}" onclick={() => (editing = group)}>Edit</button>
-                <button type="button" class="btn btn-small btn-danger" aria-label="Remove {group.name}" onclick={() => (removing = group.name)}>Remove</button>
+                {#if session.may("admin")}
+                  <button type="button" class="btn btn-small" aria-label="Edit {group.name}" onclick={() => (editing = group)}>Edit</button>
+                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove {group.name}" onclick={() => (removing = group.name)}>Remove</button>
+                {/if}
               </td>
             </tr>
           {/each}

@@ -8,6 +8,7 @@
   import { coverageText, guardText } from "$lib/guards/guards";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
+  import { session } from "$lib/session.svelte";
   import type { Guard } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
@@ -36,7 +37,7 @@
     <div class="panel-head">
       <h2>Guards</h2>
       <p class="text-muted text-xs">Guards check calls and results. They never allow a call that access rules deny.</p>
-      <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add guard</button>
+      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add guard</button>{/if}
     </div>
     {#if list.error && !list.data}
       <div class="p-4"><Problem error={list.error} what="The guards could not be loaded" again={read} /></div>
@@ -68,8 +69,10 @@
                 <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {guard.updated_by}">{ago(guard.updated_at, now())}</td>
                 <td class="text-right">
                   <span class="inline-flex flex-wrap justify-end gap-1">
-                    <button type="button" class="btn btn-small" aria-label="Edit {guard.name}" onclick={() => (editing = guard)}>Edit</button>
-                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove {guard.name}" onclick={() => (removing = guard.name)}>Remove</button>
+                    {#if session.may("admin")}
+                      <button type="button" class="btn btn-small" aria-label="Edit {guard.name}" onclick={() => (editing = guard)}>Edit</button>
+                      <button type="button" class="btn btn-small btn-danger" aria-label="Remove {guard.name}" onclick={() => (removing = guard.name)}>Remove</button>
+                    {/if}
                   </span>
                 </td>
               </tr>
@@ -79,7 +82,7 @@
       </div>
     {/if}
   </section>
-  <ToolChangeList guards={list.data ?? []} />
+  {#if session.may("admin")}<ToolChangeList guards={list.data ?? []} />{/if}
 </div>
 
 {#if adding || editing}

@@ -30,8 +30,8 @@
   let creating = $state(false);
   let rotating = $state.raw<KeyInfo | null>(null);
   let revoking = $state.raw<KeyInfo | null>(null);
-  /** Administrators see the keys of all users, others their own. */
-  const hasAll = $derived(session.may("admin"));
+  /** Administrators and auditors see the keys of all users, others their own. */
+  const hasAll = $derived(session.readsRecords);
 
   const found = $derived.by(() => {
     const words = search.trim().toLowerCase();
@@ -84,7 +84,7 @@
                 <span class="text-muted block text-xs sm:hidden">{[key.user, key.role].filter(Boolean).join(", ")}</span>
                 {#if key.scope}<span class="text-muted block text-xs md:hidden">{scopeText(key.scope)}</span>{/if}
               </td>
-              <td class="hidden break-words sm:table-cell">{key.user ?? "–"}</td>
+              <td class="hidden break-words sm:table-cell">{key.user ?? "–"}{key.is_user_deactivated ? " (deactivated)" : ""}</td>
               <td class="hidden sm:table-cell"><span class="chip">{key.role}</span></td>
               <td class="text-muted hidden max-w-72 break-words md:table-cell">{scopeText(key.scope)}</td>
               <td class="text-muted hidden xl:table-cell" title={SHOWN[key.tools].text}>{SHOWN[key.tools].short}</td>
@@ -96,8 +96,10 @@
               <td class="num text-muted hidden whitespace-nowrap lg:table-cell">{ago(key.last_used_at, now())}</td>
               <td class="text-right whitespace-nowrap">
                 {#if hasAll}<a class="btn btn-small hidden sm:inline-flex" href={callsAddress({ caller: key.name })} use:link aria-label="Call records of {key.name}">Call records</a>{/if}
-                <button type="button" class="btn btn-small" aria-label="Rotate {key.name}" onclick={() => (rotating = key)}>Rotate</button>
-                <button type="button" class="btn btn-small btn-danger" aria-label="Revoke {key.name}" onclick={() => (revoking = key)}>Revoke</button>
+                {#if session.may("admin") || !hasAll || key.user === session.me?.user}
+                  <button type="button" class="btn btn-small" aria-label="Rotate {key.name}" onclick={() => (rotating = key)}>Rotate</button>
+                  <button type="button" class="btn btn-small btn-danger" aria-label="Revoke {key.name}" onclick={() => (revoking = key)}>Revoke</button>
+                {/if}
               </td>
             </tr>
           {/each}

@@ -10,6 +10,7 @@
   import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
+  import { session } from "$lib/session.svelte";
   import type { ListedLimit } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
@@ -47,7 +48,7 @@
   <div class="panel-head">
     <h2>Limits</h2>
     <p class="text-muted text-xs">Troupe refuses a call that exceeds any of these limits.</p>
-    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add limit</button>
+    {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add limit</button>{/if}
   </div>
   {#if list.error && !list.data}
     <div class="p-4"><Problem error={list.error} what="The limits could not be loaded" again={read} /></div>
@@ -90,8 +91,10 @@
               <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {limit.updated_by}">{ago(limit.updated_at, now())}</td>
               <td class="text-right">
                 <span class="inline-flex flex-wrap justify-end gap-1">
-                  <button type="button" class="btn btn-small" aria-label="Edit {limit.name}" onclick={() => (editing = limit)}>Edit</button>
-                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove {limit.name}" onclick={() => (removing = limit.name)}>Remove</button>
+                  {#if session.may("admin")}
+                    <button type="button" class="btn btn-small" aria-label="Edit {limit.name}" onclick={() => (editing = limit)}>Edit</button>
+                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove {limit.name}" onclick={() => (removing = limit.name)}>Remove</button>
+                  {/if}
                 </span>
               </td>
             </tr>

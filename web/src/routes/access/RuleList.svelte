@@ -100,7 +100,7 @@
       </div>
     {/if}
   </section>
-  {#if isAdmin}<ExplainAccess {known} />{/if}
+  {#if session.readsRecords}<ExplainAccess {known} />{/if}
 </div>
 
 {#if adding || editing}

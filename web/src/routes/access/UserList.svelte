@@ -13,6 +13,7 @@
   import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
+  import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { Group, User } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
@@ -80,7 +81,7 @@
 
 <div class="mb-4 flex flex-wrap items-center gap-3">
   {#if list.data && list.data.users.length > 0}<QuerySearch label="Search users" class="w-full sm:w-72" />{/if}
-  <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add user</button>
+  {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add user</button>{/if}
 </div>
 
 <section class="panel" aria-label="Users" aria-busy={list.loading}>
@@ -130,24 +131,26 @@
               <td class="text-muted hidden lg:table-cell">{user.created_by}</td>
               <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(user.created_at, now())}</td>
               <td class="w-10">
-                <Menu label="Actions for {user.name}" triggerClass="btn btn-quiet btn-small btn-icon">
-                  {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
-                  {#snippet children(close)}
-                    {@const item = "btn btn-quiet w-full justify-start"}
-                    <button type="button" class={item} onclick={() => (close(), (editing = user))}>Edit</button>
-                    {#if !user.is_deactivated}
-                      <button type="button" class={item} onclick={() => (close(), (inviting = user.name))}>Create invitation link</button>
-                      <button type="button" class={item} onclick={() => (close(), (owner = user.name))}>Create key</button>
-                    {/if}
-                    <button type="button" class={item} onclick={() => push(callsAddress({ caller: user.name }))}>Call records</button>
-                    {#if user.is_deactivated}
-                      <button type="button" class={item} onclick={() => (close(), activate(user.name))}>Activate</button>
-                    {:else}
-                      <button type="button" class={item} onclick={() => (close(), (deactivating = user.name))}>Deactivate</button>
-                    {/if}
-                    <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = user.name))}>Remove</button>
-                  {/snippet}
-                </Menu>
+                {#if session.may("admin")}
+                  <Menu label="Actions for {user.name}" triggerClass="btn btn-quiet btn-small btn-icon">
+                    {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
+                    {#snippet children(close)}
+                      {@const item = "btn btn-quiet w-full justify-start"}
+                      <button type="button" class={item} onclick={() => (close(), (editing = user))}>Edit</button>
+                      {#if !user.is_deactivated}
+                        <button type="button" class={item} onclick={() => (close(), (inviting = user.name))}>Create invitation link</button>
+                        <button type="button" class={item} onclick={() => (close(), (owner = user.name))}>Create key</button>
+                      {/if}
+                      <button type="button" class={item} onclick={() => push(callsAddress({ caller: user.name }))}>Call records</button>
+                      {#if user.is_deactivated}
+                        <button type="button" class={item} onclick={() => (close(), activate(user.name))}>Activate</button>
+                      {:else}
+                        <button type="button" class={item} onclick={() => (close(), (deactivating = user.name))}>Deactivate</button>
+                      {/if}
+                      <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = user.name))}>Remove</button>
+                    {/snippet}
+                  </Menu>
+                {/if}
               </td>
             </tr>
           {/each}

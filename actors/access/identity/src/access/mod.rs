@@ -205,6 +205,7 @@ impl Access {
                 if new.for_caller && key.user.is_none() {
                     key.acts_for = Some(by.acts_for.unwrap_or(access.state.key_of(&by)?));
                 }
+                key.is_self_made = !by.may(Role::Admin);
                 key.sponsor = access.state.sponsor_of(&key, &by);
                 if let Some(user) = key.user {
                     access.kept.directory.require_user(batch, user)?;

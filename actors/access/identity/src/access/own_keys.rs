@@ -106,6 +106,7 @@ mod tests {
                 definition,
                 created_at: at(0),
                 created_by: "node".to_owned(),
+                is_of_owner: false,
             };
             self.state.directory_mut().rules.insert(id, rule);
             self
@@ -167,5 +168,11 @@ mod tests {
             |text: &str| Ada::new(|_| {}).with_rule(|rule| rule.condition = Some(text.to_owned()));
         assert!(condition("arguments.amount > 1").creates(|_| {}).is_ok());
         assert!(condition("caller.key == 'laptop'").creates(|_| {}).is_err());
+        assert!(
+            condition("caller.user == 'bob' || 'hr' in caller.groups")
+                .creates(|_| {})
+                .is_ok()
+        );
+        assert!(condition("caller.user == caller['key']").creates(|_| {}).is_err());
     }
 }

@@ -56,6 +56,9 @@ pub(super) struct KeyRecord {
     /// For a key without an owner: the user with an account on whose role the key depends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sponsor: Option<UserId>,
+    /// Whether its user created the key, and not an administrator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_self_made: bool,
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]
     pub scope: KeyScope,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -74,6 +77,7 @@ impl KeyRecord {
         Principal {
             client: self.client.clone(),
             acts_for: self.acts_for,
+            is_restricted: !self.scope.is_everything(),
             ..Principal::of_key(self.name.clone(), self.role, self.id).shown(self.tools)
         }
     }
@@ -86,6 +90,7 @@ impl KeyRecord {
     pub(super) fn info(&self, user: Option<String>) -> KeyInfo {
         KeyInfo {
             user,
+            is_user_deactivated: false,
             scope: self.scope.clone(),
             expires_at: self.expires_at,
             old_secret_expires_at: self.old_secret.as_ref().map(|old| old.expires_at),
@@ -182,6 +187,7 @@ impl AccessState {
             user: key.user,
             scope: key.scope.clone(),
             expires_at: key.expires_at,
+            is_self_made: key.is_self_made,
         });
         Some(PolicyRecords {
             rules: self.directory.rules.values().cloned().collect(),
@@ -327,6 +333,7 @@ impl AccessState {
             created_by: by.to_owned(),
             user,
             sponsor: None,
+            is_self_made: false,
             scope: new.scope.clone(),
             expires_at: new.expires_at,
             old_secret: None,

@@ -314,6 +314,7 @@ async fn rules_go_on_applying_to_restored_keys_and_users_with_new_names() {
         definition: NewAccessRule::new(RuleEffect::Deny, callers.to_vec(), vec!["crm".to_owned()]),
         created_at: now(),
         created_by: "node".to_owned(),
+        is_of_owner: false,
     };
     let rules = store.replicated::<AccessRule>("access_rules", 1);
     let rule_id = rule.id.to_string();

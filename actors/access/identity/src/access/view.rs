@@ -241,7 +241,10 @@ impl KeyEntry {
     }
 
     fn info(&self) -> KeyInfo {
-        self.current().info(self.user.clone())
+        KeyInfo {
+            is_user_deactivated: self.principal.is_none(),
+            ..self.current().info(self.user.clone())
+        }
     }
 
     fn current(&self) -> KeyRecord {

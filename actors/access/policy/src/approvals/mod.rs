@@ -26,6 +26,7 @@ use std::sync::Arc;
 
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision};
+use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
@@ -63,6 +64,7 @@ struct ApprovalsContext {
     audit: AuditHandle,
     /// Webhooks can approve calls, too.
     guards: GuardsHandle,
+    has_personal_accounts: Box<dyn Fn(&ServerName) -> bool + Send + Sync>,
 }
 
 impl fmt::Debug for ApprovalsHandle {
@@ -72,13 +74,20 @@ impl fmt::Debug for ApprovalsHandle {
 }
 
 impl ApprovalsHandle {
-    pub fn new(store: &Store, policy: PolicyHandle, audit: AuditHandle, guards: GuardsHandle) -> Self {
+    pub fn new(
+        store: &Store,
+        policy: PolicyHandle,
+        audit: AuditHandle,
+        guards: GuardsHandle,
+        has_personal_accounts: impl Fn(&ServerName) -> bool + Send + Sync + 'static,
+    ) -> Self {
         let context = ApprovalsContext {
             store: store.clone(),
             records: store.replicated(TREE, SCHEMA_VERSION),
             policy,
             audit,
             guards,
+            has_personal_accounts: Box::new(has_personal_accounts),
         };
         Self {
             context: Arc::new(context),
@@ -218,8 +227,11 @@ impl ApprovalsHandle {
 fn seen_by(policy: &Policy, viewer: Approver<'_>, record: &ApprovalRecord) -> Option<CallApproval> {
     let principal = viewer.principal;
     let is_approver = record.has_approver(policy, principal);
-    let is_visible =
-        is_approver || principal.may(Role::Admin) || policy.is_same_caller(principal, &record.identity);
+    let is_own = policy.is_same_caller(principal, &record.identity)
+        && principal
+            .confined_key()
+            .is_none_or(|key| record.confined_key == Some(key));
+    let is_visible = is_approver || is_own || principal.may(Role::Admin);
     is_visible.then(|| CallApproval {
         can_decide: match record.is_pending() {
             true => !record.open_to(policy, Voter::Request(viewer)).is_empty(),

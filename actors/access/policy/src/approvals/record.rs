@@ -1,9 +1,11 @@
 //! The replicated record of an approval, and what becomes of it. Pure.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-use troupe_protocol::access::{AccessRule, Principal, Role, RuleId};
+use troupe_protocol::access::{AccessRule, KeyId, NewAccessRule, Principal, Role, RuleId};
 use troupe_protocol::call_approval::{
     ApprovalId, ApprovalRequirement, CallApproval, CallApprovalDecision, CallApprovalState,
 };
@@ -14,6 +16,7 @@ use ulid::Ulid;
 
 use super::{ApprovalError, canonical::canonical};
 use crate::call_records::secrets;
+use crate::rules::asking::for_personal_account;
 use crate::{ApprovalNeeded, CallContext, Policy};
 
 /// How long a request waits for a decision.
@@ -38,6 +41,12 @@ pub(super) struct ApprovalRecord {
     /// Whether the caller is an administrator, who can create keys of others.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_of_admin: bool,
+    /// Whether the call uses a personal account at its server.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_personal: bool,
+    /// The [confined key](Principal::confined_key) that made the call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub confined_key: Option<KeyId>,
 }
 
 /// One approval, for all rules that its approver satisfies.
@@ -118,7 +127,7 @@ impl<'a> AskedCall<'a> {
     }
 
     /// The new approval, as approvers see it.
-    pub fn question(&self, needed: &ApprovalNeeded, now: Timestamp) -> ApprovalRecord {
+    pub fn question(&self, needed: &ApprovalNeeded, is_personal: bool, now: Timestamp) -> ApprovalRecord {
         // A number that no computer can hold is shown as it was written.
         let mut arguments =
             serde_json::from_str(&self.arguments).unwrap_or_else(|_| Value::from(self.arguments.as_str()));
@@ -154,6 +163,8 @@ impl<'a> AskedCall<'a> {
             rules: needed.rules.clone(),
             votes: Vec::new(),
             is_of_admin: self.context.principal.may(Role::Admin),
+            is_personal,
+            confined_key: self.context.principal.confined_key(),
         }
     }
 }
@@ -185,16 +196,17 @@ impl ApprovalRecord {
             }
         }
         self.rules.retain(|rule| policy.rule(*rule).is_some());
-        for Vote { rules, approver, .. } in &mut self.votes {
+        let mut votes = std::mem::take(&mut self.votes);
+        for Vote { rules, approver, .. } in &mut votes {
             rules.retain(|rule| {
                 let may = |approver: &Principal| {
-                    policy.is_known(approver)
-                        && policy.may_approve(approver, *rule, &self.identity, self.approval.server.as_str())
+                    policy.is_known(approver) && self.is_approver(policy, approver, *rule)
                 };
                 self.rules.contains(rule) && approver.as_ref().is_none_or(may)
             });
         }
-        self.votes.retain(|vote| !vote.rules.is_empty());
+        votes.retain(|vote| !vote.rules.is_empty());
+        self.votes = votes;
         self.settle(policy);
         (!self.rules.is_empty() && !self.is_over(now)).then_some(self)
     }
@@ -239,7 +251,11 @@ impl ApprovalRecord {
     pub fn shown(&self, policy: &Policy) -> CallApproval {
         let required = |rule: &AccessRule| ApprovalRequirement {
             rule: rule.id,
-            approvers: policy.approvers_of(&rule.definition, &self.identity, self.approval.server.as_str()),
+            approvers: policy.approvers_of(
+                &self.definition_of(rule),
+                &self.identity,
+                self.approval.server.as_str(),
+            ),
             in_person: rule.definition.in_person,
             approved_by: self.vote_for(rule.id).map(|vote| vote.by.clone()),
         };
@@ -256,7 +272,19 @@ impl ApprovalRecord {
     }
 
     fn is_approver(&self, policy: &Policy, principal: &Principal, rule: RuleId) -> bool {
-        policy.may_approve(principal, rule, &self.identity, self.approval.server.as_str())
+        let server = self.approval.server.as_str();
+        let rule = policy.rule(rule);
+        rule.is_some_and(|rule| {
+            policy.may_approve(principal, &self.definition_of(rule), &self.identity, server)
+        })
+    }
+
+    /// The definition that decides who approves this call.
+    fn definition_of<'a>(&self, rule: &'a AccessRule) -> Cow<'a, NewAccessRule> {
+        match self.is_personal {
+            true => Cow::Owned(for_personal_account(rule)),
+            false => Cow::Borrowed(&rule.definition),
+        }
     }
 
     /// Whether the principal is an approver of one of the rules.

@@ -64,7 +64,7 @@ impl Bed {
         .unwrap();
         let path = ActorPath::new("node/guards");
         let (guards, _) = guards::actor(&system, path, &store, alone(), vault, policy.clone()).unwrap();
-        let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards);
+        let approvals = ApprovalsHandle::new(&store, policy.clone(), audit, guards, |_| false);
         let gate = CallGate::default();
         gate.follow(policy);
         gate.approve_with(approvals.clone());
@@ -147,6 +147,7 @@ fn rule(id: u128, approvers: &[&str]) -> AccessRule {
         opens_virtual_servers: Vec::new(),
         created_at: Timestamp::from_unix_ms(0),
         created_by: "grace".to_owned(),
+        is_of_owner: false,
     }
 }
 
@@ -158,6 +159,7 @@ fn records_of(rules: &[AccessRule]) -> PolicyRecords {
         user: None,
         scope: KeyScope::default(),
         expires_at: None,
+        is_self_made: false,
     };
     PolicyRecords {
         rules: rules.to_vec(),

@@ -148,7 +148,8 @@ impl ApprovalsHandle {
                     let removed_max = if attempt == 0 { REMOVED_AT_ONCE_MAX } else { 0 };
                     let batch = self.room(&key, &needed.identity, now, removed_max)?;
                     let version = former.map(|former| former.version);
-                    (key, version, call.question(needed, now), batch)
+                    let is_personal = (self.context.has_personal_accounts)(context.server);
+                    (key, version, call.question(needed, is_personal, now), batch)
                 }
             };
             records.guard_into(&mut batch, &key, version);

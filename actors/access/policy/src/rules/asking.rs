@@ -1,8 +1,8 @@
 //! Calls that require approval, and their approvers. Pure.
 
 use troupe_protocol::access::{
-    AccessRule, Delegation, NewAccessRule, Principal, Role, RuleApprover, RuleCaller, RuleEffect, RuleId,
-    User, UserKind,
+    AccessRule, Delegation, NewAccessRule, Principal, Role, RuleApprover, RuleCaller, RuleEffect, User,
+    UserKind,
 };
 use troupe_protocol::time::Timestamp;
 
@@ -49,15 +49,18 @@ impl Policy {
     }
 
     /// Whether the principal may decide on a call of this identity to this server, for which a rule asks.
-    pub fn may_approve(&self, principal: &Principal, rule: RuleId, identity: &str, server: &str) -> bool {
+    pub fn may_approve(
+        &self,
+        principal: &Principal,
+        definition: &NewAccessRule,
+        identity: &str,
+        server: &str,
+    ) -> bool {
         let approver = self.caller(principal);
         // A limited key must not open what it cannot use.
         if approver.key().is_some_and(|key| !key.scope.is_everything()) {
             return false;
         }
-        let Some(AccessRule { definition, .. }) = self.rule(rule) else {
-            return false; // the call needs no approval any more
-        };
         if approver.user().is_some_and(|user| !is_eligible(user, definition)) {
             return false;
         }
@@ -131,6 +134,20 @@ impl Policy {
             && self.decide(&caller, server, action).reason == Reason::Asks
             && self.asking_rules(&caller, server, action).any(is_new)
     }
+}
+
+/// The rule as it decides who approves a call with a personal account. Approvers read the arguments, so only administrators
+/// choose them.
+pub(crate) fn for_personal_account(rule: &AccessRule) -> NewAccessRule {
+    let mut definition = rule.definition.clone();
+    // Without servers, the rule has no owners who stand in for missing approvers.
+    definition.servers.clear();
+    if rule.is_of_owner {
+        definition
+            .approvers
+            .retain(|approver| *approver == RuleApprover::Caller);
+    }
+    definition
 }
 
 /// Whether owners manage the rule and own the called server. A virtual server with the name of theirs can lead to another.

@@ -17,6 +17,8 @@ pub struct KeyFacts {
     pub user: Option<UserId>,
     pub scope: KeyScope,
     pub expires_at: Option<Timestamp>,
+    /// Whether its user created the key, and so chose its name and role.
+    pub is_self_made: bool,
 }
 
 /// Who calls. Cheap to copy.

@@ -39,6 +39,8 @@ pub(super) struct Condition {
     pub is_about_tools: bool,
     /// Whether it looks at the caller.
     pub is_about_callers: bool,
+    /// Whether it can tell the keys and sign-ins of one user apart.
+    pub is_about_credentials: bool,
     /// Whether it calls the function for paths.
     uses_paths: bool,
 }
@@ -117,6 +119,7 @@ impl Condition {
             )));
         }
         Ok(Self {
+            is_about_credentials: reads_credentials(&expression),
             expression,
             needs_arguments,
             is_about_tools,
@@ -148,6 +151,17 @@ impl Condition {
             Ok(_) => Err("the condition is neither true nor false".to_owned()),
             Err(error) => Err(error.to_string()),
         }
+    }
+}
+
+/// Whether the expression reads more of the caller than the user and the groups.
+fn reads_credentials(expression: &IdedExpr) -> bool {
+    match &expression.expr {
+        Expr::Ident(name) => name == CALLER,
+        Expr::Select(select) if matches!(&select.operand.expr, Expr::Ident(name) if name == CALLER) => {
+            !matches!(select.field.as_str(), "user" | "groups")
+        }
+        _ => parts_of(expression).into_iter().any(reads_credentials),
     }
 }
 

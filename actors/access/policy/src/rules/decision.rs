@@ -357,6 +357,16 @@ impl Policy {
         })
     }
 
+    /// Whether the condition of an administrator's rule can tell the keys of one user apart, or cannot be read.
+    pub(super) fn has_conditions_on_credentials(&self) -> bool {
+        let of_administrators = self.rules.iter().filter(|compiled| !compiled.rule.is_of_owner);
+        let mut conditions = of_administrators.filter_map(|compiled| compiled.condition.as_ref());
+        conditions.any(|condition| match condition {
+            Ok(condition) => condition.is_about_credentials,
+            Err(_) => true,
+        })
+    }
+
     /// Whether a decision about a tool of this server needs its annotations.
     pub(crate) fn needs_annotations(&self, principal: &Principal, server: &str) -> bool {
         let of_rule = |rule: &CompiledRule| !rule.rule.definition.annotations.is_empty();

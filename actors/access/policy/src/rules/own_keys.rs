@@ -53,7 +53,8 @@ impl Policy {
                 "`role` must be `{own_role}`, your own role, because access rules depend on the role"
             ));
         }
-        if self.has_conditions_on_callers() {
+        // The condition of an owner binds the new key at the owner's server instead: see `CompiledRule::holds`.
+        if self.has_conditions_on_credentials() {
             return Err(
                 "only administrators can create API keys, because the condition of an access rule depends on the \
                  caller"

@@ -5,7 +5,7 @@ use troupe_protocol::jsonrpc::edit;
 use troupe_protocol::pattern::{matches, matches_any};
 
 use super::action::{Action, Arguments, covers};
-use super::caller::Caller;
+use super::caller::{Caller, KeyFacts};
 use super::condition::{Condition, Facts};
 use super::decision::Reason;
 
@@ -211,6 +211,11 @@ impl CompiledRule {
             Arguments::Given(arguments) => arguments,
             Arguments::OfCall(params) => params.and_then(|params| edit::member(params, "arguments")),
         };
+        // The rule of an owner does not stop users from creating keys, so a new key must not evade it.
+        let may_evade = |key: &KeyFacts| key.is_self_made && key.id.as_ulid() > self.rule.id.as_ulid();
+        if self.rule.is_of_owner && condition.is_about_credentials && caller.key().is_some_and(may_evade) {
+            return Applies::Unclear;
+        }
         let facts = Facts {
             caller,
             server,

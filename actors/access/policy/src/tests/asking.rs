@@ -73,7 +73,9 @@ fn callers_approve_their_own_calls_only_if_the_rule_allows_it() {
     let policy = Policy::new(records);
     let identity = policy.caller(&ada).identity();
     let admin = Principal::of_key("admin", Role::Admin, KeyId::from_ulid(Ulid::generate()));
-    let may = |who: &Principal, rule, identity: &str| policy.may_approve(who, rule, identity, "crm");
+    let may = |who: &Principal, rule, identity: &str| {
+        policy.may_approve(who, &policy.rule(rule).unwrap().definition, identity, "crm")
+    };
     assert!(may(&admin, by_admins, &identity) && may(&admin, by_callers, &identity));
     assert!(!may(&admin, by_sales, "name:bob"), "others were named");
     assert!(may(&admin, by_sales, &identity), "the caller is the only member");
@@ -90,7 +92,10 @@ fn owners_do_not_approve_calls_to_another_server_behind_a_virtual_namesake() {
     records.users[0].groups = vec![records.groups[0].name.clone()];
     let policy = Policy::new(records);
     for (server, is_owner) in [("crm", true), ("payroll", false)] {
-        assert_eq!(policy.may_approve(&ada, rule.id, "name:bob", server), is_owner);
+        assert_eq!(
+            policy.may_approve(&ada, &rule.definition, "name:bob", server),
+            is_owner
+        );
         let asked = policy.approvers_of(&rule.definition, "name:bob", server);
         assert_eq!(asked.contains(&"group:finance".parse().unwrap()), is_owner);
     }
@@ -104,7 +109,12 @@ fn administrators_decide_once_no_named_approver_can() {
     let admin = Principal::of_key("admin", Role::Admin, KeyId::from_ulid(Ulid::generate()));
     let decided_by_admin = |records: &PolicyRecords| {
         let policy = Policy::new(records.clone());
-        let may = policy.may_approve(&admin, id, &policy.caller(&ada).identity(), "crm");
+        let may = policy.may_approve(
+            &admin,
+            &policy.rule(id).unwrap().definition,
+            &policy.caller(&ada).identity(),
+            "crm",
+        );
         let lost = policy
             .rule(id)
             .and_then(|rule| policy.lost_approvers(&rule.definition, None));
@@ -119,6 +129,7 @@ fn administrators_decide_once_no_named_approver_can() {
         user: None,
         scope: KeyScope::default(),
         expires_at: None,
+        is_self_made: false,
     });
     assert!(!decided_by_admin(&records));
     records.keys[1].expires_at = Some(then());

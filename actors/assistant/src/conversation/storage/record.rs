@@ -19,8 +19,11 @@ pub struct Owner(String);
 
 impl Owner {
     /// The owner that this principal is. All keys, accounts and sessions of a user are one owner: the account that the user
-    /// is, or would be.
+    /// is, or would be. A restricted key is an owner of its own, because any conversation may hold results that it cannot get.
     pub fn of(principal: &Principal) -> Self {
+        if let Some(key) = principal.confined_key() {
+            return Self(format!("key/{key}"));
+        }
         match (&principal.user, principal.owning_key(), &principal.account) {
             (Some(user), ..) => Self::of_user(*user),
             (None, Some(key), _) => Self(format!("key/{key}")),
@@ -35,6 +38,9 @@ impl Owner {
 
     /// The owners whose conversations are this principal's: itself, and the users that were linked to it.
     pub fn all_of(principal: &Principal) -> Vec<Self> {
+        if principal.is_restricted {
+            return vec![Self::of(principal)];
+        }
         let linked = principal.linked.iter().map(|user| Self::of_user(*user));
         std::iter::once(Self::of(principal)).chain(linked).collect()
     }

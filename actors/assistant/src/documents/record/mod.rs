@@ -5,7 +5,7 @@ mod trees;
 
 use serde::{Deserialize, Serialize};
 use troupe_models::embedding::OwnModel;
-use troupe_protocol::access::{Principal, Role};
+use troupe_protocol::access::{KeyId, Principal, Role};
 use troupe_protocol::document::{Collection, CollectionName, Document, DocumentId, DocumentStatus};
 use troupe_protocol::error::Problem;
 use troupe_protocol::id::ConversationId;
@@ -27,6 +27,9 @@ pub struct Giver {
     identity: String,
     /// The name that people see.
     pub name: String,
+    /// The [confined key](Principal::confined_key) of the principal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    confined_key: Option<KeyId>,
 }
 
 impl Giver {
@@ -34,6 +37,7 @@ impl Giver {
         Self {
             identity: principal.identity(),
             name: principal.name.clone(),
+            confined_key: principal.confined_key(),
         }
     }
 
@@ -45,6 +49,9 @@ impl Giver {
     /// Whether this principal added the document.
     pub fn is(&self, principal: &Principal) -> bool {
         principal.has_identity(&self.identity)
+            && principal
+                .confined_key()
+                .is_none_or(|key| self.confined_key == Some(key))
     }
 }
 
@@ -163,7 +170,10 @@ pub struct CollectionRecord {
 impl CollectionRecord {
     /// Whether the principal may search it.
     pub fn shows_to(&self, principal: &Principal) -> bool {
-        self.shared || self.owner.is(principal)
+        if principal.is_restricted && !principal.calls_document_tool {
+            return self.owner.is(principal);
+        }
+        self.shared || principal.has_identity(self.owner.identity())
     }
 
     /// Whether the principal may add and remove documents, and change who searches it: the owner, and administrators while it

@@ -69,6 +69,7 @@ async fn a_short_name_starts_no_server_that_is_hidden_from_the_caller() {
         definition: NewAccessRule::new(RuleEffect::Deny, callers, servers),
         created_at: Timestamp::from_unix_ms(0),
         created_by: "node".to_owned(),
+        is_of_owner: false,
     };
     let policy = PolicyHandle::default();
     policy.publish(Policy::new(PolicyRecords {

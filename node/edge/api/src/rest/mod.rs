@@ -66,6 +66,7 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(access::secrets::routes())
         .merge(access::keys::routes())
         .merge(access::key_rotation::routes())
+        .merge(access::on_behalf::routes())
         .merge(access::routes())
         .merge(access::access_changes::routes())
         .merge(access::access_explanation::routes())

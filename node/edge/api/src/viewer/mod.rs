@@ -17,16 +17,20 @@ use troupe_protocol::{
     access::{Principal, Role},
     call_record::CallRecord,
     event::FlowEvent,
+    guard::Guard,
     live::{LiveEvent, LiveTopic},
     mcp::{Descriptor, ListKind},
     server::{Audience, Sandbox, ServerName},
     trace::{Span, has_public_name},
     upstream::{CallInFlight, LogLine, SandboxRefusal},
-    virtual_server::VirtualSummary,
+    virtual_server::{VirtualDetail, VirtualSummary},
 };
 use troupe_runtime::Deadline;
 
 use crate::state::ApiState;
+
+/// Replaces a value that only administrators see.
+const HIDDEN: &str = "[hidden]";
 
 /// A principal who reads something.
 #[derive(Clone, Copy)]
@@ -182,6 +186,9 @@ impl Viewer<'_> {
     /// A virtual server without the names of servers that the viewer may not see; `None` if it is hidden itself.
     pub fn virtual_server(self, mut summary: VirtualSummary) -> Option<VirtualSummary> {
         let (state, principal) = (self.state, self.principal);
+        if state.delegation(principal).audits {
+            return Some(summary);
+        }
         summary
             .servers
             .retain(|server| state.shows_server(principal, server.as_str()));
@@ -189,6 +196,31 @@ impl Viewer<'_> {
             .gateway
             .shows_virtual_server(principal, &summary.name)
             .then_some(summary)
+    }
+
+    /// A virtual server with its definition. Only administrators see fixed values, which may be confidential.
+    pub fn virtual_detail(self, mut detail: VirtualDetail) -> VirtualDetail {
+        if self.audience() == Audience::Others {
+            for item in &mut detail.definition.items {
+                item.fixed.values_mut().for_each(|value| *value = HIDDEN.into());
+            }
+            // Warnings can quote fixed values and the errors of servers.
+            for warning in &mut detail.warnings {
+                HIDDEN.clone_into(&mut warning.reason);
+            }
+        }
+        detail
+    }
+
+    /// A guard. Only administrators see more of a webhook's URL than its origin: any other part may be a credential.
+    pub fn guard(self, mut guard: Guard) -> Guard {
+        if let Some(webhook) = &mut guard.definition.webhook
+            && self.audience() == Audience::Others
+        {
+            let origin = url::Url::parse(&webhook.url).map(|url| url.origin().ascii_serialization());
+            webhook.url = format!("{}/{HIDDEN}", origin.unwrap_or_default());
+        }
+        guard
     }
 
     fn audience(self) -> Audience {

@@ -21,9 +21,9 @@ impl EdgeState {
         self.delegation(principal).owns.iter().any(|name| name == server)
     }
 
-    /// Whether the principal may see a server: operators see all servers, others those that they own or of which they may use something.
+    /// Whether the principal may see a server: operators with unrestricted keys see all servers, others those that they own or of which they may use something.
     pub fn shows_server(&self, principal: &Principal, server: &str) -> bool {
-        principal.may(Role::Operator)
+        (principal.may(Role::Operator) && !principal.is_restricted)
             || self.upstreams.gate().allows(principal, server, &Action::Anything)
             || self.owns(principal, server)
     }

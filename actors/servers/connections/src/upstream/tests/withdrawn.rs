@@ -72,6 +72,7 @@ fn denial_of_large_refunds() -> AccessRule {
         },
         created_at: Timestamp::from_unix_ms(0),
         created_by: "ada".to_owned(),
+        is_of_owner: false,
     }
 }
 

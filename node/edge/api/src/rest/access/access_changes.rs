@@ -18,6 +18,7 @@ use troupe_protocol::{
     server::name::BUILTIN_SERVER,
     virtual_server::VirtualKind,
 };
+use troupe_registry::VirtualServer;
 use utoipa::IntoParams;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -109,15 +110,27 @@ async fn show_access_matrix(
     })?))
 }
 
-/// The callers and servers that exist, and the servers that a rule names before they are added. Owners get their servers only.
+/// The callers and servers that exist, and the servers that a rule names before they are added. Owners get their servers only,
+/// and what virtual servers offer of them.
 fn known(state: &ApiState, reader: &Principal, policy: &Policy, mut named: Vec<String>) -> Known {
     let (registry, virtual_servers) = (state.registry.view(), state.virtual_servers.view());
     named.retain(|name| !name.contains('*') && !virtual_servers.keys().any(|known| known.as_str() == name));
     let enabled = registry.enabled().map(|entry| entry.name.to_string());
     let virtual_servers = virtual_servers.values();
     if let Some(own) = state.readable_servers(reader) {
+        let mut own_parts = Vec::new();
+        for server in virtual_servers {
+            let mut part = VirtualServer::clone(server);
+            part.definition
+                .items
+                .retain(|item| own.owns.iter().any(|name| name == item.server.as_str()));
+            if !part.definition.items.is_empty() {
+                own_parts.push((Arc::new(part), registry.entry(server.name.as_str()).is_some()));
+            }
+        }
         return Known {
             principals: policy.principals(),
+            virtual_servers: own_parts,
             servers: own.owns.into_iter().collect(),
             ..Known::default()
         };

@@ -1,4 +1,4 @@
-//! Explanations of access decisions, for administrators.
+//! Explanations of access decisions, for administrators and auditors.
 
 use std::time::Duration;
 

@@ -44,7 +44,10 @@ async fn rotate_key(
     let is_theirs = known.is_some() || is_admin;
     let own = known.as_ref().filter(|_| !is_admin);
     let refused = own.and_then(|known| why_refused(&state, &caller.principal, known));
-    let audited = state.auditing(&caller, "key.rotate", &known.map_or(id, |known| known.name));
+    let subject = known.map_or(id, |known| {
+        state.naming_user(&caller, &known.name, known.user.as_deref())
+    });
+    let audited = state.auditing(&caller, "key.rotate", &subject);
     let rotated = match refused {
         _ if !is_theirs => Err(AccessError::NotFound { id: key }),
         Some(reason) => Err(AccessError::OwnKey(reason.to_owned())),

@@ -25,7 +25,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(list_audit))
 }
 
-/// Lists the API keys without their secret part. Administrators see all keys; other users see their own keys.
+/// Lists the API keys without their secret part. Administrators and auditors see all keys; other users see their own keys.
 #[utoipa::path(
     get, path = "/api/v1/keys", tag = "keys", params(PageQuery), responses((status = 200, body = Page<KeyInfo>))
 )]
@@ -34,7 +34,10 @@ async fn list_keys(
     caller: Caller,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<KeyInfo>> {
-    let mut keys = state.access.keys_for(&caller.principal);
+    let mut keys = match state.delegation(&caller.principal).audits {
+        true => state.access.list(),
+        false => state.access.keys_for(&caller.principal),
+    };
     if let Some(search) = &query.search {
         keys.retain(|key| key.name.contains(search.as_str()));
     }
@@ -64,7 +67,12 @@ async fn create_key(
         return Err(ApiError::new(Code::WireVersionUnsupported, detail));
     }
     let is_own = !caller.principal.may(Role::Admin);
-    let audited = state.auditing(&caller, "key.create", &format!("{} ({})", new.name, new.role));
+    let subject = state.naming_user(
+        &caller,
+        &format!("{} ({})", new.name, new.role),
+        new.user.as_deref(),
+    );
+    let audited = state.auditing(&caller, "key.create", &subject);
     let made = match is_own.then(|| check_own_key(&state, &caller, &new)) {
         Some(Err(refused)) => Err(refused),
         _ => state.access.create_key(new, &caller.principal).await,

@@ -8,6 +8,7 @@ pub(super) mod guards;
 pub(crate) mod key_rotation;
 pub(crate) mod keys;
 pub(crate) mod limits;
+pub(crate) mod on_behalf;
 pub(crate) mod secrets;
 pub(crate) mod session;
 

@@ -120,6 +120,7 @@ async fn me(State(state): State<ApiState>, caller: Caller) -> Json<Me> {
 
 fn who(state: &ApiState, principal: &Principal) -> Me {
     Me {
+        user: crate::owners::user_of(state, Some(principal.identity())),
         name: principal.name.clone(),
         role: principal.role,
         delegation: state.delegation(principal),

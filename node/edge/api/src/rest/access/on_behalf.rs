@@ -1,0 +1,76 @@
+//! Actions for another person: the audit log names that person, who can list them.
+
+use axum::{Json, extract::State};
+use serde::Deserialize;
+use troupe_edge::{ApiQuery, ApiResult, Caller};
+use troupe_protocol::{
+    access::{AuditId, AuditOutcome, AuditQuery, ChangeByOther},
+    api::{PAGE_ITEMS_MAX, Page},
+};
+use utoipa::IntoParams;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::owners::user_of;
+use crate::state::ApiState;
+
+pub fn routes() -> OpenApiRouter<ApiState> {
+    OpenApiRouter::new().routes(routes!(list_changes_by_others))
+}
+
+impl ApiState {
+    /// The subject of an audit entry, with the user for whom the caller acts if that is another person.
+    pub(crate) fn naming_user(&self, caller: &Caller, subject: &str, user: Option<&str>) -> String {
+        let own = user_of(self, Some(caller.principal.identity()));
+        match user {
+            Some(user) if own.as_deref() != Some(user) => format!("{subject} for {user}"),
+            _ => subject.to_owned(),
+        }
+    }
+}
+
+/// A page of changes.
+#[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct ChangesQuery {
+    /// `next_cursor` of the previous page.
+    cursor: Option<AuditId>,
+}
+
+/// Lists the changes that others made to the caller's user, keys and accounts, newest first. A page can be empty while
+/// `next_cursor` shows that there are more.
+#[utoipa::path(
+    get, path = "/api/v1/me/audit", tag = "keys", params(ChangesQuery),
+    responses((status = 200, body = Page<ChangeByOther>))
+)]
+async fn list_changes_by_others(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiQuery(ChangesQuery { cursor }): ApiQuery<ChangesQuery>,
+) -> ApiResult<Json<Page<ChangeByOther>>> {
+    let Some(person) = user_of(&state, Some(caller.principal.identity())) else {
+        return Ok(Json(Page::whole(Vec::new())));
+    };
+    let query = AuditQuery {
+        person: Some(person.clone()),
+        outcome: Some(AuditOutcome::Succeeded),
+        limit: Some(PAGE_ITEMS_MAX),
+        cursor,
+        ..AuditQuery::default()
+    };
+    let found = state.audit_log.list(query).await?;
+    let by_others = found
+        .items
+        .into_iter()
+        .filter(|event| event.user.as_ref() != Some(&person));
+    let changes = by_others.map(|event| ChangeByOther {
+        at: event.at,
+        actor: event.user.unwrap_or(event.principal),
+        action: event.action,
+        subject: event.subject,
+    });
+    Ok(Json(Page {
+        next_cursor: found.next_cursor.map(|cursor| cursor.to_string()),
+        ..Page::whole(changes.collect())
+    }))
+}
