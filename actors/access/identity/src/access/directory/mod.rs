@@ -2,6 +2,7 @@
 //!
 //! # Layout
 //! - [`state`]: users, groups and rules, and which changes are possible; pure
+//! - [`owner_rules`]: the rules of owners, when a name in them is removed; pure
 //! - [`proofs`]: what authorization servers last stated about accounts; pure
 //! - [`accounts`]: how statements reach the actor, and the check of a key's owner
 //! - [`setup`]: many changes as one batch
@@ -11,6 +12,7 @@
 
 mod accounts;
 mod messages;
+mod owner_rules;
 mod proofs;
 mod setup;
 mod state;
@@ -184,7 +186,11 @@ impl Access {
                     "the rule {name} is also about other servers; choose another name, or remove that rule"
                 )));
             }
-            let rule = state::opening(rule, opens);
+            let mut rule = state::opening(rule, opens);
+            // An owner who repeats an administrator's rule does not take it over.
+            let known = access.state.directory().rules.get(&rule.id);
+            let is_repeated = known.is_some_and(|known| known.definition.is_same_as(&rule.definition));
+            rule.is_of_owner = !by.may(Role::Admin) && (rule.is_of_owner || !is_repeated);
             if !is_dry_run {
                 access.kept.directory.put_rule(batch, &rule)?;
             }
@@ -262,6 +268,20 @@ impl AccessTrees {
         self.directory.replace_user(batch, user)
     }
 
+    /// Takes a user or group out of the rules of owners, unless the rule of an administrator names it.
+    fn release_name(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        gone: &RuleCaller,
+    ) -> Result<(), AccessError> {
+        state.directory().check_unnamed(gone)?;
+        for rule in state.directory().owner_rules_without(gone, now()) {
+            self.directory.put_rule(batch, &rule)?;
+        }
+        Ok(())
+    }
+
     /// Also removes the user's keys and sessions.
     fn remove_user(
         &self,
@@ -270,9 +290,7 @@ impl AccessTrees {
         name: &str,
     ) -> Result<User, AccessError> {
         let user = state.directory().user_named(name)?.clone();
-        state
-            .directory()
-            .check_unnamed(&RuleCaller::User(name.to_owned()))?;
+        self.release_name(state, batch, &RuleCaller::User(name.to_owned()))?;
         self.keep_an_admin(state, batch, &user)?;
         let (keys, sessions, codes) = state.belongings(user.id);
         for key in &keys {
@@ -299,9 +317,7 @@ impl AccessTrees {
         name: &str,
     ) -> Result<Vec<User>, AccessError> {
         let members = state.directory().without_group(name)?;
-        state
-            .directory()
-            .check_unnamed(&RuleCaller::Group(name.to_owned()))?;
+        self.release_name(state, batch, &RuleCaller::Group(name.to_owned()))?;
         for user in &members {
             self.directory.replace_user(batch, user)?;
         }

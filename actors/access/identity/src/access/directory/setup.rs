@@ -247,16 +247,26 @@ impl DirectoryDraft {
 
     pub fn remove_user(&mut self, name: &str) -> Result<User, AccessError> {
         let user = self.kept.remove_user(&self.state, &mut self.batch, name)?;
+        self.follow_owner_rules(&RuleCaller::User(name.to_owned()));
         self.state.directory_mut().drop_user(user.id);
         Ok(user)
     }
 
     pub fn remove_group(&mut self, name: &str) -> Result<(), AccessError> {
         let members = self.kept.remove_group(&self.state, &mut self.batch, name)?;
+        self.follow_owner_rules(&RuleCaller::Group(name.to_owned()));
         let directory = self.state.directory_mut();
         members.into_iter().for_each(|user| directory.take_user(user));
         directory.groups.remove(name);
         Ok(())
+    }
+
+    /// Changes the rules of owners as the batch does when this user or group is removed.
+    fn follow_owner_rules(&mut self, gone: &RuleCaller) {
+        let directory = self.state.directory_mut();
+        for rule in directory.owner_rules_without(gone, now()) {
+            directory.rules.insert(rule.id, rule);
+        }
     }
 }
 

@@ -20,7 +20,7 @@ use crate::access::token::TokenHash;
 /// How long an invitation can be used.
 pub const INVITATION_TTL: Duration = Duration::from_secs(7 * 24 * 3600);
 /// The most callers, servers or tools of one rule, and claims of one group.
-const NAMES_MAX: usize = 100;
+pub(super) const NAMES_MAX: usize = 100;
 /// The longest of them, in characters.
 const NAME_CHARS_MAX: usize = 256;
 /// The longest note or condition of a rule, in bytes.
@@ -229,9 +229,9 @@ impl Directory {
         owners
     }
 
-    /// Refuses to remove a user or group that access rules name.
+    /// Refuses to remove a user or group that the access rules of administrators name.
     pub fn check_unnamed(&self, caller: &RuleCaller) -> Result<(), AccessError> {
-        let uses = rules_naming(self.rules.values(), caller);
+        let uses = rules_naming(self.rules.values().filter(|rule| !rule.is_of_owner), caller);
         match uses.is_empty() {
             true => Ok(()),
             false => Err(AccessError::InUse {
@@ -349,6 +349,7 @@ impl Directory {
         if let Some(known) = known {
             let mut rule = AccessRule {
                 definition: new.clone(),
+                is_of_owner: known.is_of_owner && known.definition.is_same_as(new),
                 ..known.clone()
             };
             rule.opens_virtual_servers
@@ -368,6 +369,7 @@ impl Directory {
             opens_virtual_servers: Vec::new(),
             created_at: now,
             created_by: by.to_owned(),
+            is_of_owner: false,
         })
     }
 
@@ -411,20 +413,8 @@ pub(super) fn rules_naming<'a>(
     rules: impl Iterator<Item = &'a AccessRule>,
     caller: &RuleCaller,
 ) -> Vec<String> {
-    let (name, fact) = match caller {
-        RuleCaller::User(name) => (name.as_str(), "caller.user"),
-        RuleCaller::Group(name) => (name.as_str(), "caller.groups"),
-        RuleCaller::Everyone | RuleCaller::Key(_) | RuleCaller::Role(_) => ("", ""),
-    };
-    let in_quotes = [format!("\"{name}\""), format!("'{name}'")];
-    let is_in_condition = |condition: &String| {
-        let has_name = in_quotes.iter().any(|quoted| condition.contains(quoted.as_str()));
-        !name.is_empty() && condition.contains(fact) && has_name
-    };
     let naming = rules.filter(|rule| {
-        let definition = &rule.definition;
-        definition.named().any(|named| named == caller)
-            || definition.condition.as_ref().is_some_and(is_in_condition)
+        rule.definition.named().any(|named| named == caller) || is_in_condition(&rule.definition, caller)
     });
     naming
         .map(|rule| {
@@ -434,6 +424,18 @@ pub(super) fn rules_naming<'a>(
             format!("access rule {name} ({} {servers})", definition.effect)
         })
         .collect()
+}
+
+/// Whether the condition of the rule names this user or group.
+pub(super) fn is_in_condition(rule: &NewAccessRule, caller: &RuleCaller) -> bool {
+    let (name, fact) = match caller {
+        RuleCaller::User(name) => (name, "caller.user"),
+        RuleCaller::Group(name) => (name, "caller.groups"),
+        RuleCaller::Everyone | RuleCaller::Key(_) | RuleCaller::Role(_) => return false,
+    };
+    let condition = rule.condition.as_deref().unwrap_or_default();
+    let has_name = condition.contains(&format!("\"{name}\"")) || condition.contains(&format!("'{name}'"));
+    condition.contains(fact) && has_name
 }
 
 /// Refuses names that no server can have, such as a list in one text: the rule would cover no call.
