@@ -40,9 +40,12 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 )]
 async fn list_guards(
     State(state): State<ApiState>,
+    caller: Caller,
     ApiQuery(query): ApiQuery<PageQuery>,
 ) -> Json<Page<Guard>> {
-    Json(Page::found(state.guards.list(), &query, |guard, search| {
+    let viewer = state.viewer(&caller.principal);
+    let guards = state.guards.list().into_iter().map(|guard| viewer.guard(guard));
+    Json(Page::found(guards.collect(), &query, |guard, search| {
         guard.name.contains(search)
     }))
 }

@@ -212,7 +212,8 @@ async fn put_server_account(
     let (account, entry) = (&subject.account, &subject.entry);
     let secrets = checked(account, entry, given)?;
     let names: Vec<SecretName> = secrets.iter().map(|(name, _)| name.clone()).collect();
-    let audited = state.auditing(&caller, "account.connect", entry.name.as_str());
+    let named = state.naming_user(&caller, entry.name.as_str(), query.user.as_deref());
+    let audited = state.auditing(&caller, "account.connect", &named);
     let kept = async {
         for (secret, value) in secrets {
             state.vault.put(secret, value).await?;
@@ -351,7 +352,8 @@ async fn start_account_login(
         ..ServerLogin::default()
     };
     let browser = format!("{}{}", Ulid::generate(), Ulid::generate());
-    let audited = state.auditing(&caller, "account.connect", subject.entry.name.as_str());
+    let named = state.naming_user(&caller, subject.entry.name.as_str(), query.user.as_deref());
+    let audited = state.auditing(&caller, "account.connect", &named);
     let started = state.upstreams.start_account_login(
         &subject.identity,
         &subject.account,

@@ -57,11 +57,13 @@ async fn list_virtual_servers(
 )]
 async fn show_virtual_server(
     State(state): State<ApiState>,
+    caller: Caller,
     ApiPath(name): ApiPath<String>,
 ) -> ApiResult<Json<VirtualDetail>> {
     let name = ServerName::new(&name)?;
     let detail = state.gateway.describe_virtual(name.as_str()).await;
-    Ok(Json(detail.ok_or(VirtualServerError::NotFound(name))?))
+    let detail = detail.ok_or(VirtualServerError::NotFound(name))?;
+    Ok(Json(state.viewer(&caller.principal).virtual_detail(detail)))
 }
 
 /// Creates or replaces a virtual server. The response contains `warnings` about parts that do not match the current
