@@ -41,8 +41,8 @@ pub use secret_source::{
     SecretSourceInfo, SecretSourceKind, SourceReference, is_source_name, is_source_path,
 };
 pub use users::{
-    Delegation, Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount, NewUser, User, UserId,
-    UserInvitation, UserKind, UserPatch,
+    AccountSubject, Delegation, Group, KeyScope, LinkedAccount, NewGroup, NewLinkedAccount, NewUser, User,
+    UserId, UserInvitation, UserKind, UserPatch,
 };
 pub use via::Via;
 
@@ -387,6 +387,10 @@ pub struct KeyInfo {
     #[cfg_attr(test, ts(as = "Option<bool>", optional))]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_user_deactivated: bool,
+    /// For a key without a user: the user with an account on whose role the key depends.
+    #[cfg_attr(test, ts(optional))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sponsor: Option<UserId>,
     /// Restrictions of the key.
     #[cfg_attr(test, ts(as = "Option<KeyScope>", optional))]
     #[serde(default, skip_serializing_if = "KeyScope::is_everything")]

@@ -7,7 +7,8 @@ use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
 use crate::access::{
-    AccessDefault, AccessImpact, NewAccessRule, Role, RuleCaller, SecretName, UserId, UserKind,
+    AccessDefault, AccessImpact, AccountSubject, NewAccessRule, Role, RuleCaller, SecretName, UserId,
+    UserKind,
 };
 use crate::guard::GuardDefinition;
 use crate::language_model::{ModelApi, ModelPrices};
@@ -155,7 +156,7 @@ pub struct UserSetup {
     /// Type of the user. Default: person.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kind: Option<UserKind>,
-    /// Highest role of the user's keys. Default: user.
+    /// Highest role of the user's keys. Never raises a user above the role that the authorization server last stated. Default: user.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<Role>,
     /// Groups that list the user as a member.
@@ -167,6 +168,9 @@ pub struct UserSetup {
     /// For a user who signs in with an authorization server: the ID that Troupe derives from the account.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub account_id: Option<UserId>,
+    /// Instead of `account_id`: the account with which the user signs in. Rules then apply from the first sign-in.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub account: Option<AccountSubject>,
 }
 
 /// A language model.

@@ -17,6 +17,9 @@ ulid_id!(
     "user ID"
 );
 
+/// The most that the ID of a user whom an administrator created is younger than the user.
+const ID_MADE_WITHIN_MS: u64 = 60_000;
+
 /// Type of a user.
 #[derive(
     Debug,
@@ -81,6 +84,31 @@ impl User {
     pub fn linked(&self) -> Vec<UserId> {
         self.accounts.iter().map(|account| account.id).collect()
     }
+
+    /// Whether the ID is derived from an account. It is then a digest, whereas other IDs begin with the creation time.
+    pub fn has_id_of_account(&self) -> bool {
+        let created_ms = self.created_at.unix_ms().unsigned_abs();
+        self.id.as_ulid().timestamp_ms().abs_diff(created_ms) > ID_MADE_WITHIN_MS
+    }
+
+    /// The IDs of the user's own account and linked accounts.
+    pub fn account_ids(&self) -> Vec<UserId> {
+        let own = self.has_id_of_account().then_some(self.id);
+        own.into_iter().chain(self.linked()).collect()
+    }
+}
+
+/// An account, as its authorization server identifies it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(deny_unknown_fields)]
+pub struct AccountSubject {
+    /// Issuer URL of the authorization server, as in the setting `oauth.issuer`. Default: the only one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub issuer: Option<String>,
+    /// Value of the claim that `oauth.subject_claim` names, usually `sub`.
+    pub subject: String,
 }
 
 /// An account of the authorization server that is linked to a user.
@@ -140,6 +168,10 @@ pub struct NewUser {
     #[serde(default)]
     #[cfg_attr(test, ts(as = "Option<Vec<String>>", optional))]
     pub groups: Vec<String>,
+    /// The account with which the user will sign in.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub account: Option<AccountSubject>,
 }
 
 fn lowest_role() -> Role {

@@ -1,5 +1,7 @@
 //! People sign in at a real authorization server, and their keys and sessions follow what happens to their accounts there.
 
+mod files;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -33,6 +33,10 @@ pub struct RegistryDraft {
     /// The OpenAPI documents and gRPC descriptors of servers whose own have changed; `None` if they have none any more.
     descriptions: BTreeMap<ServerName, Option<String>>,
     pub batch: RecordBatch,
+    /// `enabled` of each server as its file last had it. The caller sets it, and stores it afterwards.
+    pub enabled_in_files: BTreeMap<String, bool>,
+    /// Where the result differs from what the setup says.
+    pub notes: Vec<String>,
 }
 
 impl RegistryDraft {
@@ -55,6 +59,8 @@ impl RegistryDraft {
             format,
             descriptions: BTreeMap::new(),
             batch: RecordBatch::default(),
+            enabled_in_files: BTreeMap::new(),
+            notes: Vec::new(),
         })
     }
 
@@ -263,6 +269,7 @@ impl RegistryDraft {
                 new.operation.origin = Some(stored.clone());
             }
         }
+        new.operation.enabled = self.enabled_after(name, wanted.enabled, new.operation.enabled);
         let mut missing = Vec::new();
         if new.operation.enabled
             && known
@@ -290,6 +297,26 @@ impl RegistryDraft {
         }
         self.take(name, change)?;
         Ok(missing)
+    }
+
+    /// Whether a server is enabled by a table with this `enabled`. A stop by a command lasts until the file changes to `true`.
+    fn enabled_after(&mut self, name: &str, stated: Option<bool>, would_run: bool) -> bool {
+        // A table that is incomplete disables its server, too.
+        let stated = if would_run { stated } else { Some(false) };
+        let former = match stated {
+            Some(stated) => self.enabled_in_files.insert(name.to_owned(), stated),
+            None => self.enabled_in_files.remove(name),
+        };
+        let known = self.state.servers().get(name);
+        let is_stopped = known.is_some_and(|known| !known.operation.enabled) && former != Some(false);
+        let is_lifted = stated == Some(true) && former != Some(true);
+        if would_run && is_stopped && !is_lifted {
+            self.notes.push(format!(
+                "servers.{name}: the server was disabled outside the files, and stays so until `troupe server enable {name}`"
+            ));
+            return false;
+        }
+        would_run
     }
 
     /// # Errors

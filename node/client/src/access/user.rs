@@ -5,7 +5,9 @@ use std::process::ExitCode;
 use clap::Subcommand;
 use serde_json::{Value, json};
 use troupe_protocol::{
-    access::{Group, KeyInfo, NewGroup, NewUser, Role, User, UserInvitation, UserKind, UserPatch},
+    access::{
+        AccountSubject, Group, KeyInfo, NewGroup, NewUser, Role, User, UserInvitation, UserKind, UserPatch,
+    },
     api::{PAGE_ITEMS_MAX, Page},
 };
 
@@ -29,6 +31,13 @@ pub enum UserCommand {
         /// Mark the user as a program, such as an agent or a script.
         #[arg(long)]
         program: bool,
+        /// Subject of the account with which the user will sign in: its claim `sub`, unless oauth.subject_claim names
+        /// another. The user's rules then apply from the first sign-in.
+        #[arg(long, value_name = "SUBJECT")]
+        account: Option<String>,
+        /// Issuer URL of the account's identity provider [default: the only provider].
+        #[arg(long, value_name = "URL", requires = "account")]
+        issuer: Option<String>,
     },
     /// List the users.
     List,
@@ -83,7 +92,8 @@ pub enum UserCommand {
     },
     /// Remove a user, and the user's keys, sessions and accounts at servers.
     ///
-    /// A user that access rules name cannot be removed; remove the rules first.
+    /// A user that access rules name cannot be removed; remove the rules first. A person with an account of an identity
+    /// provider can sign in again, unless you deactivate the user before the removal.
     Remove {
         /// Name of the user.
         name: String,
@@ -165,6 +175,8 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
             role,
             groups,
             program,
+            account,
+            issuer,
         } => {
             let new = NewUser {
                 kind: if program {
@@ -175,15 +187,9 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
                 name,
                 role,
                 groups,
+                account: account.map(|subject| AccountSubject { issuer, subject }),
             };
-            let made = client.post(&["users"], &new).await?;
-            output.show(made, |user: User| {
-                format!("created user {} (role: {})", user.name, user.role)
-            })?;
-            output.note(&format!(
-                "create a key with `troupe key add NAME --user {0}`, or a sign-in link with `troupe user invite {0}`",
-                quoted(&new.name)
-            ));
+            add(client, &new, output).await?;
         }
         UserCommand::List => {
             let users = client.get(&["users"], &[limit()]).await?;
@@ -223,13 +229,7 @@ pub async fn run(client: &Client, command: UserCommand, output: Output) -> Resul
                 format!("unlinked {account} from {}", user.name)
             })?;
         }
-        UserCommand::Remove { name } => {
-            let keys = client.get(&["keys"], &[limit()]).await.ok();
-            let keys: Option<Page<KeyInfo>> = keys.and_then(|keys| serde_json::from_value(keys).ok());
-            let answer = client.delete(&["users", &name]).await?;
-            let keys = keys.map(|keys| keys.items).unwrap_or_default();
-            output.show(answer, |_: Value| removed_in_words(&name, &keys))?;
-        }
+        UserCommand::Remove { name } => remove(client, &name, output).await?,
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -313,6 +313,76 @@ pub async fn run_group(client: &Client, command: GroupCommand, output: Output) -
     Ok(ExitCode::SUCCESS)
 }
 
+async fn add(client: &Client, new: &NewUser, output: Output) -> Result<(), CliError> {
+    let made = client.post(&["users"], new).await?;
+    let is_deactivated = made["is_deactivated"] == true;
+    output.show(made, |user: User| {
+        format!("created user {} (role: {})", user.name, user.role)
+    })?;
+    let name = quoted(&new.name);
+    if is_deactivated {
+        output.note(&format!(
+            "the account was deactivated before its removal, and stays so until `troupe user activate {name}`"
+        ));
+    } else {
+        output.note(&format!(
+            "create a key with `troupe key add NAME --user {name}`, or a sign-in link with `troupe user invite {name}`"
+        ));
+    }
+    Ok(())
+}
+
+async fn remove(client: &Client, name: &str, output: Output) -> Result<(), CliError> {
+    let user = read::<User>(client.get(&["users", name], &[]).await?)?;
+    let keys = all_keys(client).await;
+    let answer = client.delete(&["users", name]).await?;
+    output.show(answer, |_: Value| removed_in_words(name, &keys))?;
+    if !user.is_deactivated && !user.account_ids().is_empty() {
+        output.note(&format!(
+            "the person can sign in again as a new user; to prevent that, run `troupe user add {0} --account SUBJECT` \
+             and `troupe user deactivate {0}`",
+            quoted(name)
+        ));
+    }
+    note_remaining_keys(&user, &keys, output);
+    Ok(())
+}
+
+/// Empty if the keys cannot be read, because that must not prevent a withdrawal.
+async fn all_keys(client: &Client) -> Vec<KeyInfo> {
+    let keys = client.get(&["keys"], &[limit()]).await;
+    keys.and_then(read::<Page<KeyInfo>>)
+        .map(|keys| keys.items)
+        .unwrap_or_default()
+}
+
+/// Names the keys without a user that a leaver has created, and may still have.
+fn note_remaining_keys(user: &User, keys: &[KeyInfo], output: Output) {
+    // A key records the name of the key, user or account that created it.
+    let mut names = vec![user.name.clone(), format!("oauth:{}", user.name)];
+    names.extend(
+        user.accounts
+            .iter()
+            .map(|account| format!("oauth:{}", account.name)),
+    );
+    let own = keys.iter().filter(|key| key.user.as_ref() == Some(&user.name));
+    names.extend(own.map(|key| key.name.clone()));
+    for key in keys {
+        let has_ended = key
+            .expires_at
+            .is_some_and(|end| end.as_jiff() <= jiff::Timestamp::now());
+        if key.user.is_none() && key.sponsor.is_none() && !has_ended && names.contains(&key.created_by) {
+            output.note(&format!(
+                "{} created the key {} (role: {}), which has no user and stays valid; revoke it with `troupe key revoke {}`",
+                user.name,
+                key.name,
+                key.role,
+                quoted(&key.name)
+            ));
+        }
+    }
+}
+
 fn removed_in_words(name: &str, keys: &[KeyInfo]) -> String {
     let own = keys.iter().filter(|key| key.user.as_deref() == Some(name));
     let own: Vec<&str> = own.map(|key| key.name.as_str()).collect();
@@ -340,11 +410,18 @@ async fn set_deactivated(
         is_deactivated: Some(is_deactivated),
         ..UserPatch::default()
     };
+    // Before the change, which may end the caller's own access.
+    let keys = all_keys(client).await;
     let changed = client.patch(&["users", name], &patch).await?;
+    let user = read::<User>(changed.clone())?;
     output.show(changed, |user: User| match user.is_deactivated {
         true => format!("deactivated user {}", user.name),
         false => format!("activated user {}", user.name),
-    })
+    })?;
+    if is_deactivated {
+        note_remaining_keys(&user, &keys, output);
+    }
+    Ok(())
 }
 
 async fn change_groups(

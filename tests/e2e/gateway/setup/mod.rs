@@ -8,6 +8,7 @@ mod owner_rules;
 mod owners;
 mod round_trip;
 mod strict;
+mod withdrawals;
 
 use std::time::Duration;
 

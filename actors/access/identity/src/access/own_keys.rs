@@ -78,6 +78,7 @@ mod tests {
                 kind: UserKind::Person,
                 role: Role::Operator,
                 groups: Vec::new(),
+                account: None,
             };
             let user = state.directory().new_user(&new, "node", at(0)).unwrap();
             let id = user.id;

@@ -91,6 +91,7 @@ impl KeyRecord {
         KeyInfo {
             user,
             is_user_deactivated: false,
+            sponsor: self.sponsor,
             scope: self.scope.clone(),
             expires_at: self.expires_at,
             old_secret_expires_at: self.old_secret.as_ref().map(|old| old.expires_at),

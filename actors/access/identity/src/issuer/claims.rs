@@ -79,7 +79,7 @@ impl IssuerSettings {
             name.filter(|name| name.chars().count() <= NAME_CHARS_MAX && !name.contains(char::is_control));
         let name = format!("{NAME_PREFIX}{}", name.ok_or_else(|| missing(&self.name_claim))?);
         let account = Account {
-            id: digest(&format!("{issuer}\n{subject}")),
+            id: account_id(issuer, subject),
             until,
             terms: self.terms(),
             groups: self.groups(claims)?,
@@ -362,6 +362,11 @@ fn missing(name: &str) -> TokenError {
         "the token has no valid claim `{name}`. Add the claim at the authorization server, or add the scope of \
          the claim to oauth.scopes"
     ))
+}
+
+/// `issuer` is the name that the authorization server uses for itself.
+pub(super) fn account_id(issuer: &str, subject: &str) -> String {
+    digest(&format!("{issuer}\n{subject}"))
 }
 
 fn digest(text: &str) -> String {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use jsonwebtoken::decode_header;
-use troupe_protocol::access::{Account, Principal};
+use troupe_protocol::access::{Account, AccountSubject, Principal, UserId};
 use url::Url;
 
 use super::{
@@ -56,6 +56,26 @@ impl Issuers {
     pub fn issuer_of(&self, account: &Account) -> Option<&str> {
         let issuer = self.0.iter().find(|issuer| issuer.stands_by(account))?;
         Some(&issuer.settings().issuer)
+    }
+
+    /// The ID that the user of an account gets at the first sign-in.
+    ///
+    /// # Errors
+    /// When the settings have no such authorization server, or its metadata is not known.
+    pub async fn user_id_of(&self, account: &AccountSubject) -> Result<UserId, String> {
+        let issuer = match (&account.issuer, &*self.0) {
+            (_, []) => return Err("an account needs an authorization server; set oauth.issuer".to_owned()),
+            (None, [only]) => Some(only),
+            (None, _) => None,
+            (Some(named), all) => all.iter().find(|issuer| issuer.settings().is_named(named)),
+        };
+        let issuer = issuer
+            .ok_or_else(|| format!("the account's issuer must be one of {}", self.names().join(", ")))?;
+        // The ID depends on how the server spells its name, which the settings may not.
+        let keys = issuer.0.keys.current().await.map_err(|error| error.to_string())?;
+        let id = UserId::of_account(&super::claims::account_id(&keys.issuer, &account.subject));
+        id.filter(|_| !account.subject.is_empty())
+            .ok_or_else(|| "the account's subject is empty; enter the value of its claim `sub`".to_owned())
     }
 
     /// The account that a token proves, for a request to this path.

@@ -140,6 +140,12 @@ pub enum TokenError {
     /// The account is that of a deactivated user.
     #[error("user `{name}` is deactivated; ask an administrator to activate the user")]
     Deactivated { name: String },
+    /// The account is that of a user who was deactivated, and then removed.
+    #[error(
+        "the user of the account `{name}` was deactivated and removed; ask an administrator to run `troupe user add \
+         NAME --account SUBJECT` and `troupe user activate NAME`"
+    )]
+    Removed { name: String },
     /// The browser did not come back as it should: another attempt may succeed.
     #[error("sign-in failed: {0}; sign in again")]
     SignIn(String),
@@ -169,7 +175,7 @@ impl Coded for TokenError {
         match self {
             Self::Invalid(_) | Self::Mismatch(_) => Code::Unauthenticated,
             Self::NoRole { .. } => Code::Forbidden,
-            Self::Deactivated { .. } => Code::AccessDenied,
+            Self::Deactivated { .. } | Self::Removed { .. } => Code::AccessDenied,
             Self::SignIn(_) | Self::SignInMismatch(_) => Code::LoginFailed,
             Self::NoKeys(_) | Self::Unanswered(_) => Code::IssuerUnreachable,
         }

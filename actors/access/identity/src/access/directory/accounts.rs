@@ -63,6 +63,9 @@ impl Access {
                 return Ok(Noted::Nothing);
             };
             let before = directory.user(met.user.id);
+            if before.is_none() && access.kept.directory.is_barred(met.user.id)? {
+                return Ok(Noted::Nothing);
+            }
             access.kept.directory.put_met(batch, &met, before)?;
             Ok(match before.is_some_and(|before| before.role != met.user.role) {
                 true => Noted::NewRole(met.user.name, met.user.role),
@@ -116,6 +119,13 @@ impl AccessHandle {
             Some(user) => Some(principal.belonging_to(user)),
             None => Some(principal),
         }
+    }
+
+    /// Whether a [recognised](Self::recognise) account is that of a user who was deactivated and removed. Reads the local store, and
+    /// refuses the account if that fails.
+    pub fn is_barred(&self, principal: &Principal) -> bool {
+        let account = own_user(principal).filter(|_| principal.user.is_none());
+        account.is_some_and(|account| self.kept.directory.is_barred(account).unwrap_or(true))
     }
 
     /// Whether the authorization server has not lowered the role of this principal's account since. Reads local state.

@@ -3,7 +3,7 @@
 use secrecy::SecretString;
 use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, RuleCaller, RuleId, User,
-    UserPatch,
+    UserId, UserPatch,
 };
 
 use super::accounts::{Noted, Report};
@@ -17,6 +17,7 @@ type Changed<T> = Reply<Result<T, AccessError>>;
 pub enum DirectoryMessage {
     CreateUser {
         new: NewUser,
+        account: Option<UserId>,
         by: Principal,
         reply: Changed<User>,
     },
@@ -100,14 +101,24 @@ impl AccessHandle {
         groups
     }
 
-    /// Creates a user.
+    /// Creates a user. `account` is the ID that is derived from `new.account`.
     ///
     /// # Errors
     /// When the name is invalid or taken, a group does not exist, or the store fails.
-    pub async fn create_user(&self, new: NewUser, by: &Principal) -> Result<User, AccessError> {
+    pub async fn create_user(
+        &self,
+        new: NewUser,
+        account: Option<UserId>,
+        by: &Principal,
+    ) -> Result<User, AccessError> {
         let by = by.clone();
-        self.change_directory(|reply| DirectoryMessage::CreateUser { new, by, reply })
-            .await
+        self.change_directory(|reply| DirectoryMessage::CreateUser {
+            new,
+            account,
+            by,
+            reply,
+        })
+        .await
     }
 
     /// Changes a user. A deactivated one is refused at every node as soon as this returns.

@@ -23,7 +23,7 @@ mod tests;
 use secrecy::SecretString;
 use troupe_protocol::access::{
     AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Principal, Role, RuleCaller, RuleId,
-    User, UserPatch,
+    User, UserId, UserPatch,
 };
 
 pub use accounts::Noted;
@@ -46,7 +46,14 @@ use super::{Access, AccessError, now};
 impl Access {
     pub(super) async fn handle_directory(&mut self, message: DirectoryMessage) {
         match message {
-            DirectoryMessage::CreateUser { new, by, reply } => reply.send(self.create_user(new, &by).await),
+            DirectoryMessage::CreateUser {
+                new,
+                account,
+                by,
+                reply,
+            } => {
+                reply.send(self.create_user(new, account, &by).await);
+            }
             DirectoryMessage::ChangeUser { name, patch, reply } => {
                 reply.send(self.change_user(&name, &patch).await);
             }
@@ -74,11 +81,18 @@ impl Access {
         }
     }
 
-    async fn create_user(&mut self, new: NewUser, by: &Principal) -> Result<User, AccessError> {
+    async fn create_user(
+        &mut self,
+        new: NewUser,
+        account: Option<UserId>,
+        by: &Principal,
+    ) -> Result<User, AccessError> {
         self.change(|access, batch| {
             let user = access.state.directory().new_user(&new, &by.name, now())?;
-            access.kept.directory.put_new_user(batch, &user)?;
-            Ok(user)
+            let id = account.unwrap_or(user.id);
+            access
+                .kept
+                .add_user(&access.state, batch, User { id, ..user }, None)
         })
         .await
     }
@@ -249,6 +263,29 @@ impl AccessTrees {
             .map_or(Ok(()), |id| self.keep_key(batch, id))
     }
 
+    /// A user with a barred account is deactivated, unless `is_deactivated` states otherwise.
+    fn add_user(
+        &self,
+        state: &AccessState,
+        batch: &mut RecordBatch,
+        mut user: User,
+        is_deactivated: Option<bool>,
+    ) -> Result<User, AccessError> {
+        for account in user.account_ids() {
+            if let Some(holder) = state.directory().user(account) {
+                let reason = format!("the account belongs to the user {}", holder.name);
+                return Err(AccessError::Rule(reason));
+            }
+            user.is_deactivated |= self.directory.is_barred(account)?;
+        }
+        user.is_deactivated = is_deactivated.unwrap_or(user.is_deactivated);
+        if !user.is_deactivated {
+            self.directory.admit_accounts(batch, &user)?;
+        }
+        self.directory.put_new_user(batch, &user)?;
+        Ok(user)
+    }
+
     fn replace_user(
         &self,
         state: &AccessState,
@@ -264,6 +301,8 @@ impl AccessTrees {
             for hash in sessions {
                 self.remove_session(batch, hash);
             }
+        } else {
+            self.directory.admit_accounts(batch, user)?;
         }
         self.directory.replace_user(batch, user)
     }
@@ -282,7 +321,7 @@ impl AccessTrees {
         Ok(())
     }
 
-    /// Also removes the user's keys and sessions.
+    /// Also removes the user's keys and sessions. The accounts of a deactivated user stay out.
     fn remove_user(
         &self,
         state: &AccessState,
@@ -304,6 +343,9 @@ impl AccessTrees {
         }
         for proof in state.directory().proofs_of(&user) {
             self.directory.remove_proof(batch, proof.account);
+        }
+        if user.is_deactivated {
+            self.directory.bar_accounts(batch, &user)?;
         }
         self.directory.remove_user(batch, &user);
         Ok(user)

@@ -14,8 +14,6 @@ use super::state::Directory;
 
 /// A proof that changes nothing else is stored at most this often, because each write involves all nodes.
 const RENEWED_AFTER_MAX: Duration = Duration::from_secs(3_600);
-/// The most that the ID of a user whom an administrator created is younger than the user.
-const ID_MADE_WITHIN_MS: u64 = 60_000;
 
 /// What an authorization server states about an account, at a sign-in or in a token.
 #[derive(Debug, Clone, Copy)]
@@ -161,6 +159,12 @@ impl Directory {
         accounts.filter_map(|account| self.proofs.get(&account))
     }
 
+    /// The highest role that a setup can give a user: the current one, or the lowest that the user's accounts last had.
+    pub fn role_max_of(&self, user: &User) -> Role {
+        let stated = self.proofs_of(user).map(|proof| proof.role.unwrap_or(Role::User));
+        stated.min().map_or(Role::Admin, |stated| stated.max(user.role))
+    }
+
     /// `None` for a user without accounts.
     pub fn standing(&self, user: &User) -> Option<Standing> {
         let proofs = self.proofs_of(user);
@@ -181,13 +185,7 @@ pub(super) fn groups_of<'a>(proofs: impl Iterator<Item = &'a ProofRecord>) -> Ve
     groups.filter(|group| seen.insert(*group)).cloned().collect()
 }
 
-/// Whether the first request of an account created this user. Its ID is then a digest, whereas the ID of a user whom an administrator
-/// with an account created begins with the time.
+/// Whether the first request of an account created this user, and not an administrator with an account.
 fn is_made_for_account(user: &User) -> bool {
-    user.created_by.starts_with("oauth:") && has_id_of_account(user)
-}
-
-pub(super) fn has_id_of_account(user: &User) -> bool {
-    let created_ms = user.created_at.unix_ms().unsigned_abs();
-    user.id.as_ulid().timestamp_ms().abs_diff(created_ms) > ID_MADE_WITHIN_MS
+    user.created_by.starts_with("oauth:") && user.has_id_of_account()
 }

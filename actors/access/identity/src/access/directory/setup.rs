@@ -4,15 +4,14 @@ use std::collections::{BTreeMap, HashSet};
 
 use troupe_policy::Policy;
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, NewAccessRule, NewGroup, NewUser, Role, RuleCaller, RuleId, User, UserKind,
-    UserPatch,
+    AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Role, RuleCaller, RuleId, User,
+    UserKind, UserPatch,
 };
 use troupe_protocol::setup::{GroupSetup, Setup, UserSetup};
 use troupe_store::RecordBatch;
 
-use super::proofs::has_id_of_account;
 use super::state::opening;
-use crate::access::state::AccessState;
+use crate::access::state::{AccessState, check_name};
 use crate::access::storage::AccessTrees;
 use crate::access::{AccessError, AccessHandle, now};
 
@@ -25,6 +24,8 @@ pub struct DirectoryDraft {
     /// A rule without a name has one that is derived from its definition.
     rule_ids: BTreeMap<String, RuleId>,
     pub batch: RecordBatch,
+    /// Where the result differs from what the setup says or suggests.
+    pub notes: Vec<String>,
 }
 
 impl DirectoryDraft {
@@ -50,6 +51,7 @@ impl DirectoryDraft {
             state,
             rule_ids,
             batch: RecordBatch::default(),
+            notes: Vec::new(),
         })
     }
 
@@ -76,7 +78,8 @@ impl DirectoryDraft {
             role: Some(user.role).filter(|role| *role != Role::User),
             groups: user.groups.clone(),
             is_deactivated: user.is_deactivated.then_some(true),
-            account_id: has_id_of_account(user).then_some(user.id),
+            account_id: user.has_id_of_account().then_some(user.id),
+            account: None,
         };
         setup.users = directory
             .users
@@ -140,56 +143,146 @@ impl DirectoryDraft {
         Ok(())
     }
 
+    /// The caller has derived `wanted.account_id` from `wanted.account`.
     pub fn put_user(&mut self, name: &str, wanted: &UserSetup, by: &str) -> Result<(), AccessError> {
-        let (directory, groups) = (self.state.directory(), wanted.groups.clone());
-        let (kind, role) = (wanted.kind.unwrap_or_default(), wanted.role.unwrap_or(Role::User));
-        let known = directory.user_named(name).ok();
+        let directory = self.state.directory();
+        let Ok(known) = directory.user_named(name) else {
+            let new = self.new_user(name, wanted, by)?;
+            let id = wanted.account_id.unwrap_or(new.id);
+            return self.add_user(User { id, ..new }, wanted);
+        };
         let holder = wanted.account_id.and_then(|id| directory.user(id));
-        if wanted.account_id.is_some() && holder.map(|user| user.id) != known.map(|user| user.id) {
+        if wanted.account_id.is_some() && holder.map(|user| user.id) != Some(known.id) {
             let reason = match holder {
-                Some(other) => format!("`account_id` belongs to the user {}", other.name),
-                None => format!("`account_id` is not that of the existing user {name}"),
+                Some(other) => format!("the account belongs to the user {}", other.name),
+                None => format!(
+                    "the account is not that of the existing user {name}; after the account's first sign-in, join \
+                     the two with `troupe user link`"
+                ),
             };
             return Err(AccessError::Rule(reason));
         }
-        let user = match known {
-            None => {
-                let new = directory.new_user(
-                    &NewUser {
-                        name: name.to_owned(),
-                        kind,
-                        role,
-                        groups,
-                    },
-                    by,
-                    now(),
-                )?;
-                let user = User {
-                    id: wanted.account_id.unwrap_or(new.id),
-                    is_deactivated: wanted.is_deactivated == Some(true),
-                    ..new
-                };
-                self.kept.directory.put_new_user(&mut self.batch, &user)?;
-                user
-            }
-            Some(known) => {
-                let patch = UserPatch {
-                    role: Some(role),
-                    is_deactivated: wanted.is_deactivated,
-                    groups: Some(groups),
-                };
-                let user = User {
-                    kind,
-                    ..directory.changed_user(name, &patch)?
-                };
-                if user == *known {
-                    return Ok(());
-                }
-                self.kept.replace_user(&self.state, &mut self.batch, &user)?;
-                user
-            }
+        let wanted_role = wanted.role.unwrap_or(Role::User);
+        let role = wanted_role.min(directory.role_max_of(known));
+        if role < wanted_role {
+            self.notes.push(format!(
+                "users.{name}: the role is {role}, not {wanted_role}, because the authorization server states a lower \
+                 role; change the role there, or run `troupe user role`"
+            ));
+        }
+        let patch = UserPatch {
+            role: Some(role),
+            is_deactivated: wanted.is_deactivated,
+            groups: Some(wanted.groups.clone()),
         };
+        let user = User {
+            kind: wanted.kind.unwrap_or_default(),
+            ..directory.changed_user(name, &patch)?
+        };
+        if user != *known {
+            self.kept.replace_user(&self.state, &mut self.batch, &user)?;
+            self.state.directory_mut().take_user(user);
+        }
+        Ok(())
+    }
+
+    /// Adds a user as [`Self::put_user`] does, with the ID, accounts and deactivation of a removed one. Its groups must exist.
+    pub fn restore_user(&mut self, former: User, name: &str, wanted: &UserSetup) -> Result<(), AccessError> {
+        let mut accounts = former.account_ids().into_iter();
+        if wanted.account_id.is_some_and(|id| !accounts.any(|own| own == id)) {
+            let reason = format!("the account is not that of the removed user {}", former.name);
+            return Err(AccessError::Rule(reason));
+        }
+        let new = self.new_user(name, wanted, &former.created_by)?;
+        let user = User {
+            name: new.name,
+            kind: new.kind,
+            role: new.role,
+            groups: new.groups,
+            ..former
+        };
+        self.add_user(user, wanted)
+    }
+
+    fn new_user(&self, name: &str, wanted: &UserSetup, by: &str) -> Result<User, AccessError> {
+        let new = NewUser {
+            name: name.to_owned(),
+            kind: wanted.kind.unwrap_or_default(),
+            role: wanted.role.unwrap_or(Role::User),
+            groups: wanted.groups.clone(),
+            account: None,
+        };
+        self.state.directory().new_user(&new, by, now())
+    }
+
+    fn add_user(&mut self, user: User, wanted: &UserSetup) -> Result<(), AccessError> {
+        let user = self
+            .kept
+            .add_user(&self.state, &mut self.batch, user, wanted.is_deactivated)?;
+        if user.is_deactivated && wanted.is_deactivated.is_none() {
+            self.notes.push(format!(
+                "users.{}: the user was deactivated before the removal, and stays so until `troupe user activate`",
+                user.name
+            ));
+        }
         self.state.directory_mut().take_user(user);
+        Ok(())
+    }
+
+    /// Keeps the ID, and so the keys, accounts and conversations. The caller rewrites the rules and limits that name the user.
+    pub fn rename_user(&mut self, old: &str, new: &str) -> Result<(), AccessError> {
+        let (directory, name) = (self.state.directory(), new.to_owned());
+        check_name(new)?;
+        if directory.user_named(new).is_ok() {
+            return Err(AccessError::UserExists { name });
+        }
+        let user = directory.user_named(old)?.clone();
+        self.kept.directory.free_name(&mut self.batch, old);
+        self.kept
+            .directory
+            .rename_user(&mut self.batch, &user, name.clone())?;
+        self.state.directory_mut().take_user(User { name, ..user });
+        Ok(())
+    }
+
+    /// Keeps the members. The caller rewrites the rules and limits that name the group.
+    pub fn rename_group(&mut self, old: &str, new: &str) -> Result<(), AccessError> {
+        check_name(new)?;
+        let directory = self.state.directory_mut();
+        if directory.groups.contains_key(new) {
+            return Err(AccessError::Rule(format!(
+                "group `{new}` already exists; choose another name"
+            )));
+        }
+        let group = directory.groups.remove(old);
+        let group = Group {
+            name: new.to_owned(),
+            ..group.ok_or_else(|| AccessError::GroupNotFound { name: old.to_owned() })?
+        };
+        self.kept.directory.remove_group(&mut self.batch, old);
+        self.kept.directory.put_group(&mut self.batch, &group)?;
+        directory.groups.insert(group.name.clone(), group);
+        for user in directory.users.values_mut() {
+            if user.groups.iter().any(|group| group == old) {
+                for group in user.groups.iter_mut().filter(|group| group.as_str() == old) {
+                    new.clone_into(group);
+                }
+                self.kept.directory.replace_user(&mut self.batch, user)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Keeps the ID. [`Self::put_rule`] with the new name must follow, and stores the name.
+    pub fn rename_rule(&mut self, old: &str, new: &str) -> Result<(), AccessError> {
+        if self.rule_ids.contains_key(new) {
+            return Err(AccessError::Rule(format!(
+                "access rule `{new}` already exists; choose another name"
+            )));
+        }
+        let id = self.rule_ids.remove(old);
+        let id = id.ok_or_else(|| AccessError::Rule(format!("access rule `{old}` does not exist")))?;
+        self.rule_ids.insert(new.to_owned(), id);
         Ok(())
     }
 
@@ -249,6 +342,12 @@ impl DirectoryDraft {
         let user = self.kept.remove_user(&self.state, &mut self.batch, name)?;
         self.follow_owner_rules(&RuleCaller::User(name.to_owned()));
         self.state.directory_mut().drop_user(user.id);
+        if !user.is_deactivated && !user.account_ids().is_empty() {
+            self.notes.push(format!(
+                "users.{name}: the person can sign in again as a new user; `troupe user deactivate` before the \
+                 removal prevents that"
+            ));
+        }
         Ok(user)
     }
 

@@ -30,6 +30,9 @@ const DEFAULT_TREE: &str = "access_default";
 /// The key of the only record in that tree.
 const DEFAULT_KEY: &str = "servers";
 pub(in crate::access) const PROOFS_TREE: &str = "account_proofs";
+/// The accounts of users who were deactivated and then removed. Read from the store, and only for accounts without a user.
+const BARRED_TREE: &str = "barred_accounts";
+const BARRED_ACCOUNTS_MAX: usize = 100_000;
 const SCHEMA: u16 = 1;
 
 #[derive(Clone)]
@@ -41,6 +44,7 @@ pub(in crate::access) struct DirectoryTrees {
     invitations: ReplicatedTree<InvitationRecord>,
     default: ReplicatedTree<AccessDefault>,
     proofs: ReplicatedTree<ProofRecord>,
+    barred: ReplicatedTree<UserId>,
 }
 
 impl DirectoryTrees {
@@ -53,6 +57,7 @@ impl DirectoryTrees {
             invitations: store.replicated(INVITATIONS_TREE, SCHEMA),
             default: store.replicated(DEFAULT_TREE, SCHEMA),
             proofs: store.replicated(PROOFS_TREE, SCHEMA),
+            barred: store.replicated(BARRED_TREE, SCHEMA),
         }
     }
 
@@ -114,9 +119,10 @@ impl DirectoryTrees {
         Ok(())
     }
 
-    /// Creates a user, unless another user has the name.
+    /// Creates a user, unless another user has the name or the ID.
     pub fn put_new_user(&self, batch: &mut RecordBatch, user: &User) -> Result<(), StoreError> {
         self.names.guard_into(batch, &user.name, None);
+        self.users.guard_into(batch, &user.id.to_string(), None);
         self.names.put_into(batch, &user.name, &user.id)?;
         self.users.put_into(batch, &user.id.to_string(), user)
     }
@@ -193,7 +199,39 @@ impl DirectoryTrees {
 
     pub fn remove_user(&self, batch: &mut RecordBatch, user: &User) {
         self.users.remove_into(batch, &user.id.to_string());
-        self.names.remove_into(batch, &user.name);
+        self.free_name(batch, &user.name);
+    }
+
+    pub fn free_name(&self, batch: &mut RecordBatch, name: &str) {
+        self.names.remove_into(batch, name);
+    }
+
+    pub fn is_barred(&self, account: UserId) -> Result<bool, StoreError> {
+        self.barred.contains(&account.to_string())
+    }
+
+    /// Keeps the accounts of a deactivated user out after the user's removal.
+    pub fn bar_accounts(&self, batch: &mut RecordBatch, user: &User) -> Result<(), AccessError> {
+        for account in user.account_ids() {
+            if self.barred.len()? >= BARRED_ACCOUNTS_MAX {
+                return Err(AccessError::Rule(format!(
+                    "the limit of {BARRED_ACCOUNTS_MAX} accounts of removed users is reached; leave the user \
+                     deactivated instead"
+                )));
+            }
+            self.barred.put_into(batch, &account.to_string(), &account)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the bar on the accounts of a user whom an administrator makes active.
+    pub fn admit_accounts(&self, batch: &mut RecordBatch, user: &User) -> Result<(), StoreError> {
+        for account in user.account_ids() {
+            if self.is_barred(account)? {
+                self.barred.remove_into(batch, &account.to_string());
+            }
+        }
+        Ok(())
     }
 
     pub fn remove_proof(&self, batch: &mut RecordBatch, account: UserId) {

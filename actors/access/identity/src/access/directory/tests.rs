@@ -24,6 +24,7 @@ fn new_user(name: &str, groups: &[&str]) -> NewUser {
         kind: UserKind::Person,
         role: Role::User,
         groups: groups.iter().map(|group| (*group).to_owned()).collect(),
+        account: None,
     }
 }
 

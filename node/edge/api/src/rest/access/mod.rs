@@ -76,8 +76,13 @@ async fn create_user(
     caller: Caller,
     ApiJson(new): ApiJson<NewUser>,
 ) -> ApiResult<impl IntoResponse> {
+    let mut account = None;
+    if let Some(subject) = &new.account {
+        let id = state.issuers.user_id_of(subject).await;
+        account = Some(id.map_err(|reason| ApiError::new(Code::InvalidField, reason))?);
+    }
     let audited = state.auditing(&caller, "user.create", &format!("{} ({})", new.name, new.role));
-    let created = state.access.create_user(new, &caller.principal).await;
+    let created = state.access.create_user(new, account, &caller.principal).await;
     audited.ended(&created);
     Ok((StatusCode::CREATED, Json(created?)))
 }

@@ -1,23 +1,28 @@
-//! Applies the folder in `node.setup_folder` at the start and when its files change. Only the leader does so.
+//! Applies the folder in `node.setup_folder` at the start and when its files change. Only the leader does so, and never
+//! with older files than the applied ones. All nodes read their files, to know which are older.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::Instant;
+use troupe_adapters::openapi::Documents;
 use troupe_machine::read_setup_files;
 use troupe_protocol::{
     access::Principal,
     setup::{ApplySetup, SetupFile},
     text::shortened,
+    time::Timestamp,
 };
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox};
+use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, Mailbox};
+use troupe_setup::{AppliedFolder, SetupError};
+use troupe_store::replicated::WRITE_WITHIN;
 
 use crate::state::{ApiState, WeakApiState};
 use troupe_runtime::NoMessage;
 
 const SOURCE: &str = "node.setup_folder";
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// A missing secret may be set, or an OpenAPI document may become reachable.
+/// After a failure: an OpenAPI document may become reachable.
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(15);
 const ERROR_CHARS_MAX: usize = 2_000;
 
@@ -52,71 +57,182 @@ pub fn folder_child(state: &ApiState, path: ActorPath) -> Option<ChildSpec> {
     })
 }
 
+/// The files of this node.
+#[derive(Clone, PartialEq)]
+struct Folder {
+    files: Vec<SetupFile>,
+    /// Of the texts alone, because the folder may have another path at each node.
+    digest: String,
+    /// Of the newest file. For a link, as in a Kubernetes ConfigMap, that of its target.
+    modified_at: Timestamp,
+}
+
+/// The last moment at which this node had the applied files.
+struct Agreement {
+    own_time: Timestamp,
+    applied: AppliedFolder,
+}
+
+impl Folder {
+    /// Blocks.
+    fn read(path: &Path) -> Result<Self, String> {
+        let files = read_setup_files(path).map_err(|error| error.to_string())?;
+        let (mut digests, mut modified_at) = (String::new(), Timestamp::default());
+        for file in &files {
+            digests.push_str(&Documents::digest(&file.text));
+            let time = std::fs::metadata(&file.name).and_then(|metadata| metadata.modified());
+            let time = time.map_err(|error| format!("cannot read {}: {error}", file.name))?;
+            modified_at = modified_at.max(jiff::Timestamp::try_from(time).unwrap_or_default().into());
+        }
+        Ok(Self {
+            files,
+            digest: Documents::digest(&digests),
+            modified_at,
+        })
+    }
+
+    /// Whether these files replace the applied ones. The order that a node has seen counts before times, because clocks differ and
+    /// the removal of a file leaves no time.
+    fn follows(&self, applied: &AppliedFolder, agreement: Option<&Agreement>, node: &str) -> bool {
+        if applied.node == node {
+            return true;
+        }
+        if let Some(Agreement {
+            own_time,
+            applied: former,
+        }) = agreement
+        {
+            if former.modified_at == applied.modified_at {
+                return true;
+            }
+            let is_untouched = self.digest == former.digest && self.modified_at == *own_time;
+            if is_untouched && former.modified_at < applied.modified_at {
+                return false;
+            }
+        }
+        self.modified_at > applied.modified_at
+    }
+}
+
 async fn follow(weak: WeakApiState) {
-    let (mut seen, mut tried, mut again_at) = (None, None, None);
+    let (mut seen, mut agreement, mut again_at) = (None, None, None);
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(state) = weak.upgrade() else { return };
-        let cluster = &state.cluster;
-        if !cluster.leads() {
-            continue;
-        }
-        let folder = PathBuf::from(&state.config.node.setup_folder);
-        let Ok(files) =
-            tokio::task::spawn_blocking(move || read_setup_files(&folder).map_err(|error| error.to_string()))
-                .await
-        else {
+        let path = PathBuf::from(&state.config.node.setup_folder);
+        let Ok(folder) = tokio::task::spawn_blocking(move || Folder::read(&path)).await else {
             continue;
         };
         // A file that is being written may lack objects, which would be pruned.
-        let is_settled = seen.replace(files.clone()).as_ref() == Some(&files);
-        if !is_settled || (tried.as_ref() == Some(&files) && again_at.is_none_or(|at| Instant::now() < at)) {
+        if seen.replace(folder.clone()).as_ref() != Some(&folder) {
+            again_at = None;
             continue;
         }
-        tried = Some(files.clone());
-        let problem = problem_with(&state, files)
-            .await
-            .map(|problem| shortened(&problem, ERROR_CHARS_MAX));
+        let mut differs = false;
+        if let Ok(Some(applied)) = state.setups.folder.applied() {
+            match &folder {
+                Ok(own) if own.digest == applied.digest => {
+                    let own_time = own.modified_at;
+                    agreement = Some(Agreement { own_time, applied });
+                }
+                _ => differs = true,
+            }
+        }
+        // The leader applies its files, or states why not.
+        let leads = state.cluster.leads();
+        state.setups.folder.set_differs(differs && !leads);
+        if !leads || again_at.is_some_and(|at| Instant::now() < at) {
+            continue;
+        }
+        let outcome = match folder {
+            Ok(folder) => catch_up(&state, folder, agreement.as_ref()).await,
+            Err(error) => Err(SetupError::Invalid(error)),
+        };
+        again_at = outcome.is_err().then(|| Instant::now() + TRY_AGAIN_AFTER);
+        let problem =
+            outcome.unwrap_or_else(|error| Some(format!("the setup folder was not applied: {error}")));
+        let problem = problem.map(|problem| shortened(&problem, ERROR_CHARS_MAX));
         if let Some(problem) = problem
             .as_ref()
             .filter(|problem| state.setups.folder_error().as_ref() != Some(*problem))
         {
             tracing::warn!(%problem, "the setup folder needs attention");
         }
-        let is_done = problem.is_none();
-        let is_stored = state.setups.set_folder_error(problem).await.is_ok();
-        again_at = (!is_done || !is_stored).then(|| Instant::now() + TRY_AGAIN_AFTER);
+        // The next look repeats a write that fails.
+        let _ = state.setups.set_folder_error(problem).await;
     }
 }
 
-async fn problem_with(state: &ApiState, files: Result<Vec<SetupFile>, String>) -> Option<String> {
-    let applied = async {
-        let request = ApplySetup {
-            source: SOURCE.to_owned(),
-            files: files?,
-            dry_run: false,
-            prune: state.config.node.setup_prune,
-            strict: state.config.node.setup_strict,
-            ..ApplySetup::default()
-        };
-        Box::pin(super::apply(state, &request, &Principal::node()))
-            .await
-            .map_err(|error| error.to_string())
-    };
-    match applied.await {
-        Err(error) => Some(format!("the setup folder was not applied: {error}")),
-        Ok(report) => {
-            let commands: Vec<_> = report
-                .missing_secrets
-                .iter()
-                .map(|secret| format!("`troupe secret set {secret}`"))
-                .collect();
-            (!commands.is_empty()).then(|| {
-                format!(
-                    "the setup folder names secrets that are not set; run {}",
-                    commands.join(", ")
-                )
-            })
-        }
+/// Applies what is new: the files, or secrets that were missing. Returns a warning.
+async fn catch_up(
+    state: &ApiState,
+    folder: Folder,
+    agreement: Option<&Agreement>,
+) -> Result<Option<String>, SetupError> {
+    let (progress, prune) = (&state.setups.folder, state.config.node.setup_prune);
+    let is_current = |applied: &AppliedFolder| applied.digest == folder.digest && applied.prune == prune;
+    if let Some(applied) = progress.applied()?.filter(is_current) {
+        return follow_secrets(state, applied).await;
     }
+    // A new leader may not have read the last write of the former one.
+    state.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+    let (node, mut modified_at) = (state.node_id.to_string(), folder.modified_at);
+    if let Some(applied) = progress.applied()? {
+        if is_current(&applied) {
+            return follow_secrets(state, applied).await;
+        }
+        if applied.digest != folder.digest && !folder.follows(&applied, agreement, &node) {
+            return Ok(Some(format!(
+                "the setup folder was not applied: the files of the node {} are not newer than the applied ones of {}; \
+                 give all nodes the same files, or `touch` one to apply them",
+                state.node_name, applied.modified_at
+            )));
+        }
+        modified_at = modified_at.max(Timestamp::from_unix_ms(applied.modified_at.unix_ms() + 1));
+    }
+    let request = ApplySetup {
+        source: SOURCE.to_owned(),
+        files: folder.files,
+        dry_run: false,
+        prune,
+        strict: state.config.node.setup_strict,
+        ..ApplySetup::default()
+    };
+    let report = Box::pin(super::apply(state, &request, &Principal::node())).await?;
+    for note in &report.notes {
+        tracing::info!(%note, "the setup folder is applied with a note");
+    }
+    let applied = AppliedFolder {
+        digest: folder.digest,
+        modified_at,
+        node,
+        prune,
+        missing_secrets: report.missing_secrets,
+    };
+    progress.set_applied(&applied).await?;
+    follow_secrets(state, applied).await
+}
+
+/// Enables the servers whose secrets have appeared. Applying the files again would also undo commands. Returns a warning.
+async fn follow_secrets(state: &ApiState, mut applied: AppliedFolder) -> Result<Option<String>, SetupError> {
+    let missing_before = applied.missing_secrets.len();
+    applied
+        .missing_secrets
+        .retain(|secret| !state.vault.contains(secret));
+    if applied.missing_secrets.len() < missing_before {
+        for server in state.setups.enable_waiting(SOURCE).await? {
+            state.record(&Principal::node(), "server.enable", server.as_str());
+        }
+        state.setups.folder.set_applied(&applied).await?;
+    }
+    let missing = applied.missing_secrets.iter();
+    let commands: Vec<_> = missing
+        .map(|secret| format!("`troupe secret set {secret}`"))
+        .collect();
+    Ok((!commands.is_empty()).then(|| {
+        format!(
+            "the setup folder names secrets that are not set; run {}",
+            commands.join(", ")
+        )
+    }))
 }

@@ -1,0 +1,139 @@
+//! How far setups are applied: which files of the folder, and which servers wait for secrets.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use serde::{Deserialize, Serialize};
+use troupe_protocol::access::SecretName;
+use troupe_protocol::server::{ServerName, ServerPatch, Transport};
+use troupe_protocol::time::Timestamp;
+use troupe_store::{ReplicatedTree, Store, StoreError, WriteError};
+
+use crate::{Id, SetupError, Setups, SourceRecord};
+
+const APPLIED_KEY: &str = "applied";
+/// How the keys of servers begin in the tree of sources.
+const SERVERS_PREFIX: &str = "servers/";
+
+/// The files of `node.setup_folder` that were last applied.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AppliedFolder {
+    pub digest: String,
+    /// The newest modification time. It grows with each new digest, also if clocks differ.
+    pub modified_at: Timestamp,
+    /// The ID of the node that had the files.
+    pub node: String,
+    pub prune: bool,
+    pub missing_secrets: Vec<SecretName>,
+}
+
+/// What the cluster has applied of its folder. Cheap to clone.
+#[derive(Clone)]
+pub struct FolderProgress {
+    applied: ReplicatedTree<AppliedFolder>,
+    differs: Arc<AtomicBool>,
+}
+
+impl FolderProgress {
+    pub(super) fn open(store: &Store) -> Self {
+        Self {
+            applied: store.replicated("setup_folder", 1),
+            differs: Arc::default(),
+        }
+    }
+
+    /// # Errors
+    /// When the store cannot read.
+    pub fn applied(&self) -> Result<Option<AppliedFolder>, StoreError> {
+        self.applied.get(APPLIED_KEY)
+    }
+
+    /// # Errors
+    /// When the write fails.
+    pub async fn set_applied(&self, applied: &AppliedFolder) -> Result<(), WriteError> {
+        self.applied.put(APPLIED_KEY, applied).await
+    }
+
+    /// Whether this node has other files than the applied ones.
+    pub fn differs(&self) -> bool {
+        self.differs.load(Ordering::Relaxed)
+    }
+
+    pub fn set_differs(&self, differs: bool) {
+        self.differs.store(differs, Ordering::Relaxed);
+    }
+}
+
+/// A server that a setup has left disabled, because secrets were missing.
+pub struct WaitingServer {
+    pub name: ServerName,
+    /// The secrets that are still missing.
+    pub missing: Vec<SecretName>,
+    record: SourceRecord,
+}
+
+impl Setups {
+    /// # Errors
+    /// When the store cannot read.
+    pub fn waiting_servers(&self) -> Result<Vec<WaitingServer>, StoreError> {
+        let (servers, mut waiting) = (self.parts.registry.view(), Vec::new());
+        for stored in self.sources.scan_prefix(SERVERS_PREFIX) {
+            let (key, record) = stored?;
+            let entry = servers.get(&key[SERVERS_PREFIX.len()..]);
+            let Some(entry) = entry.filter(|entry| record.waits_for_secrets && !entry.operation.enabled)
+            else {
+                continue;
+            };
+            let mut missing = Vec::from_iter(entry.operation.transport.iter().flat_map(Transport::secrets));
+            missing.retain(|secret| {
+                secret.account_value().is_none()
+                    && secret.source_reference().is_none()
+                    && !self.parts.sealer.contains(secret)
+            });
+            let name = entry.name.clone();
+            waiting.push(WaitingServer {
+                name,
+                missing,
+                record,
+            });
+        }
+        Ok(waiting)
+    }
+
+    /// Enables the waiting servers of a source whose secrets are set now, and changes nothing else. Returns their names.
+    ///
+    /// # Errors
+    /// When a write fails.
+    pub async fn enable_waiting(&self, source: &str) -> Result<Vec<ServerName>, SetupError> {
+        let mut enabled = Vec::new();
+        for mut server in self.waiting_servers()? {
+            if server.record.source != source || !server.missing.is_empty() {
+                continue;
+            }
+            let patch = ServerPatch {
+                enabled: Some(true),
+                ..ServerPatch::default()
+            };
+            self.parts.registry.update(&server.name, patch).await?;
+            server.record.waits_for_secrets = false;
+            let key = format!("{SERVERS_PREFIX}{}", server.name);
+            self.sources.put(&key, &server.record).await?;
+            enabled.push(server.name);
+        }
+        Ok(enabled)
+    }
+}
+
+/// `enabled` of the servers as their files last had it. A server that waits for secrets was disabled by its file.
+pub(super) fn enabled_in_files(sources: &BTreeMap<Id, SourceRecord>) -> BTreeMap<String, bool> {
+    let stated = sources.iter().filter_map(|((_, name), record)| {
+        let enabled = if record.waits_for_secrets {
+            Some(false)
+        } else {
+            record.enabled
+        };
+        Some((name.clone(), enabled?))
+    });
+    stated.collect()
+}

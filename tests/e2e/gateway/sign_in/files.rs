@@ -1,0 +1,93 @@
+//! A setup file and the identity provider describe the same people.
+
+use serde_json::json;
+use troupe_tests::NodeOptions;
+
+use super::Company;
+
+impl Company {
+    /// What `troupe apply --prune` prints.
+    async fn apply(&self, text: &str) -> String {
+        let file = self.node.scratch().join("people.toml");
+        std::fs::write(&file, text).unwrap();
+        let printed = self.node.cli(&["apply", file.to_str().unwrap(), "--prune"]).await;
+        assert_eq!(printed.code, Some(0), "{printed:?}");
+        printed.stdout + &printed.stderr
+    }
+}
+
+#[tokio::test]
+async fn a_file_undoes_neither_a_demotion_nor_a_departure() {
+    let Some(company) = Company::start(NodeOptions::default()).await else {
+        return;
+    };
+    let node = &company.node;
+    company
+        .set_claims("ada", json!({ "roles": ["Admins"], "groups": ["hr"] }))
+        .await;
+    let session = company.sign_in("ada").await.unwrap();
+    let key = company.key(&session, Some("ada"), "admin").await;
+    key.post("/api/v1/keys", &json!({ "name": "spare", "role": "user" }))
+        .await
+        .ok();
+    let file = node.cli(&["export"]).await.ok();
+
+    company
+        .set_claims("ada", json!({ "roles": ["Staff"], "groups": [] }))
+        .await;
+    company.sign_in("ada").await.unwrap();
+    let printed = company.apply(&file).await;
+    assert!(
+        printed.contains("no changes") && printed.contains("not admin"),
+        "{printed}"
+    );
+    assert_eq!(key.get("/api/v1/secrets").await.status, 403);
+    assert!(company.user("ada").await["claims"].is_null());
+
+    let printed = node.cli(&["user", "deactivate", "ada"]).await;
+    assert!(printed.stderr.contains("troupe key revoke spare"), "{printed:?}");
+    company.apply("# empty").await;
+    assert_eq!(company.sign_in("ada").await, None);
+    node.wait_audited("action=session.open", "deactivated and removed")
+        .await;
+    assert!(company.user("ada").await.is_null());
+
+    company.apply(&file).await;
+    assert_eq!(company.user("ada").await["is_deactivated"], true);
+    node.cli(&["user", "activate", "ada"]).await.ok();
+    company.sign_in("ada").await.unwrap();
+    assert!(company.apply("# empty").await.contains("can sign in again"));
+    company.sign_in("ada").await.unwrap();
+}
+
+#[tokio::test]
+async fn an_account_is_named_by_its_subject_and_never_by_its_name() {
+    let Some(company) = Company::start(NodeOptions::default()).await else {
+        return;
+    };
+    let node = &company.node;
+    let file = "[users.Nora]\naccount = { subject = 'nora' }\n[users.olaf]";
+    company.apply(file).await;
+    node.cli(&["user", "add", "Pia", "--account", "pia"]).await.ok();
+    let refused = node
+        .cli(&["user", "add", "twin", "--account", "pia"])
+        .await
+        .failed();
+    assert!(refused.contains("belongs to the user Pia"), "{refused}");
+    for person in ["nora", "olaf", "pia"] {
+        company.set_claims(person, json!({ "roles": ["Staff"] })).await;
+        company.sign_in(person).await.unwrap();
+    }
+    let users = node.api.get("/api/v1/users").await.ok();
+    let names = users["items"].as_array().unwrap().iter();
+    let names: Vec<&str> = names.map(|user| user["name"].as_str().unwrap()).collect();
+    assert_eq!(names, ["Nora", "Pia", "olaf", "olaf 2"]);
+    assert!(company.apply(file).await.contains("no changes"));
+
+    let warns = async || node.cli(&["status"]).await.stdout.contains("troupe user link");
+    assert!(warns().await);
+    node.cli(&["user", "link", "olaf", "--account", "olaf 2"])
+        .await
+        .ok();
+    assert!(!warns().await);
+}
