@@ -8,8 +8,9 @@
 //! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
 //! - `rights`: who gains what; `risks`: what `--strict` refuses; `redaction`: masked credentials
+//! - `progress`: which files of the folder are applied, and which servers wait for secrets
 //!
-//! State: replicated (trees `setup_sources` and `setup_folder_error`).
+//! State: replicated (trees `setup_sources`, `setup_folder` and `setup_folder_error`).
 
 mod difference;
 mod draft;
@@ -17,6 +18,7 @@ mod files;
 pub mod kinds;
 mod names;
 mod plan;
+mod progress;
 mod redaction;
 pub mod references;
 mod rights;
@@ -32,6 +34,7 @@ use sha2::{Digest, Sha256};
 use troupe_assistant::tools::document::ToolDocument;
 use troupe_catalog::Catalogs;
 use troupe_identity::access::{self, AccessError, AccessHandle};
+use troupe_identity::issuer::Issuers;
 use troupe_language_model::{LanguageModelError, LanguageModelHandle};
 use troupe_limits::LimitsHandle;
 use troupe_policy::guards::GuardsHandle;
@@ -52,6 +55,7 @@ use draft::Draft;
 use files::{Fault, Files};
 use plan::Order;
 pub use plan::Plan;
+pub use progress::{AppliedFolder, FolderProgress, WaitingServer};
 
 /// The table and the name of an object.
 type Id = (String, String);
@@ -82,11 +86,15 @@ pub struct SourceRecord {
     /// Whether a server is disabled only because secrets are missing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     waits_for_secrets: bool,
+    /// `enabled` of a server as its file has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    enabled: Option<bool>,
 }
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> (ReplicatedTree<SourceRecord>, ReplicatedTree<String>) {
     staged_tree(store);
+    FolderProgress::open(store);
     (
         store.replicated("setup_sources", 1),
         store.replicated("setup_folder_error", 1),
@@ -141,6 +149,7 @@ pub struct SetupParts {
     pub access: AccessHandle,
     pub catalogs: Arc<Catalogs>,
     pub guards: GuardsHandle,
+    pub issuers: Issuers,
     pub language_model: LanguageModelHandle,
     pub limits: LimitsHandle,
     pub registry: RegistryHandle,
@@ -153,12 +162,14 @@ pub struct Setups {
     parts: Arc<SetupParts>,
     sources: ReplicatedTree<SourceRecord>,
     folder_error: ReplicatedTree<String>,
+    pub folder: FolderProgress,
 }
 
 impl Setups {
     pub fn new(parts: SetupParts) -> Self {
         let (sources, folder_error) = open_trees(&parts.store);
         Self {
+            folder: FolderProgress::open(&parts.store),
             parts: Arc::new(parts),
             sources,
             folder_error,
@@ -281,7 +292,10 @@ impl Setups {
     ) -> Result<Plan, SetupError> {
         check_request(request)?;
         let given = request.files.clone();
-        let (files, wanted) = blocking(move || Files::read(given)).await?;
+        let (files, mut wanted) = blocking(move || Files::read(given)).await?;
+        if let Err(fault) = self.derive_account_ids(&mut wanted).await {
+            return Err(files.error(&[fault]));
+        }
         self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
         let mut changes = self
             .parts
@@ -378,6 +392,23 @@ impl Setups {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Sets `account_id` of the users that have `account`.
+    async fn derive_account_ids(&self, wanted: &mut Setup) -> Result<(), Fault> {
+        for (name, user) in &mut wanted.users {
+            let Some(account) = &user.account else { continue };
+            let path = ["users", name.as_str(), "account"];
+            let id = self.parts.issuers.user_id_of(account).await;
+            let id = id.map_err(|reason| Fault::at(&path, reason))?;
+            if user.account_id.replace(id).is_some_and(|other| other != id) {
+                return Err(Fault::at(
+                    &path,
+                    "`account_id` is that of another account; remove one of the two",
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Makes all changes of a plan, or none. All nodes use them when this returns.

@@ -67,6 +67,7 @@ impl Setups {
             files, source, by, ..
         } = order;
         let sources = self.stored_sources()?;
+        draft.registry.enabled_in_files = crate::progress::enabled_in_files(&sources);
         let objects = objects_of(&before);
         let former_policy = draft.directory.policy();
         let is_left_over = |(id, record): &(&Id, &SourceRecord)| {
@@ -100,6 +101,8 @@ impl Setups {
         if faults.is_empty() {
             faults = draft.change(wanted, &pruned, by);
         }
+        report.notes.append(&mut draft.registry.notes);
+        report.notes.append(&mut draft.directory.notes);
         let after = draft.export();
         let objects_after = objects_of(&after);
         report.changes = between(&objects, &objects_after);
@@ -367,6 +370,12 @@ fn sources_after<T>(
         let record = SourceRecord {
             source: other.map_or(source, |other| &other.source).clone(),
             waits_for_secrets: id.0 == "servers" && draft.waiting.contains_key(&id.1),
+            enabled: draft
+                .registry
+                .enabled_in_files
+                .get(&id.1)
+                .copied()
+                .filter(|_| id.0 == "servers"),
         };
         owned.insert(id.clone(), record);
     }

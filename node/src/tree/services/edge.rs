@@ -54,6 +54,7 @@ pub(super) fn state(
         access: records.access.clone(),
         catalogs: Arc::clone(&servers.catalogs),
         guards: records.guards.clone(),
+        issuers: issuers.clone(),
         language_model: assistant.language_model.clone(),
         limits: records.limits.clone(),
         registry: records.registry.clone(),

@@ -42,6 +42,9 @@
       case "catalog_stale":
       case "install_requests":
         return { Catalogue: isAdmin && CATALOG_PAGE };
+      case "server_waits_for_secret":
+        return { Server: serverHref(subject) };
+      case "account_not_linked":
       case "setup_folder":
         return {};
       case "tools_held":

@@ -1,6 +1,7 @@
 //! The status of the node.
 
 pub(crate) mod cluster;
+pub(crate) mod setup;
 pub(crate) mod sharing;
 
 use std::{cmp::Reverse, collections::BTreeMap};
@@ -88,6 +89,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(capacity::usage(state).into_iter().filter_map(Usage::warning));
     warnings.extend(state.vault.sources().outages().filter_map(secret_source_warning));
     warnings.extend(state.lasting_keys_warning());
+    warnings.extend(setup::other_files_warning(state));
     warnings.extend(state.language_model.warnings());
     warnings.extend(state.events.webhook_warning());
     match &state.certificates {
@@ -121,7 +123,7 @@ pub fn status_within(state: &ApiState, cluster: &ClusterStatus) -> NodeStatus {
     warnings.extend(sharing::advice(state));
     warnings.extend(state.catalogs.warnings());
     warnings.extend(state.placement.warnings());
-    warnings.extend(folder_warning(state));
+    warnings.extend(setup::warnings(state));
     let is_exposed = |operation: &Operation| operation.is_process() && operation.sandbox.is_none();
     let mut unreadable = state.store.unreadable_records().unwrap_or_default();
     let unreadable_total = u32::try_from(unreadable.len()).unwrap_or(u32::MAX);
@@ -301,20 +303,6 @@ fn count(reports: &[ActorReport]) -> ActorCounts {
         }
     }
     counts
-}
-
-/// Why the folder is not applied, or not completely.
-pub fn folder_warning(state: &ApiState) -> Option<Warning> {
-    let text = state
-        .setups
-        .folder_error()
-        .filter(|_| !state.config.node.setup_folder.is_empty())?;
-    Some(Warning {
-        code: "setup_folder".to_owned(),
-        severity: Severity::Warning,
-        text,
-        subject: String::new(),
-    })
 }
 
 #[cfg(test)]

@@ -41,10 +41,13 @@ impl EdgeState {
         }
         let principal = checked?;
         let name = principal.name.clone();
-        Ok(self
-            .access
-            .recognise(principal)
-            .ok_or(TokenError::Deactivated { name })?)
+        let Some(principal) = self.access.recognise(principal) else {
+            return Err(TokenError::Deactivated { name }.into());
+        };
+        if self.access.is_barred(&principal) {
+            return Err(TokenError::Removed { name }.into());
+        }
+        Ok(principal)
     }
 
     /// Refuses the keys and invitations of a user for whom no authorization server vouches any more.

@@ -130,7 +130,7 @@ fn of_cluster(state: &ApiState, mut cluster: ClusterStatus) -> Vec<Attention> {
         .chain(status::sharing::advice(state))
         .chain(state.catalogs.warnings())
         .chain(state.placement.warnings())
-        .chain(crate::rest::setup::folder_warning(state))
+        .chain(status::setup::warnings(state))
         .map(Attention::from)
         .collect()
 }

@@ -19,7 +19,6 @@ use troupe_setup::{Plan, SetupError};
 use troupe_store::WriteError;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-pub use crate::status::folder_warning;
 pub use folder::folder_child;
 
 use super::access::{self, guards};
