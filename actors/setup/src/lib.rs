@@ -12,6 +12,7 @@
 //!
 //! State: replicated (trees `setup_sources`, `setup_folder` and `setup_folder_error`).
 
+mod belongings;
 mod difference;
 mod draft;
 mod files;

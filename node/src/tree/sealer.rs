@@ -26,6 +26,10 @@ impl SecretSealer for VaultSealer {
         })
     }
 
+    fn copy(&self, from: &SecretName, to: &SecretName) -> Result<RecordBatch, RegistryError> {
+        self.vault.copy(from, to).map_err(|error| refused(&error))
+    }
+
     fn forget(&self, name: &SecretName) -> RecordBatch {
         self.vault.forget(name)
     }

@@ -12,7 +12,7 @@ use troupe_config::{ClusterConfig, Config, ConfigError, OauthConfig, read_key_fi
 use troupe_connections::health::HealthSettings;
 use troupe_connections::upstream::orphans::OrphanGuard;
 use troupe_connections::upstream::{
-    Installations, PackageLocks, ProcessLimits, ServerFiles, TokenExchange, UpstreamSettings,
+    Installations, PackageLocks, ProcessLimits, ServerFiles, ServerSource, TokenExchange, UpstreamSettings,
 };
 use troupe_edge_api::rest::access::accounts::CALLBACK_PATH;
 use troupe_identity::issuer::{IssuerSettings, OwnClient, Provider};
@@ -130,7 +130,12 @@ pub fn join_secrets(config: &ClusterConfig) -> Option<JoinSecretSource> {
 }
 
 /// Connections to servers. `data` is the data folder.
-pub fn upstreams(config: &Config, data: &Path, package_locks: PackageLocks) -> UpstreamSettings {
+pub fn upstreams(
+    config: &Config,
+    data: &Path,
+    package_locks: PackageLocks,
+    servers: Arc<dyn ServerSource>,
+) -> UpstreamSettings {
     let settings = &config.upstream;
     UpstreamSettings {
         message_bytes_max: settings.message_bytes_max.count(),
@@ -157,6 +162,7 @@ pub fn upstreams(config: &Config, data: &Path, package_locks: PackageLocks) -> U
         server_files: Some(Arc::new(ServerFiles::new(
             data,
             Launcher::new(OWN_PROGRAM.into(), data, settings.sandbox_proxy),
+            servers,
         ))),
     }
 }

@@ -13,7 +13,7 @@ use troupe_outbound::{ConnectOptions, KeptFiles};
 use troupe_protocol::{
     access::{SecretName, SecretTemplate},
     error::{Code, Coded},
-    server::{Accounts, ServerName, Sharing},
+    server::{Accounts, ServerName, Sharing, Transport},
 };
 use troupe_registry::{RegistryEvent, RegistryHandle};
 use troupe_runtime::Deadline;
@@ -81,6 +81,18 @@ impl ServerSource for RegisteredServers {
         })
     }
 
+    fn folder(&self, name: &ServerName) -> String {
+        let view = self.0.load();
+        let entry = view.entry(name.as_str());
+        entry
+            .map_or(name.as_str(), |entry| entry.operation.folder_of(name))
+            .to_owned()
+    }
+
+    fn keeps_folder(&self, folder: &str) -> bool {
+        self.0.keeps_folder(folder)
+    }
+
     fn has_one_process(&self, name: &ServerName) -> bool {
         self.0
             .load()
@@ -119,6 +131,7 @@ impl ServerSource for RegisteredServers {
 pub struct KeptSecrets {
     pub vault: VaultHandle,
     pub documents: Documents,
+    pub registry: RegistryHandle,
 }
 
 impl SecretSource for KeptSecrets {
@@ -141,6 +154,13 @@ impl SecretSource for KeptSecrets {
 
     fn contains(&self, secret: &SecretName) -> bool {
         self.vault.contains(secret)
+    }
+
+    fn has_accounts_for(&self, server: &ServerName, transport: &Transport) -> bool {
+        self.registry
+            .set_aside()
+            .version_at_origin(server, Some(transport))
+            .is_some()
     }
 
     fn resolve_for_account<'a>(

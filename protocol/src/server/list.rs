@@ -104,6 +104,10 @@ pub struct ServerDetail {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub sharing_note: Option<String>,
+    /// In the response to a change: the number of personal accounts that were given for the former origin or program.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub accounts_disconnected: Option<u32>,
     /// Registry metadata of the latest version.
     pub official: OfficialMeta,
     /// All published versions, newest first.

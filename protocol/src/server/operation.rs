@@ -94,6 +94,13 @@ pub struct Operation {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, ts(as = "Option<bool>"))]
     pub stays_with_files: bool,
+    /// Name of the server's folder in `servers/` on each node. A rename keeps it. Default: the server's name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
+    /// Names that the server had before, the latest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(test, ts(as = "Option<Vec<String>>"))]
+    pub former_names: Vec<String>,
     /// Entry of a catalogue from which the server was installed. Only administrators see it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<Origin>>,
@@ -103,6 +110,11 @@ pub struct Operation {
 }
 
 impl Operation {
+    /// The name of the folder of the server with this name.
+    pub fn folder_of<'a>(&'a self, name: &'a super::ServerName) -> &'a str {
+        self.folder.as_deref().unwrap_or(name.as_str())
+    }
+
     /// Whether the server is a process of a node.
     pub fn is_process(&self) -> bool {
         matches!(self.transport, Some(Transport::Stdio { .. }))

@@ -3,7 +3,7 @@
 //! # Layout
 //! - [`http_client`]: HTTP clients; [`trust`]: certificates of single servers; [`caller_name`]: the caller's name in headers
 //! - `error`: why a request got no reply; [`programs`]: programs that start servers, and how to install them
-//! - `options`: the settings of a connection beside its transport
+//! - `options`: the settings of a connection beside its transport; [`runner`]: the command lines of `npx` and `uvx`
 //! - `builtin`: servers for which the node itself answers; `local_call`: one call of such a server; `script_host`: the calls of a script
 
 mod builtin;
@@ -13,6 +13,7 @@ pub mod http_client;
 mod local_call;
 mod options;
 pub mod programs;
+pub mod runner;
 mod script_host;
 pub mod trust;
 

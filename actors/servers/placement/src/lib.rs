@@ -41,7 +41,7 @@ use troupe_runtime::{
 
 pub use error::PlacementError;
 pub use home::{SavedHome, SavedHomes};
-pub use record::{FILES_TREE, FilesRecord, open_trees};
+pub use record::{FILES_TREE, FilesRecord, home_of, open_trees};
 pub use shared::PlacementParts;
 
 use shared::Shared;
@@ -136,6 +136,10 @@ impl Actor for PlacementActor {
         peers::serve(&self.0);
         ctx.spawn_untraced("place servers", planner::run(Arc::clone(&self.0)));
         ctx.spawn_untraced("look after servers", keeper::run(Arc::clone(&self.0)));
+        ctx.spawn_untraced(
+            "delete expired belongings",
+            home::expiry::run(Arc::clone(&self.0)),
+        );
         Ok(())
     }
 

@@ -1,6 +1,6 @@
 //! What a server asks of its nodes, and what its files allow. Pure.
 
-use troupe_protocol::cluster::{Member, Membership};
+use troupe_protocol::cluster::{Member, Membership, Placement};
 use troupe_protocol::id::NodeId;
 use troupe_protocol::server::{ServerEntry, ServerName};
 use troupe_protocol::time::Timestamp;
@@ -11,6 +11,8 @@ use crate::record::{FilesRecord, Trouble, key_of};
 #[derive(Debug, Clone)]
 pub(crate) struct Needs {
     pub name: ServerName,
+    pub folder: String,
+    pub former_names: Vec<String>,
     pub registered_at: Timestamp,
     pub is_enabled: bool,
     pub on: Option<String>,
@@ -54,9 +56,12 @@ impl Needs {
             return None;
         }
         let sandbox = operation.sandbox.as_ref();
-        let files = files(&key_of(&entry.name, entry.created_at));
+        let folder = operation.folder_of(&entry.name);
+        let files = files(&key_of(folder, entry.created_at));
         Some(Self {
             name: entry.name.clone(),
+            folder: folder.to_owned(),
+            former_names: operation.former_names.clone(),
             registered_at: entry.created_at,
             is_enabled: operation.enabled,
             on: operation.on.clone(),
@@ -77,7 +82,18 @@ impl Needs {
 
     /// The key of its [`FilesRecord`].
     pub fn key(&self) -> String {
-        key_of(&self.name, self.registered_at)
+        key_of(&self.folder, self.registered_at)
+    }
+
+    /// The placement that it had under a former name. It goes on from there.
+    pub fn former_placement<'a>(&self, membership: &'a Membership) -> Option<(&'a String, &'a Placement)> {
+        let mut placements = self
+            .former_names
+            .iter()
+            .filter_map(|name| membership.placements.get_key_value(name.as_str()));
+        let (name, placement) =
+            placements.find(|(_, placement)| placement.registered_at == self.registered_at)?;
+        Some((name, &**placement))
     }
 
     pub fn allows(&self, member: &Member, membership: &Membership) -> bool {

@@ -15,7 +15,7 @@ use troupe_store::replicated::WRITE_WITHIN;
 use crate::error::PlacementError;
 use crate::needs::Needs;
 use crate::plan::{Loads, Plan, Report};
-use crate::record::key_of;
+use crate::record::{key_of, key_of_removed};
 use crate::shared::{Shared, now};
 
 /// The pause between two rounds while something waits for a node.
@@ -72,7 +72,9 @@ impl Planner {
         // Release 0.3 may have left a home of a disabled server, and so may a backup.
         servers.retain(|needs| {
             let may_have_files = needs.is_carried() && (!needs.stays_with_files || needs.files.is_some());
-            needs.is_enabled || may_have_files || membership.placements.contains_key(needs.name.as_str())
+            let is_placed = membership.placements.contains_key(needs.name.as_str())
+                || needs.former_placement(&membership).is_some();
+            needs.is_enabled || may_have_files || is_placed
         });
         let reports = self.reports(&membership, &servers).await;
         if shared.cluster.membership().epoch != membership.epoch {
@@ -215,13 +217,13 @@ impl Planner {
 
     /// Removes the placements and records of servers that are gone, and the records of stateless ones.
     async fn remove_what_has_no_server(&self, membership: &Membership) -> Result<(), PlacementError> {
-        if self.leftovers(membership) == Default::default() {
+        if self.leftovers(membership)? == Default::default() {
             return Ok(());
         }
         // This node's registry may lag behind its log.
         let (shared, deadline) = (&self.shared, Deadline::within(WRITE_WITHIN));
         shared.registry.linearized_view(deadline).await?;
-        let (placements, keys) = self.leftovers(membership);
+        let (placements, keys) = self.leftovers(membership)?;
         for changes in placements.chunks(CHANGES_AT_ONCE_MAX) {
             shared.cluster.place(changes.to_vec(), deadline).await?;
         }
@@ -231,15 +233,37 @@ impl Planner {
         Ok(())
     }
 
-    fn leftovers(&self, membership: &Membership) -> (Vec<PlacementChange>, Vec<String>) {
+    fn leftovers(
+        &self,
+        membership: &Membership,
+    ) -> Result<(Vec<PlacementChange>, Vec<String>), PlacementError> {
         // The records first: their servers are in any later registry, unless they are gone.
         let records: Vec<_> = self.shared.files.scan_prefix("").flatten().collect();
+        // Before and after the registry, because a removal or a restore may happen in between.
+        let mut removed = self.shared.registry.set_aside().all()?;
         let registry = self.shared.registry.view();
+        removed.extend(self.shared.registry.set_aside().all()?);
+        let mut kept_files: BTreeSet<String> = removed.iter().filter_map(key_of_removed).collect();
+        let mut inherited: BTreeSet<&String> = BTreeSet::new();
+        for entry in registry.entries() {
+            if !entry.operation.stateless {
+                kept_files.insert(key_of(entry.operation.folder_of(&entry.name), entry.created_at));
+            }
+            if !membership.placements.contains_key(entry.name.as_str()) {
+                let needs = self.shared.needs_of(entry);
+                inherited.extend(
+                    needs
+                        .and_then(|needs| needs.former_placement(membership))
+                        .map(|(name, _)| name),
+                );
+            }
+        }
         let mut placements = Vec::new();
         for (server, placement) in membership.placements.iter() {
-            if !registry
-                .entry(server)
-                .is_some_and(|entry| entry.operation.is_process())
+            if !inherited.contains(server)
+                && !registry
+                    .entry(server)
+                    .is_some_and(|entry| entry.operation.is_process())
             {
                 placements.push(PlacementChange {
                     server: server.clone(),
@@ -250,15 +274,12 @@ impl Planner {
         }
         let mut keys = Vec::new();
         for (key, record) in records {
-            let entry = key.split_once('/').and_then(|(server, _)| registry.entry(server));
-            let entry = entry.filter(|entry| !entry.operation.stateless);
-            let has_server = entry.is_some_and(|entry| key_of(&entry.name, entry.created_at) == key);
             // A restore writes the record before the server.
-            if !has_server && !record.is_restored {
+            if !kept_files.contains(&key) && !record.is_restored {
                 keys.push(key);
             }
         }
-        (placements, keys)
+        Ok((placements, keys))
     }
 }
 

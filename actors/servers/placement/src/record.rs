@@ -2,11 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 use troupe_protocol::id::NodeId;
-use troupe_protocol::server::ServerName;
 use troupe_protocol::time::Timestamp;
+use troupe_registry::SetAside;
 use troupe_store::{BlobId, ReplicatedTree, Store};
 
-/// Its keys are `NAME/TIME`, with the time of the registration: a later server of the same name gets none of the files.
+/// Its keys are `FOLDER/TIME`, with the time of the registration: a rename keeps the files, and a later server of the same name gets none.
 pub const FILES_TREE: &str = "server_files";
 
 /// Opens the trees of this family, for the list of all trees.
@@ -14,8 +14,18 @@ pub fn open_trees(store: &Store) -> ReplicatedTree<FilesRecord> {
     store.replicated(FILES_TREE, 1)
 }
 
-pub(crate) fn key_of(name: &ServerName, registered_at: Timestamp) -> String {
-    format!("{name}/{}", registered_at.unix_ms())
+pub(crate) fn key_of(folder: &str, registered_at: Timestamp) -> String {
+    format!("{folder}/{}", registered_at.unix_ms())
+}
+
+pub(crate) fn key_of_removed(removed: &SetAside) -> Option<String> {
+    Some(key_of(removed.folder.as_deref()?, removed.registered_at?))
+}
+
+/// The record of a removed server that has had a private home folder.
+pub fn home_of(store: &Store, removed: &SetAside) -> Option<FilesRecord> {
+    let files = open_trees(store).get(&key_of_removed(removed)?).ok()?;
+    files.filter(FilesRecord::has_home)
 }
 
 /// A server has this record from its first start in a sandbox, or from its first write to a disk without one. A stateless server
@@ -65,6 +75,11 @@ impl FilesRecord {
             began_from: Vec::new(),
             trouble: None,
         }
+    }
+
+    /// The size of the latest copy.
+    pub fn copied_bytes(&self) -> Option<u64> {
+        self.copy.as_ref().map(|copy| copy.bytes)
     }
 
     /// Whether the server has ever had a private home folder.

@@ -130,6 +130,19 @@ impl Shared {
         Ok((needs, placement))
     }
 
+    /// Whether this node still has a process that the server started under a former name.
+    pub fn runs_under_former_name(&self, needs: &Needs) -> bool {
+        let registry = self.registry.view();
+        let unused = needs
+            .former_names
+            .iter()
+            .filter(|name| registry.entry(name).is_none());
+        let mut names = unused.filter_map(|name| ServerName::new(name.as_str()).ok());
+        names.any(|name| {
+            self.upstreams.is_started_here(&name) || self.upstreams.processes(&name).are_running()
+        })
+    }
+
     /// Whether this node may run the server now.
     pub fn is_here(&self, name: &ServerName) -> bool {
         let address = Address::new(EntityKind::Upstream, name.as_str());

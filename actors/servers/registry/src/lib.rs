@@ -11,6 +11,7 @@
 //! - `draft`: from what a user gives to a checked operation that holds no secret; `process`: sandbox and idle stop
 //! - `placement`: the settings that say on which nodes a process may run; `passed_headers`: the headers of clients that a server gets
 //! - `setup`: servers as a setup has them, and many changes as one batch
+//! - `belongings`: what else is stored under a server's name; `set_aside`: where removals keep it; `account_origin`: who gets accounts
 //! - [`install`]: an entry of a catalogue as a server
 //! - `view`, `list`, `search`, `official`: what can be read, as functions
 //! - [`virtual_servers`]: parts of several servers offered as one: kept by an actor of their own
@@ -18,6 +19,8 @@
 //!
 //! Whether servers answer is the business of `troupe_connections::health`, talking to them that of `troupe_connections::upstream`.
 
+mod account_origin;
+mod belongings;
 mod draft;
 mod error;
 pub mod import;
@@ -31,6 +34,7 @@ mod process;
 mod record;
 mod search;
 mod secrets;
+mod set_aside;
 mod setup;
 mod shell;
 mod state;
@@ -38,6 +42,8 @@ mod storage;
 mod view;
 pub mod virtual_servers;
 
+pub use account_origin::account_origin;
+pub use belongings::account_of;
 pub use draft::seal::login_secret;
 pub use draft::transport_to_test;
 pub use error::RegistryError;
@@ -47,6 +53,7 @@ pub use messages::{CurrentFormat, RegistryEvent, RegistryHandle, RegistryMessage
 pub use process::changed as changed_sandbox;
 pub use record::version::compare_versions;
 pub use secrets::SecretSealer;
+pub use set_aside::{Reason, SetAside, SetAsideTree};
 pub use setup::RegistryDraft;
 pub use shell::{RegistryActor, child};
 pub use state::Installation;

@@ -123,6 +123,7 @@ impl RegistryView {
             refusals: Vec::new(),
             placement: None,
             sharing_note: None,
+            accounts_disconnected: None,
             official: entry.official.clone(),
             versions: self.version_names(name)?,
             revision: entry.revision,

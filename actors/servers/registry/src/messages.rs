@@ -18,6 +18,7 @@ use troupe_store::Store;
 use crate::error::RegistryError;
 use crate::import::ImportContext;
 use crate::placement::PlacementSettings;
+use crate::set_aside::{SetAside, SetAsideTree};
 use crate::state::Installation;
 use crate::view::RegistryView;
 
@@ -110,6 +111,7 @@ pub enum RegistryMessage {
 pub struct RegistryHandle {
     mailbox: Mailbox<RegistryMessage>,
     shared: Arc<RegistryContext>,
+    aside: SetAsideTree,
     store: Store,
     format: CurrentFormat,
 }
@@ -142,6 +144,7 @@ impl RegistryHandle {
             Self {
                 mailbox,
                 shared: Arc::clone(&shared),
+                aside: SetAsideTree::new(&store),
                 store,
                 format,
             },
@@ -152,6 +155,27 @@ impl RegistryHandle {
     /// The format of the cluster, which decides what a server may have.
     pub fn cluster_format(&self) -> ClusterFormat {
         (self.format)()
+    }
+
+    /// What removals and changes of origin have taken.
+    pub fn set_aside(&self) -> &SetAsideTree {
+        &self.aside
+    }
+
+    /// Whether a folder belongs to a server, or to one that can be restored. In doubt it does.
+    pub fn keeps_folder(&self, folder: &str) -> bool {
+        let view = self.view();
+        if view
+            .entries()
+            .any(|entry| entry.operation.folder_of(&entry.name) == folder)
+        {
+            return true;
+        }
+        let keeps = |summary: &SetAside| summary.folder.as_deref() == Some(folder) && summary.keeps_folder();
+        match self.aside.all() {
+            Ok(all) => all.iter().any(keeps),
+            Err(_) => true,
+        }
     }
 
     /// The registered servers as this node knows them.

@@ -99,8 +99,12 @@ fn checked_on(on: &str) -> Result<Option<String>, RegistryError> {
     Ok((!on.is_empty()).then(|| on.to_owned()))
 }
 
-/// Sets what follows from the transport. A new process stays with its files; one that release 0.3 stored keeps failing over.
+/// Sets what follows from the transport and the stored server. A new process stays with its files; one that release 0.3 stored keeps failing over.
 pub(crate) fn follow_transport(operation: &mut Operation, stored: Option<&Operation>) {
+    if let Some(stored) = stored {
+        operation.folder.clone_from(&stored.folder);
+        operation.former_names.clone_from(&stored.former_names);
+    }
     let stored_process = stored.filter(|stored| stored.is_process());
     operation.stays_with_files =
         operation.is_process() && stored_process.is_none_or(|stored| stored.stays_with_files);

@@ -19,6 +19,17 @@ pub trait SecretSealer: Send + Sync + 'static {
         value: SecretString,
     ) -> BoxFuture<'_, Result<RecordBatch, RegistryError>>;
 
+    /// The records that keep a secret under a second name.
+    ///
+    /// # Errors
+    /// When there is no such secret, or it does not open.
+    fn copy(&self, from: &SecretName, _to: &SecretName) -> Result<RecordBatch, RegistryError> {
+        Err(RegistryError::field(
+            "name",
+            format!("cannot be changed, because the secret {from} cannot be copied"),
+        ))
+    }
+
     /// The records that remove a sealed value, if there.
     fn forget(&self, name: &SecretName) -> RecordBatch;
 

@@ -19,6 +19,7 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, 
 use troupe_store::replicated::nudge;
 use troupe_store::{RecordBatch, Store, StoreError, WriteError};
 
+use crate::belongings::Belongings;
 use crate::draft::{self, Draft, DraftTransport, seal};
 use crate::error::RegistryError;
 use crate::import::{self, ImportContext};
@@ -360,7 +361,12 @@ impl RegistryActor {
         secrets: Secrets,
         guards: Option<(ServerName, RecordBatch)>,
     ) -> Result<Vec<Part>, RegistryError> {
-        let mut of_servers: BTreeMap<ServerName, RecordBatch> = guards.into_iter().collect();
+        let followed = Belongings::new(&self.kept.aside, self.state.format).follow(&self.state, change);
+        let mut of_servers: BTreeMap<ServerName, RecordBatch> =
+            followed.map_err(|error| RegistryError::store(&error))?;
+        if let Some((server, guards)) = guards {
+            of_servers.entry(server).or_default().append(guards);
+        }
         for (name, text) in secrets {
             let text = SecretString::from(text.expose());
             let Some(server) = seal::server_of(&name) else {
@@ -409,6 +415,12 @@ impl RegistryActor {
             .await
             .map_err(|error| RegistryError::store(&error))?;
         self.tell(events);
+        let folders = self
+            .kept
+            .aside
+            .folders()
+            .map_err(|error| RegistryError::store(&error))?;
+        self.state.taken_folders.extend(folders);
         Ok(())
     }
 

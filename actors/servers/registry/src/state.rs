@@ -76,6 +76,8 @@ pub(crate) struct RegistryState {
     servers: BTreeMap<ServerName, Arc<ServerRecord>>,
     by_manifest: BTreeMap<String, ServerName>,
     deleted: BTreeMap<String, Arc<DeletedServer>>,
+    /// The folders of renamed and removed servers, which a new server of that name must not use.
+    pub taken_folders: BTreeSet<String>,
     /// The settings of this node.
     pub capacity: Capacity,
     /// The format of the cluster, once it is known.
@@ -154,6 +156,11 @@ impl RegistryState {
         passed_headers::check(&mut new.operation, self.format)?;
         placement::follow_transport(&mut new.operation, None);
         self.check_new(&new.name, &new.manifest.name)?;
+        if self.taken_folders.contains(new.name.as_str()) {
+            new.operation.folder = Some(format!("{}.{}", new.name, now.unix_ms()));
+            // A node that has missed the former server's end still has its process.
+            request_restart(&mut new.operation, now);
+        }
         let mut change = Change::default();
         if self.deleted.contains_key(&new.manifest.name) {
             change.forgets.push(new.manifest.name.clone());
@@ -442,6 +449,7 @@ impl RegistryState {
             self.deleted.insert(deleted.manifest_name().to_owned(), deleted);
         }
         for record in change.puts {
+            self.taken_folders.extend(record.operation.folder.clone());
             if let Some(before) = self.servers.get(&record.name) {
                 self.by_manifest.remove(before.manifest_name());
             }
@@ -473,7 +481,7 @@ fn push_version(record: &mut ServerRecord, manifest: ServerJson, now: Timestamp)
     record.forget_old_versions();
 }
 
-fn request_restart(operation: &mut Operation, now: Timestamp) {
+pub(crate) fn request_restart(operation: &mut Operation, now: Timestamp) {
     // Later than the last request, whatever the clocks of the nodes say.
     let after_last = operation
         .restarted_at
@@ -481,7 +489,7 @@ fn request_restart(operation: &mut Operation, now: Timestamp) {
     operation.restarted_at = after_last.max(Some(now));
 }
 
-fn updated(mut record: ServerRecord, now: Timestamp) -> Change {
+pub(crate) fn updated(mut record: ServerRecord, now: Timestamp) -> Change {
     record.revision += 1;
     record.updated_at = now;
     Change {

@@ -8,7 +8,8 @@ use std::sync::Arc;
 use troupe_protocol::server::ServerName;
 
 use crate::messages::RegistryEvent;
-use crate::record::{Assembly, StoredRecord, server_key};
+use crate::record::{Assembly, SCHEMA_VERSION, StoredRecord, TREE, server_key};
+use crate::set_aside::SetAsideTree;
 use crate::state::{Change, RegistryState};
 pub(super) use change::Part;
 use troupe_runtime::Deadline;
@@ -17,8 +18,6 @@ use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, TreeFeed, Writ
 
 /// The registry's replicated trees.
 pub const TREES: &[&str] = &[TREE];
-const TREE: &str = "registry";
-const SCHEMA_VERSION: u16 = 1;
 const SERVER_PREFIX: &str = "server/";
 const VERSION_PREFIX: &str = "version/";
 const DELETED_PREFIX: &str = "deleted/";
@@ -36,6 +35,7 @@ pub(super) struct News {
 pub(super) struct RegistryStorage {
     store: Store,
     tree: ReplicatedTree<StoredRecord>,
+    pub aside: SetAsideTree,
     feed: TreeFeed,
     /// Of each server's record, as it was read: what a change was decided on.
     heads: Heads,
@@ -46,6 +46,7 @@ impl RegistryStorage {
         Self {
             store: store.clone(),
             tree: store.replicated(TREE, SCHEMA_VERSION),
+            aside: SetAsideTree::new(store),
             feed: store.follow(TREES),
             heads: BTreeMap::new(),
         }
@@ -61,11 +62,12 @@ impl RegistryStorage {
         self.feed.drain();
         let tree = self.tree.clone();
         let read = tokio::task::spawn_blocking(move || read_all(&tree)).await;
-        let (state, heads) = read.map_err(|error| StoreError::Failed {
+        let (mut state, heads) = read.map_err(|error| StoreError::Failed {
             folder: self.store.folder().to_owned(),
             reason: error.to_string(),
         })??;
         self.heads = heads;
+        state.taken_folders.extend(self.aside.folders()?);
         Ok(state)
     }
 

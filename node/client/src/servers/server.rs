@@ -303,7 +303,7 @@ pub async fn run(
             let answer = client.delete(&["servers", &name]).await?;
             output.show(answer, |_: Value| removed_in_words(&name, detail.as_ref()))?;
             if detail.is_some_and(|detail| detail.operation.sandbox.is_some()) {
-                output.note("files in its shared home folder stay for seven days in servers/.removed/ in the data folder");
+                output.note("its home folders stay for seven days in servers/ in the data folder");
             }
             Ok(ExitCode::SUCCESS)
         }

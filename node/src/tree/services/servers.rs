@@ -51,11 +51,12 @@ pub(super) fn build(
     let (upstreams, upstreams_child) = UpstreamsHandle::build(
         system,
         top.child("upstreams"),
-        settings::upstreams(config, store.folder(), package_locks),
+        settings::upstreams(config, store.folder(), package_locks, Arc::clone(&servers)),
         servers,
         Arc::new(KeptSecrets {
             vault: vault.clone(),
             documents: Documents::new(store),
+            registry: registry.clone(),
         }),
         cluster.clone(),
     );

@@ -13,7 +13,7 @@ use tokio::process::{Child, Command};
 use troupe_protocol::server::SandboxSupport;
 use troupe_sandbox::{Launcher, Request, Running};
 use troupe_tests::registries::Registries;
-use troupe_tests::{binary, eventually, parts};
+use troupe_tests::{binary, parts};
 
 use super::sandbox::without_namespaces;
 use super::{PATIENCE, assert_has, call, run};
@@ -178,11 +178,7 @@ async fn a_python_server_writes_beside_its_code_with_and_without_namespaces() {
         assert_eq!(call(&node, "own", "read", &file).await.unwrap(), "written");
 
         run(&node, "server remove own").await.ok();
-        let removed = node.data().join("servers/.removed");
-        eventually("the layer is kept", PATIENCE, async || {
-            let mut kept = fs::read_dir(&removed).ok()?.flatten();
-            kept.find(|folder| folder.file_name().to_string_lossy().starts_with("own.layer."))
-        })
-        .await;
+        let mut homes = fs::read_dir(node.data().join("servers/own/homes")).unwrap();
+        assert!(homes.any(|home| home.unwrap().path().join("layer").exists()));
     }
 }

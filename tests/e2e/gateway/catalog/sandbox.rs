@@ -348,15 +348,10 @@ async fn the_log_names_what_is_refused_and_its_advice_works() {
     node.add_server_with("other", &["--sandbox"], &reaching()).await;
     call(&node, "other", "read", "~/kept").await.unwrap_err();
     run(&node, "server remove own").await.ok();
-    eventually("no files", PATIENCE, async || {
-        (!node.data().join("servers/own").exists()).then_some(())
-    })
-    .await;
-    let removed = fs::read_dir(node.data().join("servers/.removed"))
-        .unwrap()
-        .next()
-        .unwrap();
-    assert!(removed.unwrap().path().join("kept").exists());
+    node.add_server_with("own", &["--sandbox"], &reaching()).await;
+    call(&node, "own", "read", "~/kept").await.unwrap_err();
+    let mut homes = fs::read_dir(node.data().join("servers/own/homes")).unwrap();
+    assert!(homes.any(|home| home.unwrap().path().join("home/kept").exists()));
 }
 
 #[tokio::test]

@@ -2,6 +2,7 @@
 
 mod access;
 mod apply;
+mod belongings;
 mod large;
 mod names;
 mod owner_rules;

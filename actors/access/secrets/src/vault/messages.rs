@@ -173,6 +173,30 @@ impl VaultHandle {
         batch
     }
 
+    /// The records that keep a secret under a second name, unless it changes before they are written.
+    ///
+    /// # Errors
+    /// When there is no such secret, or it does not open.
+    pub fn copy(&self, from: &SecretName, to: &SecretName) -> Result<RecordBatch, VaultError> {
+        let not_found = || VaultError::NotFound { name: from.clone() };
+        let stored = self
+            .secrets
+            .get_versioned(&record_key(from))?
+            .ok_or_else(not_found)?;
+        let VaultRecord::Secret(mut secret) = stored.value else {
+            return Err(not_found());
+        };
+        let clear = cipher::open(self.key.master(), from.as_str(), &secret.sealed)?;
+        secret.sealed = cipher::seal(self.key.master(), to.as_str(), clear.as_bytes())?;
+        secret.name = to.clone();
+        let mut batch = RecordBatch::default();
+        self.secrets
+            .guard_into(&mut batch, &record_key(from), Some(stored.version));
+        self.secrets
+            .put_into(&mut batch, &record_key(to), &VaultRecord::Secret(secret))?;
+        Ok(batch)
+    }
+
     /// Forgets a secret.
     ///
     /// # Errors

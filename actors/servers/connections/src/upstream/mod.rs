@@ -35,9 +35,7 @@ pub use call::connection_key::{OnBehalfOf, Owner};
 pub use call::handle::{Frozen, OwnProblem, Trial, UpstreamHandle, UpstreamsHandle, WeakUpstreams};
 pub use call::processes::{Homes, ServerProcesses};
 pub use call::retry::is_harmless;
-pub use credentials::account::{
-    AccountKey, CONNECT_TOOL, TokenExchange, is_secret_at_server, is_secret_of_owner,
-};
+pub use credentials::account::{AccountKey, CONNECT_TOOL, TokenExchange, is_secret_of_owner};
 pub use credentials::oauth::{CompletedLogin, LoginError, client_document};
 pub use lifecycle::orphans;
 pub use log::{LOG_LINE_BYTES_MAX, LOG_LINES_MAX};

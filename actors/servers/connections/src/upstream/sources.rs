@@ -103,6 +103,16 @@ pub trait ServerSource: Send + Sync + 'static {
         ConnectOptions::default()
     }
 
+    /// The name of a server's folder.
+    fn folder(&self, name: &ServerName) -> String {
+        name.to_string()
+    }
+
+    /// Whether a folder belongs to a server, or to one that can be restored.
+    fn keeps_folder(&self, _folder: &str) -> bool {
+        false
+    }
+
     /// A part of the options, for each call.
     fn has_one_process(&self, name: &ServerName) -> bool {
         self.connect_options(name).has_one_process
@@ -171,6 +181,11 @@ pub trait SecretSource: Send + Sync + 'static {
         false
     }
 
+    /// Whether the stored accounts at a server were given for the origin of this transport.
+    fn has_accounts_for(&self, _server: &ServerName, _transport: &Transport) -> bool {
+        true
+    }
+
     /// The text with all secrets in place of their references, including those of accounts.
     fn resolve_for_account<'a>(
         &'a self,
@@ -225,7 +240,7 @@ pub(super) async fn resolve(
     };
     let values = resolve_all(templates, secrets, deadline).await?;
     let mut texts = TextResolver::new(secrets, deadline);
-    Ok(match transport.clone() {
+    let endpoint = match transport.clone() {
         Transport::Stdio {
             command, args, cwd, ..
         } => {
@@ -303,7 +318,15 @@ pub(super) async fn resolve(
                 access: Arc::new(access),
             }
         }
-    })
+    };
+    // After the secrets were read: the connection may have heard of a change later than the vault.
+    if !transport.account_values().is_empty() && !secrets.has_accounts_for(server, transport) {
+        return Err(SecretFailure {
+            code: Code::AccountNeeded,
+            reason: "the account was given for another origin".to_owned(),
+        });
+    }
+    Ok(endpoint)
 }
 
 /// The token of a login, for an entry that sets no credentials itself.

@@ -65,7 +65,11 @@ impl Shared {
             else {
                 return Ok(());
             };
-            if self.placement_of(&needs).is_some() {
+            if self.runs_under_former_name(&needs) {
+                if patience.is_over() {
+                    return Err(PlacementError::Undecided);
+                }
+            } else if self.placement_of(&needs).is_some() {
                 // Otherwise the connection ends, and its callers go to the server's node.
                 if self.is_here(name) {
                     match self.acquire_patiently(name).await {
@@ -73,7 +77,7 @@ impl Shared {
                         acquired => return acquired,
                     }
                 }
-            } else if needs.follows_hash() && needs.files.is_none() {
+            } else if needs.follows_hash() && needs.files.is_none() && needs.former_names.is_empty() {
                 return Ok(());
             } else if let Some(on) = &needs.on
                 && !membership

@@ -23,6 +23,9 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedHome {
     pub server: ServerName,
+    /// Absent if it is the server's name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    folder: Option<String>,
     registered_at: Timestamp,
     /// Its copy is the archive in the backup.
     files: FilesRecord,
@@ -71,6 +74,7 @@ impl Shared {
                 files.copy = None;
             }
             homes.push(SavedHome {
+                folder: Some(needs.folder).filter(|folder| folder != needs.name.as_str()),
                 server: needs.name,
                 registered_at: needs.registered_at,
                 files,
@@ -110,13 +114,23 @@ impl Shared {
         saved: &SavedHome,
         archive: Option<&Path>,
     ) -> Result<(), PlacementError> {
-        let key = key_of(&saved.server, saved.registered_at);
+        // A backup must not name a path.
+        let is_name = |folder: &&str| !folder.starts_with('.') && !folder.contains(std::path::is_separator);
+        let folder = saved
+            .folder
+            .as_deref()
+            .filter(is_name)
+            .unwrap_or(saved.server.as_str());
+        let key = key_of(folder, saved.registered_at);
         let mut files = saved.files.clone();
         files.copy = files.copy.filter(|_| archive.is_some());
         let current = self.files.get(&key)?;
         match (&mut files.copy, archive) {
             (Some(copy), Some(archive)) => {
-                link(archive, &self.folders(&saved.server)?.copy(&copy.id))?;
+                link(
+                    archive,
+                    &self.folders(&saved.server)?.named(folder).copy(&copy.id),
+                )?;
                 copy.nodes = vec![self.own];
                 if let Some(current) = current {
                     (files.holder, files.began_from) = (current.holder, current.began_from);

@@ -163,7 +163,11 @@ impl Shared {
             (_, placement) if placement.runs_on(self.own) => Err(PlacementError::NotHere),
             (needs, _) => Ok(needs),
         };
-        while processes.are_running() {
+        while processes.are_running()
+            || self
+                .needs(name)
+                .is_some_and(|needs| self.runs_under_former_name(&needs))
+        {
             check_has_left()?;
             tokio::time::sleep(PROCESS_CHECK_EVERY).await;
         }

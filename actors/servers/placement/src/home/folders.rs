@@ -37,6 +37,12 @@ impl Shared {
 }
 
 impl Folders {
+    /// For a server that is not registered yet.
+    pub(super) fn named(mut self, folder: &str) -> Self {
+        self.folder.set_file_name(folder);
+        self
+    }
+
     pub fn homes(&self) -> PathBuf {
         self.folder.join("homes")
     }

@@ -7,12 +7,13 @@
 //! # Layout
 //! - `archive`: a folder as one file; `folders`: where a node keeps folders and archives
 //! - `acquire`: how a node becomes the holder; `copy`: what the holder does; `transfer`: archives between nodes
-//! - `backup`: homes in backups
+//! - `backup`: homes in backups; `expiry`: the end of what removals have set aside
 
 mod acquire;
 mod archive;
 mod backup;
 mod copy;
+pub(crate) mod expiry;
 mod folders;
 mod transfer;
 

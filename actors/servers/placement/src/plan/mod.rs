@@ -130,6 +130,9 @@ impl Plan<'_> {
     }
 
     fn first(&self) -> Option<Placement> {
+        if let Some((_, former)) = self.needs.former_placement(self.membership) {
+            return Some(former.clone());
+        }
         let (node, reason) = self.first_node()?;
         let placement = Placement::new(self.needs.registered_at, vec![node], reason.to_owned(), self.now);
         Some(placement)
@@ -147,7 +150,7 @@ impl Plan<'_> {
             }
         }
         let members: Vec<NodeId> = membership.members.keys().copied().collect();
-        let hashed = Address::new(EntityKind::Upstream, needs.name.as_str()).owner_among(&members)?;
+        let hashed = Address::new(EntityKind::Upstream, needs.folder.as_str()).owner_among(&members)?;
         let report = self.reports.get(&hashed);
         // A new server may have run while the cluster still had format 3.
         if needs.follows_hash() || report.is_some_and(|report| report.is_started || report.has_home_folder) {

@@ -23,6 +23,8 @@ impl World {
     fn new(nodes: u8) -> Self {
         let needs = Needs {
             name: ServerName::new("notes").unwrap(),
+            folder: "notes".to_owned(),
+            former_names: Vec::new(),
             registered_at: Timestamp::from_unix_ms(0),
             is_enabled: true,
             on: None,

@@ -10,6 +10,8 @@ use troupe_protocol::access::SecretName;
 use troupe_protocol::server::{OfficialMeta, OfficialStatus, Operation, ServerEntry, ServerJson, ServerName};
 use troupe_protocol::time::Timestamp;
 
+pub(crate) const TREE: &str = "registry";
+pub(crate) const SCHEMA_VERSION: u16 = 1;
 /// The most versions that are kept of one server. The oldest go first.
 const VERSIONS_MAX: usize = 500;
 

@@ -7,8 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use troupe_protocol::server::ServerName;
-use troupe_runtime::Deadline;
-use troupe_store::replicated::{RECORD_BATCH_BYTES_MAX, WRITE_WITHIN};
+use troupe_store::replicated::RECORD_BATCH_BYTES_MAX;
 use troupe_store::{RecordBatch, StoreError, WriteError};
 
 use super::{RegistryStorage, SERVER_PREFIX, VERSION_PREFIX};
@@ -16,6 +15,7 @@ use crate::record::{
     DeletedServer, ServerRecord, StoredRecord, Write, deleted_writes, manifest_key, removal_writes,
     server_key, server_writes,
 };
+use crate::set_aside;
 use crate::state::{Change, RegistryState};
 
 /// Small batches are written together up to this size.
@@ -57,8 +57,10 @@ impl RegistryStorage {
         let mut batches = Vec::new();
         for record in &change.puts {
             let sealed = secrets.remove(&record.name).unwrap_or_default();
+            // Accounts must not return before their origin does.
+            let is_whole = sealed.changes.iter().any(|change| change.tree == set_aside::TREE);
             let batch = self.put(state, record, change, sealed)?;
-            push_together(&mut batches, pieces(batch));
+            push_together(&mut batches, if is_whole { vec![batch] } else { pieces(batch) });
         }
         let mut parts: Vec<Part> = batches.into_iter().map(Part::of).collect();
         for record in change.removes.iter().filter_map(|name| state.servers().get(name)) {
@@ -154,8 +156,7 @@ impl RegistryStorage {
 
     /// Writes a part of a change.
     pub async fn write(&self, part: Part) -> Result<(), WriteError> {
-        let deadline = Deadline::within(WRITE_WITHIN);
-        match self.store.write_records(part.batch, deadline).await {
+        match self.store.write_whole(part.batch).await {
             // The same name was registered again, which removed the rest.
             Err(WriteError::Conflict(_)) if part.is_remainder => Ok(()),
             written => written,

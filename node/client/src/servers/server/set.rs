@@ -242,6 +242,11 @@ pub async fn run(
     unknown_names::warn_of_tools(client, &name, tools, output).await;
     note_other_home(client, &name, &patch, output).await?;
     let detail = client.patch(&["servers", &name], &patch).await?;
+    if let Some(count) = detail["accounts_disconnected"].as_u64() {
+        output.note(&format!(
+            "disconnected personal accounts: {count}. They were given for the former address or program, and return if you change it back within seven days"
+        ));
+    }
     if let Some(on) = patch.on.as_deref().filter(|on| !on.is_empty()) {
         note_unmatched(client, on, output).await;
     }

@@ -110,6 +110,7 @@ pub async fn detail(state: &ApiState) -> Option<ServerDetail> {
         refusals: Vec::new(),
         placement: None,
         sharing_note: None,
+        accounts_disconnected: None,
         official,
         versions: vec![summary.version.clone()],
         revision: 1,

@@ -19,7 +19,6 @@ use axum::{
 };
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 use serde::Deserialize;
-use troupe_connections::upstream::is_secret_at_server;
 use troupe_edge::extract::DocumentJson;
 use troupe_edge::state::Missing;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
@@ -33,7 +32,7 @@ use troupe_protocol::{
         ServerQuery, ServerSummary, Sharing,
     },
 };
-use troupe_registry::{ImportContext, RegistryError, changed_sandbox, transport_to_test};
+use troupe_registry::{ImportContext, RegistryError, account_origin, changed_sandbox, transport_to_test};
 use troupe_runtime::Deadline;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -116,11 +115,9 @@ async fn register_server(
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], Json(detail)).into_response())
 }
 
-/// Removes the owners, accounts and accepted tools of a former server of this name, if its removal was interrupted.
+/// Removes the owners of a former server of this name, if its removal was interrupted.
 pub(super) async fn forget_former(state: &ApiState, name: &ServerName) -> ApiResult<()> {
     state.access.forget_server(name.as_str()).await?;
-    state.guards.forget_server(name).await?;
-    server_accounts::remove(state, |secret| is_secret_at_server(secret, name)).await?;
     Ok(())
 }
 
@@ -230,13 +227,20 @@ async fn change_server(
         None => "server.change",
     };
     let audited = state.auditing(&caller, action, name.as_str());
+    let before = state.registry.view().get(name.as_str());
+    let accounts = server_accounts::count_at(&state, &name);
     let changed = state.registry.update(&name, patch).await;
     audited.ended(&changed);
-    changed?;
-    Ok(Json(detail_of(&state, &name, &caller).await?))
+    let origin = account_origin(changed?.operation.transport.as_ref());
+    let has_other_origin =
+        before.is_some_and(|before| account_origin(before.operation.transport.as_ref()) != origin);
+    state.vault.refresh().await;
+    let mut detail = detail_of(&state, &name, &caller).await?;
+    detail.accounts_disconnected = (has_other_origin && accounts > 0).then_some(accounts);
+    Ok(Json(detail))
 }
 
-/// Removes a server and deletes the secrets that were stored for it.
+/// Removes a server. Its secrets, accounts and home folder are set aside for seven days.
 #[utoipa::path(
     delete, path = "/api/v1/servers/{name}", tag = "servers", params(("name" = ServerName, Path)),
     responses((status = 204, description = "deleted"))
@@ -252,10 +256,7 @@ async fn remove_server(
     audited.ended(&removed);
     removed?;
     state.access.forget_server(name.as_str()).await?;
-    if let Err(error) = state.guards.forget_server(&name).await {
-        tracing::debug!(server = %name, %error, "cannot delete the accepted tool definitions of a removed server");
-    }
-    server_accounts::remove(&state, |secret| is_secret_at_server(secret, &name)).await?;
+    state.vault.refresh().await;
     Ok(StatusCode::NO_CONTENT)
 }
 

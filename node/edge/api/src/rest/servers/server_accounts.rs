@@ -1,5 +1,6 @@
 //! Personal accounts at servers. Their credentials are stored in the vault and never returned.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use axum::{Json, extract::State, response::AppendHeaders, response::IntoResponse, response::Response};
@@ -24,6 +25,7 @@ use troupe_protocol::{
     },
     upstream::ServerLogin,
 };
+use troupe_registry::account_of;
 use troupe_runtime::Deadline;
 use ulid::Ulid;
 use utoipa::IntoParams;
@@ -215,9 +217,20 @@ async fn put_server_account(
     let named = state.naming_user(&caller, entry.name.as_str(), query.user.as_deref());
     let audited = state.auditing(&caller, "account.connect", &named);
     let kept = async {
+        let (transport, format) = (
+            entry.operation.transport.as_ref(),
+            state.registry.cluster_format(),
+        );
+        let mut batch = state
+            .registry
+            .set_aside()
+            .connecting(&entry.name, transport, format)?;
         for (secret, value) in secrets {
-            state.vault.put(secret, value).await?;
+            batch.append(state.vault.seal(secret, value).await?);
         }
+        state.store.write_whole(batch).await?;
+        state.vault.refresh().await;
+        state.store.show_everywhere().await;
         ApiResult::Ok(())
     };
     let kept = kept.await;
@@ -376,7 +389,17 @@ pub fn started_by(headers: &HeaderMap) -> Option<(&str, &str)> {
     cookie(headers, BROWSER_COOKIE)?.split_once('.')
 }
 
-/// Deletes the credentials of accounts whose user, key or server was removed.
+/// The number of personal accounts at a server.
+pub fn count_at(state: &ApiState, server: &ServerName) -> u32 {
+    let secrets = state.vault.list();
+    let accounts = secrets
+        .iter()
+        .filter_map(|secret| account_of(secret.name.as_str()));
+    let accounts: BTreeSet<_> = accounts.filter(|(_, at)| *at == server.as_str()).collect();
+    u32::try_from(accounts.len()).unwrap_or(u32::MAX)
+}
+
+/// Deletes the credentials of accounts that were disconnected, or whose key was revoked.
 ///
 /// # Errors
 /// When the store fails.

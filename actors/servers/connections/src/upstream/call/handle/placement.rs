@@ -36,6 +36,11 @@ impl UpstreamsHandle {
         Some(self.connection_pool.settings.server_files.as_ref()?.of(name))
     }
 
+    /// The folder with this name on this node, also if its server is not registered.
+    pub fn folder_named(&self, folder: &str) -> Option<PathBuf> {
+        Some(self.connection_pool.settings.server_files.as_ref()?.named(folder))
+    }
+
     /// A folder beside those of the servers. What a killed node leaves of it is removed at the next start.
     ///
     /// # Errors

@@ -119,11 +119,6 @@ pub fn is_secret_of_owner(secret: &SecretName, identity: &str) -> bool {
     owner.is_some() && owner == owner_of(identity).as_deref()
 }
 
-/// Whether a secret belongs to an account at this server, of any owner.
-pub fn is_secret_at_server(secret: &SecretName, server: &ServerName) -> bool {
-    server_of(secret) == Some(server.as_str())
-}
-
 fn server_of(secret: &SecretName) -> Option<&str> {
     secret.as_str().strip_prefix(ACCOUNTS)?.split('/').nth(1)
 }
@@ -162,10 +157,9 @@ mod tests {
     fn secrets_say_whose_they_are_and_for_which_server() {
         let (login, github) = (account(ADA).login().unwrap(), ServerName::new("github").unwrap());
         assert!(is_secret_of_owner(&login, ADA) && !is_secret_of_owner(&login, KEY));
-        assert!(is_secret_at_server(&login, &github));
-        assert!(!is_secret_at_server(&login, &ServerName::new("git").unwrap()));
+        assert_eq!(server_of(&login), Some(github.as_str()));
         let shared = SecretName::new("server/github/oauth/login").unwrap();
-        assert!(!is_secret_at_server(&shared, &github) && !is_secret_of_owner(&shared, "name:x"));
+        assert!(server_of(&shared).is_none() && !is_secret_of_owner(&shared, "name:x"));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use futures::stream::BoxStream;
 use secrecy::SecretString;
 use troupe_protocol::access::{SecretName, SecretTemplate, TemplateError};
 use troupe_protocol::error::Code;
-use troupe_protocol::server::ServerName;
+use troupe_protocol::server::{ServerName, Transport};
 use troupe_runtime::Deadline;
 
 use super::AccountKey;
@@ -80,6 +80,10 @@ impl SecretSource for AccountSecrets {
 
     fn contains(&self, secret: &SecretName) -> bool {
         self.secrets.contains(secret)
+    }
+
+    fn has_accounts_for(&self, server: &ServerName, transport: &Transport) -> bool {
+        self.secrets.has_accounts_for(server, transport)
     }
 
     fn document<'a>(

@@ -11,10 +11,10 @@ use troupe_protocol::server::{Sandbox, ServerName, Transport};
 
 use super::bundle;
 use super::process::{SpawnError, find};
-use super::sandboxed::runner::Runner;
 use super::sandboxed::{self, CommandLine, script_of};
 use crate::upstream::log::LogRing;
 use crate::upstream::transport::endpoint::{Endpoint, UpstreamSettings};
+use troupe_outbound::runner::Runner;
 
 /// Programs whose scripts are files of this node, unlike those of `docker` or `ssh`. Without a version at the end.
 const INTERPRETERS: [&str; 13] = [

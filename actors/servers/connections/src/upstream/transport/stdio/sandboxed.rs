@@ -1,11 +1,10 @@
 //! Starts a server in its sandbox.
 //!
 //! # Layout
-//! - here: what a server gets; `packages`: the installation, a step of its own; `runner`: what `npx` and `uvx` are asked to run
+//! - here: what a server gets; `packages`: the installation, a step of its own
 //! - `versions`: what an installation has resolved, for other nodes
 
 mod packages;
-pub(super) mod runner;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -14,6 +13,7 @@ use std::sync::Arc;
 
 use secrecy::{ExposeSecret, SecretString};
 use troupe_outbound::KeptFiles;
+use troupe_outbound::runner::Runner;
 use troupe_protocol::server::{Sandbox, ServerName};
 use troupe_sandbox::{Request, Running};
 
@@ -24,7 +24,6 @@ use crate::upstream::lifecycle::connect::ConnectionDependencies;
 use crate::upstream::log::LogRing;
 use crate::upstream::transport::endpoint::UpstreamSettings;
 use packages::Destination;
-use runner::Runner;
 
 /// Extensions of the files that interpreters run.
 const SCRIPTS: [&str; 9] = ["cjs", "jar", "js", "mjs", "php", "py", "rb", "sh", "ts"];

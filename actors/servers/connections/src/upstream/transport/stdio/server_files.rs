@@ -1,16 +1,21 @@
 //! The files of server processes in the data folder. Local. The home folders cannot be made again, so the [placement](crate::upstream::Homes)
 //! of servers copies and moves them.
 //!
+//! A server's folder keeps its name through a rename, and stays in place while the server can be restored. So no kill and no absent
+//! node can leave a move half done.
+//!
 //! `servers/NAME/` has `homes/`, with a private folder for each user of a sandbox; `packages/`, which a sandbox changes only in its layer; and the
 //! lists of a server that is stopped while idle.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fmt, fs, io};
 
 use tempfile::TempDir;
 use troupe_protocol::server::ServerName;
 use troupe_sandbox::{Launcher, layer};
+
+use crate::upstream::sources::ServerSource;
 
 const FOLDER: &str = "servers";
 /// No server can have these names.
@@ -20,20 +25,30 @@ const REMOVED: &str = ".removed";
 const HOME_KEPT_S: u64 = 7 * 24 * 3_600;
 
 /// The files of all servers on this node, and their sandboxes.
-#[derive(Debug)]
 pub struct ServerFiles {
     root: PathBuf,
     pub launcher: Launcher,
+    servers: Arc<dyn ServerSource>,
+}
+
+impl fmt::Debug for ServerFiles {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ServerFiles")
+    }
 }
 
 impl ServerFiles {
     /// For a node with this data folder. Called before any server starts.
-    pub fn new(data: &Path, launcher: Launcher) -> Self {
+    pub fn new(data: &Path, launcher: Launcher, servers: Arc<dyn ServerSource>) -> Self {
         let root = std::path::absolute(data)
             .unwrap_or_else(|_| data.to_owned())
             .join(FOLDER);
         remove_folder(&root.join(TEMPORARY));
-        let files = Self { root, launcher };
+        let files = Self {
+            root,
+            launcher,
+            servers,
+        };
         files.outdated_homes().for_each(|home| remove_folder(&home));
         files
     }
@@ -77,7 +92,11 @@ impl ServerFiles {
     }
 
     pub(in crate::upstream) fn of(&self, server: &ServerName) -> PathBuf {
-        self.root.join(server.as_str())
+        self.named(&self.servers.folder(server))
+    }
+
+    pub(in crate::upstream) fn named(&self, folder: &str) -> PathBuf {
+        self.root.join(folder)
     }
 
     /// Whether a path without links is among the files that servers and their packages write.
@@ -95,11 +114,12 @@ impl ServerFiles {
         Ok(Temporary(self.temporary_folder()?.keep()))
     }
 
-    /// Removes the files of a server. Its name is free at once.
+    /// Removes the files under the name of an unregistered server, unless they belong to a renamed or restorable one.
     pub(in crate::upstream) fn remove(&self, server: &ServerName) {
         let folder = self.of(server);
         self.outdated_homes().map(Temporary).for_each(drop);
         if folder.exists()
+            && !self.servers.keeps_folder(server.as_str())
             && let Err(error) = self
                 .keep_home(server)
                 .and_then(|()| self.temporary())

@@ -24,7 +24,6 @@ use troupe_protocol::server::{Sandbox, ServerName};
 use troupe_protocol::upstream::LogSource;
 use troupe_sandbox::{HostRule, Request};
 
-use super::runner::{Runner, Tool};
 use super::{CommandLine, start, versions};
 use crate::upstream::log::{LOG_LINE_BYTES_MAX, LogRing};
 use crate::upstream::transport::stdio::environment::certificate_files;
@@ -32,6 +31,7 @@ use crate::upstream::transport::stdio::package_locks::{INSTALLATIONS_KEPT, LockE
 use crate::upstream::transport::stdio::process::{SpawnError, find};
 use crate::upstream::transport::stdio::server_files::{ServerFiles, remove_folder};
 use settings::{Settings, hosts_in, link};
+use troupe_outbound::runner::{Runner, Tool};
 
 const LOCK_AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// Packages download from anywhere. The registries are named, because a company's DNS may lead them to a mirror.

@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 use url::Url;
 
-use super::runner::{Runner, Tool};
 use crate::upstream::transport::stdio::package_locks::{LOCK_BYTES_MAX, LockError};
+use troupe_outbound::runner::{Runner, Tool};
 
 /// Checksums cannot be compressed: those of more packages would not fit into a record. npm then checks those of the registry.
 const PACKAGES_WITH_CHECKSUMS_MAX: usize = 500;

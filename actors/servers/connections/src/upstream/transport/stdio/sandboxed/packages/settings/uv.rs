@@ -9,8 +9,8 @@ use troupe_outbound::programs::is_for_installation;
 
 use super::{Installation, Settings, Variables, hosts_in, variable};
 use crate::upstream::transport::stdio::sandboxed::CommandLine;
-use crate::upstream::transport::stdio::sandboxed::runner::Runner;
 use crate::upstream::transport::stdio::sandboxed::versions::entries;
+use troupe_outbound::runner::Runner;
 
 const SYSTEM_FILES: [&str; 2] = ["/etc/uv/uv.toml", "/etc/xdg/uv/uv.toml"];
 const PYTHONS: [&str; 3] = ["python", "pypy", "graalpy"];

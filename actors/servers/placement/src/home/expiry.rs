@@ -1,0 +1,48 @@
+//! Deletes what was set aside when its time is over: the leader the records, and each node its folders.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use troupe_runtime::Deadline;
+use troupe_store::replicated::WRITE_WITHIN;
+
+use super::in_background;
+use crate::error::PlacementError;
+use crate::shared::Shared;
+
+const LOOK_EVERY: Duration = Duration::from_secs(60);
+
+/// Never returns.
+pub(crate) async fn run(shared: Arc<Shared>) {
+    loop {
+        tokio::time::sleep(LOOK_EVERY).await;
+        if let Err(error) = delete_expired(&shared).await {
+            tracing::debug!(%error, "cannot delete the belongings of removed servers and users yet");
+        }
+    }
+}
+
+async fn delete_expired(shared: &Shared) -> Result<(), PlacementError> {
+    let registry = &shared.registry;
+    for summary in registry.set_aside().all()? {
+        let Some(name) = summary.folder.as_deref().filter(|_| !summary.keeps_folder()) else {
+            continue;
+        };
+        let Some(folder) = shared
+            .upstreams
+            .folder_named(name)
+            .filter(|folder| folder.exists())
+        else {
+            continue;
+        };
+        // This node may have missed a restore.
+        registry.linearized_view(Deadline::within(WRITE_WITHIN)).await?;
+        if !registry.keeps_folder(name) {
+            in_background(move || std::fs::remove_dir_all(folder)).await?;
+        }
+    }
+    if shared.cluster.leads() {
+        registry.set_aside().delete_expired().await?;
+    }
+    Ok(())
+}

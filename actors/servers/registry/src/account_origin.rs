@@ -1,0 +1,110 @@
+//! The receiver of personal accounts: the origin of a URL, a package, or a program. Pure.
+
+use semver::Version;
+use troupe_adapters::openapi::Documents;
+use troupe_outbound::runner::Runner;
+use troupe_protocol::server::Transport;
+use url::Url;
+
+/// The same for two transports if an account that was given for one may be sent to the other. A digest, because a command may
+/// contain a credential.
+pub fn account_origin(transport: Option<&Transport>) -> String {
+    let words = match transport {
+        None => Vec::new(),
+        Some(Transport::Stdio {
+            command, args, cwd, ..
+        }) => program_of(command, args, cwd.as_deref()),
+        Some(
+            Transport::StreamableHttp { url, .. }
+            | Transport::Sse { url, .. }
+            | Transport::Grpc { url, .. }
+            | Transport::OpenApi { base_url: url, .. },
+        ) => vec![origin_of(url)],
+    };
+    Documents::digest(&words.join("\0"))
+}
+
+fn origin_of(text: &str) -> String {
+    // A secret in the place of the host makes it no URL.
+    let Ok(url) = Url::parse(text) else {
+        return text.to_owned();
+    };
+    let Some(host) = url.host_str() else {
+        return text.to_owned();
+    };
+    let port = url.port_or_known_default().unwrap_or_default();
+    format!("{}://{host}:{port}", url.scheme())
+}
+
+fn program_of(command: &str, args: &[String], cwd: Option<&str>) -> Vec<String> {
+    let mut words = vec![command.to_owned()];
+    match Runner::of(command, args).filter(|runner| runner.refusal().is_none()) {
+        Some(runner) => {
+            // They can name another registry.
+            words.extend(runner.options);
+            words.extend(runner.packages.iter().map(|package| without_version(package)));
+            words.extend(runner.program);
+        }
+        // Any argument may name the script or the image.
+        None => {
+            words.extend(cwd.map(str::to_owned));
+            words.extend(args.iter().map(|arg| without_version(arg)));
+        }
+    }
+    words
+}
+
+/// Without the end of `NAME@1.2.3`, `NAME==1.2` or `IMAGE:latest`. An address or a port is no version.
+fn without_version(word: &str) -> String {
+    let is_version = |text: &str| text == "latest" || Version::parse(text.trim_start_matches('v')).is_ok();
+    let pinned = word
+        .split_once("==")
+        .filter(|(_, version)| version.starts_with(|c: char| c.is_ascii_digit()));
+    let tagged = word
+        .rsplit_once(['@', ':'])
+        .filter(|(_, version)| is_version(version));
+    pinned.or(tagged).map_or(word, |(name, _)| name).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    fn origin(line: &str) -> String {
+        let transport = match line.split_once(' ') {
+            Some((command, args)) => Transport::Stdio {
+                command: command.to_owned(),
+                args: args.split(' ').map(str::to_owned).collect(),
+                cwd: None,
+                env: BTreeMap::new(),
+            },
+            None => Transport::StreamableHttp {
+                url: line.to_owned(),
+                headers: BTreeMap::new(),
+            },
+        };
+        account_origin(Some(&transport))
+    }
+
+    #[test]
+    fn paths_and_versions_keep_the_origin() {
+        for (one, other, is_same) in [
+            ("https://a.example/mcp", "https://A.example:443/v2?x=1", true),
+            ("https://a.example/mcp", "http://a.example/mcp", false),
+            ("https://a.example/mcp", "https://a.example:8443/mcp", false),
+            ("${secret:one}/mcp", "${secret:other}/mcp", false),
+            ("npx -y @a/b", "npx @a/b@2.0.0 --verbose", true),
+            ("npx @a/b@1.0.0", "npx @a/c@1.0.0", false),
+            ("npx b@1.0.0", "npx b@npm:c@1.0.0", false),
+            ("npx b", "npx --registry https://a.example b", false),
+            ("uvx b==1.0", "uvx b==2026.1.4", true),
+            ("docker run a/b:1.0.0", "docker run a/b:1.1.0", true),
+            ("ssh me@10.0.0.1", "ssh me@10.0.0.2", false),
+            ("python a.py", "python b.py", false),
+        ] {
+            assert_eq!(origin(one) == origin(other), is_same, "{one} and {other}");
+        }
+    }
+}

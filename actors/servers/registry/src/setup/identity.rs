@@ -1,0 +1,249 @@
+//! Changes in which a server or a user keeps its belongings: renames, removals and restores.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use troupe_protocol::access::{SecretName, SecretTemplate, User};
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::server::{Operation, ServerName};
+use troupe_protocol::time::Timestamp;
+use troupe_store::StoreError;
+use troupe_store::replicated::LooseRecord;
+
+use super::RegistryDraft;
+use crate::belongings::{ACCEPTED_TOOLS, ACCOUNTS, PACKAGE_LOCKS, account_of, secret_in, summary_of};
+use crate::draft::{LOCAL_NAMESPACE, seal};
+use crate::error::RegistryError;
+use crate::record::ServerRecord;
+use crate::set_aside::{Reason, SetAside};
+use crate::shell::now;
+use crate::state::{request_restart, updated};
+
+const FORMER_NAMES_MAX: usize = 8;
+
+fn failed(error: StoreError) -> RegistryError {
+    RegistryError::store(&error)
+}
+
+impl RegistryDraft {
+    /// What the changes so far take from servers and users.
+    pub fn taken(&self) -> &[SetAside] {
+        &self.belongings.taken
+    }
+
+    /// Gives a server another name, before any other change of it. Its own secrets `server/OLD/…` become `server/NEW/…`.
+    ///
+    /// # Errors
+    /// When there is no such server, the new name is taken, or the server's files cannot follow.
+    pub fn rename(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
+        let mut record = ServerRecord::clone(self.state.get(old)?);
+        self.check_rename(&record)?;
+        let (description, former_manifest) = (self.description(old), record.manifest_name().to_owned());
+        let mut removal = self.state.remove(old, now())?;
+        if former_manifest == format!("{LOCAL_NAMESPACE}{old}") {
+            for version in &mut record.versions {
+                Arc::make_mut(&mut version.manifest).name = format!("{LOCAL_NAMESPACE}{new}");
+            }
+        } else {
+            // The manifest stays published.
+            (removal.remembers, removal.forgets) = (Vec::new(), Vec::new());
+        }
+        for part in self
+            .kept
+            .parts(&self.state, &removal, BTreeMap::new())
+            .map_err(failed)?
+        {
+            self.batch.changes.extend(part.batch.changes);
+        }
+        let unshared = removal.dropped_secrets.clone();
+        self.state.apply(removal);
+        self.state.check_new(new, record.manifest_name())?;
+
+        let mut secrets = vec![(seal::login_secret(old)?, seal::login_secret(new)?)];
+        for secret in &record.own_secrets {
+            let name = secret
+                .as_str()
+                .replacen(&format!("/{old}/"), &format!("/{new}/"), 1);
+            secrets.push((secret.clone(), secret_named(name)?));
+        }
+        let mut operation = with_secrets_renamed(&record.operation, &secrets)?;
+        operation.folder = Some(record.operation.folder_of(old).to_owned());
+        operation.former_names.retain(|name| name != new.as_str());
+        operation.former_names.insert(0, old.to_string());
+        operation.former_names.truncate(FORMER_NAMES_MAX);
+        let own_secrets = seal::own_secrets(new, &operation);
+        let is_remembered = self.state.deleted().contains_key(record.manifest_name());
+        let forgotten = is_remembered.then(|| record.manifest_name().to_owned());
+        let shared: Vec<SecretName> = record
+            .own_secrets
+            .iter()
+            .filter(|secret| !unshared.contains(secret))
+            .cloned()
+            .collect();
+        (record.name, record.operation, record.own_secrets) = (new.clone(), operation, own_secrets);
+        let mut change = updated(record, now());
+        change.forgets.extend(forgotten);
+        self.take(new.as_str(), change)?;
+
+        for (from, to) in &secrets {
+            if self.belongings.secret(from).map_err(failed)?.is_some() {
+                self.copy_secret(from, to)?;
+            }
+            if !shared.contains(from) {
+                self.batch.append(self.sealer.forget(from));
+            }
+        }
+        self.move_belongings(old, new)?;
+        self.descriptions.insert(old.clone(), None);
+        self.descriptions.insert(new.clone(), description);
+        Ok(())
+    }
+
+    fn check_rename(&self, record: &ServerRecord) -> Result<(), RegistryError> {
+        if self.format < ClusterFormat::V4 {
+            let detail = "cannot be changed until all nodes run release 0.4; upgrade them first";
+            return Err(RegistryError::field("name", detail));
+        }
+        let operation = &record.operation;
+        let is_shared = operation.sharing.is_shared() && operation.accounts.are_shared();
+        let follows_name = !operation.stays_with_files && !operation.stateless && operation.on.is_none();
+        if operation.is_process() && follows_name && !is_shared {
+            let detail = "cannot be changed, because it decides on which node each user's process has its files; \
+                          first choose the server's node with `on`";
+            return Err(RegistryError::field("name", detail));
+        }
+        Ok(())
+    }
+
+    fn move_belongings(&mut self, old: &ServerName, new: &ServerName) -> Result<(), RegistryError> {
+        for mut record in self
+            .belongings
+            .take(old, &[ACCEPTED_TOOLS, PACKAGE_LOCKS])
+            .map_err(failed)?
+        {
+            if let Some(secret) = secret_in(&record) {
+                let (owner, _) = account_of(secret).unwrap_or_default();
+                let [from, to] = [old, new].map(|server| format!("{ACCOUNTS}{owner}/{server}/"));
+                let renamed = secret_named(secret.replacen(&from, &to, 1))?;
+                self.copy_secret(&secret_named(secret.to_owned())?, &renamed)?;
+                continue;
+            }
+            record.key = record.key.replacen(old.as_str(), new.as_str(), 1);
+            if let Some(server) = record.value.get_mut("server") {
+                *server = new.as_str().into();
+            }
+            self.belongings.put(record).map_err(failed)?;
+        }
+        self.belongings.require_all_accounts();
+        self.take_belongings();
+        Ok(())
+    }
+
+    fn copy_secret(&mut self, from: &SecretName, to: &SecretName) -> Result<(), RegistryError> {
+        let copy = self.sealer.copy(from, to)?;
+        // A token that is renewed meanwhile makes the copy worthless.
+        self.batch.guards.extend(copy.guards);
+        for record in copy.changes.into_iter().filter_map(LooseRecord::of) {
+            self.belongings.put(record).map_err(failed)?;
+        }
+        Ok(())
+    }
+
+    fn take_belongings(&mut self) {
+        self.batch.append(std::mem::take(&mut self.belongings.batch));
+    }
+
+    /// Sets the record and the accounts of a removed user aside.
+    ///
+    /// # Errors
+    /// When the store cannot read.
+    pub fn set_user_aside(&mut self, user: &User) -> Result<(), RegistryError> {
+        self.belongings.remove_user(&self.state, user).map_err(failed)?;
+        self.take_belongings();
+        Ok(())
+    }
+
+    /// What a removal has set aside under a name before `added_at`. Of several, the one with the most to lose.
+    ///
+    /// # Errors
+    /// When the store cannot read.
+    pub fn offer(
+        &self,
+        reason: Reason,
+        name: &str,
+        added_at: Timestamp,
+    ) -> Result<Option<SetAside>, RegistryError> {
+        let all = self.belongings.aside.under(reason, name).map_err(failed)?;
+        let earlier = all.into_iter().filter(|summary| summary.at <= added_at);
+        Ok(earlier.max_by_key(|summary| (summary.accounts, summary.has_login, summary.at)))
+    }
+
+    /// Brings back an [offer](Self::offer), after the changes of servers. Returns the number of secrets of accounts that do not
+    /// return, because their server is gone or has another origin.
+    ///
+    /// # Errors
+    /// When the server is not registered, or has accounts or a login of its own.
+    pub fn restore(&mut self, offer: &SetAside) -> Result<usize, RegistryError> {
+        if let Some(registered_at) = offer.registered_at {
+            let name = ServerName::new(offer.name.as_str())?;
+            let mut record = ServerRecord::clone(self.state.get(&name)?);
+            if self.belongings.has_accounts_at(&name).map_err(failed)?
+                || self.sealer.contains(&seal::login_secret(&name)?)
+            {
+                let detail =
+                    "belongs to a server that has accounts or a login of its own by now; remove it first";
+                return Err(RegistryError::field("name", detail));
+            }
+            let displaced = summary_of(Reason::Superseded, &record);
+            record.created_at = registered_at;
+            if offer.folder.is_some() {
+                self.belongings.set_aside(displaced, Vec::new()).map_err(failed)?;
+                self.take_belongings();
+                record.operation.folder.clone_from(&offer.folder);
+            }
+            request_restart(&mut record.operation, now());
+            self.take(name.as_str(), updated(record, now()))?;
+        }
+        let left = self.belongings.bring_back(&self.state, offer).map_err(failed)?;
+        let count = left.len();
+        if count > 0 && offer.registered_at.is_some() {
+            let waiting = SetAside {
+                reason: Reason::OriginChanged,
+                folder: None,
+                ..offer.clone()
+            };
+            self.belongings
+                .aside
+                .put(&mut self.belongings.batch, &waiting, left)
+                .map_err(failed)?;
+        }
+        self.take_belongings();
+        Ok(count)
+    }
+}
+
+fn secret_named(name: String) -> Result<SecretName, RegistryError> {
+    SecretName::new(name).map_err(|source| RegistryError::Template {
+        field: "name".to_owned(),
+        source,
+    })
+}
+
+/// References can be in the URL, the arguments, the values and the inputs of a catalogue's entry.
+fn with_secrets_renamed(
+    operation: &Operation,
+    secrets: &[(SecretName, SecretName)],
+) -> Result<Operation, RegistryError> {
+    let invalid = |error: serde_json::Error| RegistryError::field("name", error.to_string());
+    let mut text = serde_json::to_string(operation).map_err(invalid)?;
+    for (from, to) in secrets {
+        text = text.replace(
+            SecretTemplate::of_secret(from).as_str(),
+            SecretTemplate::of_secret(to).as_str(),
+        );
+    }
+    serde_json::from_str(&text).map_err(invalid)
+}
+
+#[cfg(test)]
+mod tests;
