@@ -130,8 +130,7 @@ impl Draft {
             faults.note("rules", name, same_name(name, rule.name.as_deref()));
         }
         for name in names_in(pruned, "users") {
-            let removed = self.directory.remove_user(name);
-            faults.note("users", name, removed.map(|user| self.removed_users.push(user)));
+            faults.note("users", name, self.remove_user(name));
         }
         for name in names_in(pruned, "groups") {
             faults.note("groups", name, self.remove_group(name));
@@ -183,6 +182,13 @@ impl Draft {
 
     fn remove_server(&mut self, name: &str) -> Result<(), Failure> {
         self.registry.remove(&ServerName::new(name)?)?;
+        Ok(())
+    }
+
+    fn remove_user(&mut self, name: &str) -> Result<(), Failure> {
+        let user = self.directory.remove_user(name)?;
+        self.registry.set_user_aside(&user)?;
+        self.removed_users.push(user);
         Ok(())
     }
 

@@ -1,5 +1,7 @@
 //! Servers as a setup has them, and many changes as one batch.
 
+mod identity;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -13,6 +15,7 @@ use troupe_protocol::server::{
 };
 use troupe_store::{RecordBatch, Store, WriteError};
 
+use crate::belongings::Belongings;
 use crate::draft::check::check_accounts;
 use crate::draft::{self, DraftTransport, DraftValue, DraftValues, LOCAL_NAMESPACE, seal};
 use crate::error::RegistryError;
@@ -27,6 +30,7 @@ use crate::storage::RegistryStorage;
 pub struct RegistryDraft {
     kept: RegistryStorage,
     state: RegistryState,
+    belongings: Belongings,
     documents: Documents,
     sealer: Arc<dyn SecretSealer>,
     format: ClusterFormat,
@@ -52,6 +56,7 @@ impl RegistryDraft {
         let mut state = kept.read().await.map_err(|error| RegistryError::store(&error))?;
         (state.capacity, state.format) = (capacity, Some(format));
         Ok(Self {
+            belongings: Belongings::new(&kept.aside, Some(format)),
             kept,
             state,
             documents: Documents::new(store),
@@ -281,6 +286,7 @@ impl RegistryDraft {
                 secret.account_value().is_none()
                     && secret.source_reference().is_none()
                     && !self.sealer.contains(secret)
+                    && !self.belongings.added_secrets.contains(secret.as_str())
             });
             new.operation.enabled = missing.is_empty();
         }
@@ -334,6 +340,13 @@ impl RegistryDraft {
             .servers()
             .get(name)
             .and_then(|record| record.operation.transport.clone());
+        let followed = self.belongings.follow(&self.state, &change);
+        for batch in followed
+            .map_err(|error| RegistryError::store(&error))?
+            .into_values()
+        {
+            self.batch.append(batch);
+        }
         let parts = self.kept.parts(&self.state, &change, BTreeMap::new());
         for part in parts.map_err(|error| RegistryError::store(&error))? {
             // The guards of parts assume that they are written one by one.

@@ -37,6 +37,7 @@ const NEVER_RESTORED: &[&str] = &[
     "approvals",
     // Their files are not in the backup.
     "kept_results",
+    "set_aside",
     // They tell of this cluster's nodes, and of the restore itself.
     "events",
     "event_states",

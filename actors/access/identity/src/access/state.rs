@@ -156,6 +156,11 @@ impl AccessState {
         self.has_new_policy = true;
     }
 
+    pub(super) fn keys_naming(&self, server: &str) -> Vec<KeyRecord> {
+        let names_it = |key: &&KeyRecord| key.scope.servers.iter().any(|name| name == server);
+        self.keys.values().filter(names_it).cloned().collect()
+    }
+
     pub(super) fn drop_key(&mut self, id: KeyId) {
         self.keys.remove(&id);
         self.has_new_policy = true;

@@ -21,9 +21,6 @@ use super::kept::{self, FetchBlob, KEPT_SCHEME, KeptResult};
 use super::{GuardError, GuardsContext};
 use crate::CallContext;
 
-/// Records that are removed with one write.
-const REMOVED_AT_ONCE_MAX: usize = 100;
-
 /// Messages to the actor.
 #[derive(strum::IntoStaticStr)]
 pub enum GuardsMessage {
@@ -152,26 +149,6 @@ impl GuardsHandle {
         self.context.trees.store.write_records(batch, deadline).await?;
         self.apply_everywhere().await?;
         Ok(change)
-    }
-
-    /// Forgets which definitions of a removed server's tools were accepted: another server may get the name.
-    ///
-    /// # Errors
-    /// When the write is not taken.
-    pub async fn forget_server(&self, server: &ServerName) -> Result<(), GuardError> {
-        let tools = &self.context.trees.tools;
-        let keys: Vec<String> = tools
-            .keys_with_prefix(&format!("{server}/"))
-            .collect::<Result<_, _>>()?;
-        for keys in keys.chunks(REMOVED_AT_ONCE_MAX) {
-            let mut batch = RecordBatch::default();
-            for key in keys {
-                tools.remove_into(&mut batch, key);
-            }
-            let deadline = Deadline::within(WRITE_WITHIN);
-            self.context.trees.store.write_records(batch, deadline).await?;
-        }
-        Ok(())
     }
 
     /// A server's tools without those that are held.

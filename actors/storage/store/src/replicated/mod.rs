@@ -22,6 +22,7 @@ mod core;
 mod feed;
 mod former;
 mod index;
+mod loose;
 mod redo;
 mod snapshot;
 mod staged;
@@ -36,6 +37,7 @@ pub use batch::{
 pub(super) use core::{RAW_TREES, ReplicatedCore, raw_key, split_raw_key};
 pub use feed::{AppliedChanges, RecordKey, TreeChange, TreeFeed, nudge};
 pub use index::{Index, IndexKeys};
+pub use loose::LooseRecord;
 pub use snapshot::{Installation, ReplicatedSnapshot, SNAPSHOT_CHUNK_BYTES_MAX, records_of_chunk};
 pub use staged::staged_tree;
 pub use state::{Entries, ReplicatedState};

@@ -331,6 +331,18 @@ impl DirectoryDraft {
         Ok(())
     }
 
+    /// Gives the scopes of keys the new name of a server. Patterns stay as they are.
+    pub fn rename_server_in_keys(&mut self, old: &str, new: &str) -> Result<(), AccessError> {
+        for mut key in self.state.keys_naming(old) {
+            for server in key.scope.servers.iter_mut().filter(|server| *server == old) {
+                new.clone_into(server);
+            }
+            self.kept.replace_key(&mut self.batch, &key)?;
+            self.state.take_key(key);
+        }
+        Ok(())
+    }
+
     pub fn remove_rule(&mut self, name: &str) {
         if let Some(id) = self.rule_ids.remove(name) {
             self.kept.directory.remove_rule(&mut self.batch, id);

@@ -15,14 +15,13 @@ pub(crate) mod session;
 use axum::{Json, extract::State, response::IntoResponse};
 use http::{HeaderMap, StatusCode};
 use secrecy::ExposeSecret;
-use troupe_connections::upstream::is_secret_of_owner;
 use troupe_edge::address::login_url;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::{AccessError, INVITATION_TTL};
 use troupe_protocol::{
     access::{
         AccessRule, Group, NewAccessRule, NewGroup, NewLinkedAccount, NewUser, Role, RuleCaller, RuleId,
-        SecretName, User, UserId, UserInvitation, UserPatch,
+        User, UserInvitation, UserPatch,
     },
     api::{Page, PageQuery},
     error::Code,
@@ -33,7 +32,6 @@ use troupe_registry::RegistryError;
 use troupe_setup::references::{Refers, Target};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use super::servers::server_accounts;
 use crate::state::ApiState;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
@@ -133,21 +131,9 @@ async fn remove_user(
     let audited = state.auditing(&caller, "user.remove", &name);
     let removed = state.access.remove_user(&name).await;
     audited.ended(&removed);
-    remove_accounts_of(&state, &[removed?]).await?;
+    state.setups.set_user_aside(&removed?).await?;
+    state.vault.refresh().await;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// Removes the accounts at servers of users that were removed.
-pub(super) async fn remove_accounts_of(state: &ApiState, users: &[User]) -> ApiResult<()> {
-    let ids = users
-        .iter()
-        .flat_map(|user| user.linked().into_iter().chain([user.id]));
-    let identities: Vec<String> = ids.map(UserId::identity).collect();
-    let is_theirs = |secret: &SecretName| {
-        let mut identities = identities.iter();
-        identities.any(|identity| is_secret_of_owner(secret, identity))
-    };
-    server_accounts::remove(state, is_theirs).await
 }
 
 /// Creates a link that signs the user in once. Earlier links of the user stop working.

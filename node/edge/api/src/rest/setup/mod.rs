@@ -2,16 +2,13 @@
 
 mod folder;
 
-use std::collections::BTreeSet;
-
 use axum::{Json, extract::State};
 use troupe_adapters::openapi::{self, DocumentError, Fetching};
-use troupe_connections::upstream::is_secret_at_server;
 use troupe_policy::audit::NewAuditEvent;
 use troupe_protocol::{
     access::{Principal, Role},
     error::Code,
-    server::{NewServer, ServerName},
+    server::NewServer,
     setup::{ApplySetup, ExportedSetup, ManagedObject, SetupAction, SetupReport},
 };
 use troupe_secrets::sensitive::without_credentials;
@@ -21,8 +18,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 pub use folder::folder_child;
 
-use super::access::{self, guards};
-use super::servers::{descriptions, server_accounts};
+use super::access::guards;
+use super::servers::descriptions;
 use crate::state::ApiState;
 use troupe_edge::extract::DocumentJson;
 use troupe_edge::{ApiError, ApiResult, Caller};
@@ -185,12 +182,7 @@ async fn apply_once(
     }
     state.setups.commit(&mut plan).await?;
     audit(state, &plan, &request.source, by).await;
-    if let Err(error) = forget_removed(state, &plan).await {
-        plan.report.notes.push(format!(
-            "the setup is applied, but accounts of removed users or servers remain: {}",
-            error.problem().detail
-        ));
-    }
+    state.vault.refresh().await;
     Ok(plan.report)
 }
 
@@ -246,21 +238,4 @@ async fn audit(state: &ApiState, plan: &Plan, source: &str, by: &Principal) {
         // The audit log counts what it loses.
         let _ = state.audit_log.flush(state.work_deadline()).await;
     }
-}
-
-/// Removes the accounts and accepted tools of removed users and servers, and of former servers with the names of new ones.
-async fn forget_removed(state: &ApiState, plan: &Plan) -> ApiResult<()> {
-    let changes = plan.report.changes.iter();
-    let changes = changes.filter(|change| change.table == "servers" && change.action != SetupAction::Change);
-    let servers: BTreeSet<_> = changes
-        .filter_map(|change| ServerName::new(&change.name).ok())
-        .collect();
-    for server in &servers {
-        state.guards.forget_server(server).await?;
-    }
-    server_accounts::remove(state, |secret| {
-        servers.iter().any(|server| is_secret_at_server(secret, server))
-    })
-    .await?;
-    access::remove_accounts_of(state, plan.removed_users()).await
 }
