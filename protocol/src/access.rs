@@ -27,7 +27,7 @@ mod secret_source;
 mod users;
 mod via;
 
-pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery};
+pub use audit::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditPerson, AuditQuery, AuditVerification};
 pub use changes::{
     AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRow, AffectedCalls, NewAccessDefault,
 };

@@ -27,6 +27,7 @@
 //! - [`json_error`]: errors of JSON documents in words; [`pattern`]: names with `*`; [`condition`]: arguments in conditions of
 //!   rules; [`command_paths`]: paths in command lines; [`node_log`]: the log of a node
 //! - [`text`]: texts that are shown where there is little room; [`address`]: URLs that lead to this machine
+//! - [`difference`]: the fields in which two objects differ
 //! - [`retry`]: the pauses between attempts of clients and supervisors
 //! - [`wire`]: the binary encoding of messages between nodes
 
@@ -45,6 +46,7 @@ pub mod command_paths;
 pub mod condition;
 pub mod console;
 pub mod conversation;
+pub mod difference;
 pub mod document;
 pub mod error;
 pub mod event;

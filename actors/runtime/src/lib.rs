@@ -8,6 +8,7 @@
 //! | [`actor`] | actors and what runs them: [`mailbox`], [`context`], [`supervisor`], [`directory`], [`system`] |
 //! | [`metrics`] | what is counted of an actor |
 //! | [`trace`] | following one request through the actors, and what an exporter gets of it |
+//! | [`acting`] | on whose behalf a task works |
 //! | [`dead_letters`] | what could not be delivered |
 //! | [`timers`] | timeouts that requests rarely reach |
 //! | [`warnings`] | what a person should look at |
@@ -21,6 +22,7 @@
 //! one answers `Timeout` with its last known state. A restart by an operator does not count towards the restart
 //! limit, and a drained actor stays down until it is started.
 
+pub mod acting;
 pub mod actor;
 pub mod dead_letters;
 pub mod deadline;

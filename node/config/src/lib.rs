@@ -521,14 +521,17 @@ impl Default for ConversationConfig {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct AuditConfig {
-    /// Maximum number of entries; the oldest are deleted first.
+    /// Maximum number of local entries; the oldest are deleted first.
     pub entries_max: Bounded<1_000, 10_000_000>,
+    /// How long replicated entries are kept.
+    pub age_ms_max: Bounded<{ 24 * HOUR_MS }, { 100 * 365 * 24 * HOUR_MS }>,
 }
 
 impl Default for AuditConfig {
     fn default() -> Self {
         Self {
             entries_max: const { Bounded::new(100_000) },
+            age_ms_max: const { Bounded::new(400 * 24 * HOUR_MS) },
         }
     }
 }

@@ -7,8 +7,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use ulid::Ulid;
 use utoipa::{IntoParams, ToSchema};
 
-use super::Role;
+use super::{Role, UserId};
 use crate::id::{CorrelationId, InvalidId, NodeId, travels_as_string, ulid_id};
+use crate::setup::FieldChange;
 use crate::time::Timestamp;
 
 ulid_id!(
@@ -63,6 +64,10 @@ pub struct AuditEvent {
     #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
+    /// ID of that user.
+    #[cfg_attr(test, ts(optional))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_id: Option<UserId>,
     /// Role of the principal at that time.
     pub role: Role,
     /// Action as noun and verb, such as `server.register`, `key.revoke`, `secret.put`, `actor.restart`.
@@ -79,6 +84,39 @@ pub struct AuditEvent {
     #[cfg_attr(test, ts(optional))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
+    /// The user whose rights, keys or accounts the action affects.
+    #[cfg_attr(test, ts(optional))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub person: Option<AuditPerson>,
+    /// The changed fields with their former and new values, without credentials.
+    #[cfg_attr(test, ts(optional, as = "Option<Vec<FieldChange>>"))]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changes: Vec<FieldChange>,
+    /// Digest of the record of the chain that contains the event. Absent for an event in the local log of a node.
+    #[cfg_attr(test, ts(optional))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
+}
+
+/// A user whom an action affects.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct AuditPerson {
+    /// ID of the user.
+    pub id: UserId,
+    /// Name of the user at that time.
+    pub name: String,
+}
+
+/// The result of a check of the chain of replicated audit events.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct AuditVerification {
+    /// Number of events in the chain.
+    pub entries: u64,
+    /// Digest of the newest record; `null` for an empty chain.
+    pub head: Option<String>,
+    /// The newest altered or missing record, in words; `null` if the chain is intact.
+    pub fault: Option<String>,
 }
 
 /// Filter for audit events. An event must match all given conditions. The newest events come first.
@@ -93,6 +131,9 @@ pub struct AuditQuery {
     pub action: Option<String>,
     /// Only subjects that contain this text.
     pub subject: Option<String>,
+    /// Only events that affect the user with this name or ID.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub person: Option<String>,
     /// Only this outcome.
     pub outcome: Option<AuditOutcome>,
     /// Only events at or after this time.
@@ -119,6 +160,10 @@ pub struct AuditPage {
     /// The total number of stored events, whatever the query.
     #[cfg_attr(test, ts(type = "number"))]
     pub total: u64,
+    /// How many of these events are replicated.
+    #[cfg_attr(test, ts(type = "number"))]
+    #[serde(default)]
+    pub replicated: u64,
     /// Nodes that did not respond. Their events are missing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(test, ts(optional, as = "Option<Vec<NodeId>>"))]

@@ -1,5 +1,6 @@
 //! Several nodes: joining, operation, monitoring, and every fault that a cluster must survive.
 
+mod audit;
 mod capacity;
 mod departures;
 mod discovery;

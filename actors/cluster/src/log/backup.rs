@@ -128,6 +128,8 @@ pub fn inspect_backup(backup: &mut File) -> Result<BackupHeader, LogError> {
 pub struct Spared {
     /// All of these trees.
     pub trees: &'static [&'static str],
+    /// The records of these trees, to which the backup's other records are added.
+    pub growing_trees: &'static [&'static str],
     /// And these records, by tree and key.
     pub records: HashSet<(String, String)>,
 }
@@ -222,7 +224,12 @@ async fn restore(
         };
         let wanted = of_image(wanted).filter(is_meant);
         let current = of_state(state.snapshot()?).filter(is_meant);
-        find_differences(wanted.peekable(), current.peekable(), &batches)
+        find_differences(
+            wanted.peekable(),
+            current.peekable(),
+            spared.growing_trees,
+            &batches,
+        )
     });
     while let Some(batch) = ready.recv().await {
         write_for_sure(core, batch, deadline).await?;
@@ -252,6 +259,7 @@ type Changes<I> = Peekable<I>;
 fn find_differences(
     mut wanted: Changes<impl Iterator<Item = Result<RecordChange, LogError>>>,
     mut current: Changes<impl Iterator<Item = Result<RecordChange, LogError>>>,
+    growing_trees: &[&str],
     batches: &mpsc::Sender<RecordBatch>,
 ) -> Result<Restored, LogError> {
     let mut restored = Restored::default();
@@ -281,6 +289,7 @@ fn find_differences(
                 restored.unchanged += 1;
                 continue;
             }
+            (_, Some(old)) if growing_trees.contains(&old.tree.as_str()) => continue,
             (Some(put), _) => {
                 restored.put += 1;
                 put

@@ -15,6 +15,7 @@ use super::context::{Context, panic_text};
 use super::mailbox::{Control, Envelope, Mailbox, Next, Wake};
 use super::record::Phase;
 use super::{Actor, ActorError, ChildEnded, Message};
+use crate::acting;
 use crate::trace::Step;
 
 /// Messages handled before ractor gets its turn again, so that a kill or a child's end is not kept waiting.
@@ -139,6 +140,7 @@ impl<A: Actor> Cell<A> {
         let Envelope {
             message,
             trace,
+            acting,
             queued_at,
             deadline,
         } = envelope;
@@ -154,7 +156,10 @@ impl<A: Actor> Cell<A> {
         let waited = began - queued_at;
         channel.record.begin_message(name, began);
         // Boxed, because every idle actor would otherwise keep room for several copies of this future.
-        let handling = caught(Box::pin(life.actor.handle(message, &life.ctx)));
+        let handling = caught(acting::within(
+            acting,
+            Box::pin(life.actor.handle(message, &life.ctx)),
+        ));
         let handled = match trace {
             None => handling.await,
             Some(cause) => {

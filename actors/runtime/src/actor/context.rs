@@ -15,6 +15,7 @@ use troupe_protocol::trace::{Outcome, TraceContext};
 use super::mailbox::{Channel, Mailbox};
 use super::system::System;
 use super::{Actor, Message};
+use crate::acting::{self, Acting};
 use crate::trace::{self, Step};
 
 /// An actor's hold on the world during one life.
@@ -62,21 +63,22 @@ impl<A: Actor> Context<A> {
         name: &'static str,
         future: impl Future<Output = ()> + Send + 'static,
     ) -> AbortHandle {
-        self.spawn_below(trace::current(), name, future)
+        self.spawn_below(trace::current(), acting::current(), name, future)
     }
 
-    /// As [`spawn`](Self::spawn), for work that outlasts the request that started it. The work belongs to no trace.
+    /// As [`spawn`](Self::spawn), for work that outlasts the request that started it. The work belongs to no trace, and is the node's own.
     pub fn spawn_untraced(
         &self,
         name: &'static str,
         future: impl Future<Output = ()> + Send + 'static,
     ) -> AbortHandle {
-        self.spawn_below(None, name, future)
+        self.spawn_below(None, None, name, future)
     }
 
     fn spawn_below(
         &self,
         cause: Option<TraceContext>,
+        acting: Option<Acting>,
         name: &'static str,
         future: impl Future<Output = ()> + Send + 'static,
     ) -> AbortHandle {
@@ -115,7 +117,7 @@ impl<A: Actor> Context<A> {
         };
         let mut tasks = self.tasks.lock();
         while tasks.try_join_next().is_some() {}
-        tasks.spawn(owned)
+        tasks.spawn(acting::within(acting, owned))
     }
 
     /// Runs a future beside the actor and sends its output to the actor, whose mailbox takes it also when it is full.

@@ -22,6 +22,7 @@ use super::Message;
 use super::directory::Port;
 use super::record::Record;
 use super::system::System;
+use crate::acting::{self, Acting};
 use crate::deadline::Deadline;
 use crate::opaque::OpaqueArc;
 use crate::trace;
@@ -227,6 +228,7 @@ impl<M: Message> Mailbox<M> {
 pub(super) struct Envelope<M> {
     pub message: M,
     pub trace: Option<TraceContext>,
+    pub acting: Option<Acting>,
     pub queued_at: Instant,
     pub deadline: Option<Deadline>,
 }
@@ -236,6 +238,7 @@ impl<M> Envelope<M> {
         Self {
             message,
             trace: trace::current(),
+            acting: acting::current(),
             queued_at: Instant::now(),
             deadline,
         }

@@ -8,6 +8,7 @@ use sha2::{Digest, Sha256};
 use troupe_assistant::documents;
 use troupe_cluster::log::OWN_TREES;
 use troupe_placement::SavedHome;
+use troupe_policy::audit::{ChainHead, HEAD_TREE};
 use troupe_protocol::access::SecretName;
 use troupe_secrets::vault;
 use troupe_store::BlobId;
@@ -25,6 +26,7 @@ pub(super) struct Census {
     /// The files that each document needs.
     documents: Vec<Vec<BlobId>>,
     pub(super) homes: Vec<SavedHome>,
+    pub(super) audit_head: Option<ChainHead>,
 }
 
 impl Census {
@@ -34,6 +36,9 @@ impl Census {
             return;
         }
         self.records += 1;
+        if change.tree == HEAD_TREE {
+            self.audit_head = change.value().ok().flatten();
+        }
         match vault::backup::BackedUp::of(change) {
             Ok(Some(vault::backup::BackedUp::Secret(name))) => self.secrets.push(name),
             Ok(Some(vault::backup::BackedUp::Key(vault))) => self.vault = Some(vault),

@@ -9,7 +9,7 @@ use troupe_placement::PlacementError;
 use troupe_protocol::error::{Code, Coded};
 use troupe_runtime::AskError;
 use troupe_secrets::vault::VaultError;
-use troupe_store::StoreError;
+use troupe_store::{StoreError, WriteError};
 
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
@@ -70,6 +70,8 @@ pub enum BackupError {
     /// The files of servers.
     #[error(transparent)]
     Homes(#[from] PlacementError),
+    #[error("the backup is restored, but the audit log has no entry of it ({0}); run `troupe restore` again")]
+    Unaudited(WriteError),
 }
 
 impl From<ImageError> for BackupError {
@@ -95,6 +97,7 @@ impl Coded for BackupError {
             Self::Access(error) => error.code(),
             Self::Documents(error) => error.code(),
             Self::Homes(error) => error.code(),
+            Self::Unaudited(error) => error.code(),
         }
     }
 }

@@ -25,6 +25,7 @@ use troupe_assistant::documents::DocumentsHandle;
 use troupe_cluster::log::LogHandle;
 use troupe_identity::access::AccessHandle;
 use troupe_placement::PlacementHandle;
+use troupe_policy::audit::AuditHandle;
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::Store;
 
@@ -51,6 +52,7 @@ pub struct Backups {
     pub placement: PlacementHandle,
     pub vault: VaultHandle,
     pub access: AccessHandle,
+    pub audit_log: AuditHandle,
 }
 
 /// Runs blocking work outside the async threads.

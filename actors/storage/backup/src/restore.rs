@@ -11,6 +11,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use troupe_assistant::documents;
 use troupe_cluster::log::{BackupHeader, ImageWriter, OWN_TREES, Restored, Spared};
 use troupe_identity::access::{RenamedKey, keys_of_other_nodes, rename_duplicates};
+use troupe_policy::audit::{CHAIN_TREE, HEAD_TREE};
 use troupe_protocol::access::{Principal, SecretName};
 use troupe_protocol::cluster::{ClusterFormat, NodeName};
 use troupe_protocol::time::Timestamp;
@@ -43,6 +44,8 @@ const NEVER_RESTORED: &[&str] = &[
     "event_states",
     // They name this cluster's nodes. The homes of servers are restored on their own.
     troupe_placement::FILES_TREE,
+    // The entry of the restore links the backup's audit entries to those of this cluster.
+    HEAD_TREE,
 ];
 /// Longest search for files that are in no backup, on other nodes.
 const SEARCH_WITHIN: Duration = Duration::from_secs(120);
@@ -107,6 +110,7 @@ impl Backups {
         let with_secrets = !matches!(secrets, SecretsRestore::LeftOut);
         let spared = Spared {
             trees: NEVER_RESTORED,
+            growing_trees: &[CHAIN_TREE],
             records: self.records_kept(&request.by, is_own),
         };
 
@@ -128,6 +132,8 @@ impl Backups {
         // Before the records, so that no restored server starts without its files.
         self.restore_homes(&examined).await?;
         let mut records = self.log.restore(records, spared, deadline).await?;
+        let joined = examined.census.audit_head.clone();
+        let recorded = self.audit_log.record_restore(&request.by, joined, deadline).await;
         let restored: HashSet<&str> = match with_secrets {
             true => examined.census.secrets.iter().map(SecretName::as_str).collect(),
             false => HashSet::new(),
@@ -138,6 +144,8 @@ impl Backups {
         self.access.refresh().await;
         self.store.show_everywhere().await;
         self.placement.restored(deadline).await?;
+        // Only now, so that a failure leaves the restored records usable.
+        recorded.map_err(BackupError::Unaudited)?;
         let membership = self.log.membership().borrow().clone();
         let members = membership.members.values().map(|member| member.name.clone());
         let members: Vec<NodeName> = members.collect();

@@ -72,7 +72,7 @@ pub use verify::{VerifyProblem, VerifyReport};
 use commit::Committer;
 use lock::FolderLock;
 use record_check::RecordCheck;
-use replicated::ReplicatedCore;
+use replicated::{ReplicatedCore, WriteHook};
 use sled_engine::SledEngine;
 use troupe_runtime::{Deadline, OpaqueArc};
 use unreadable::Inspection;
@@ -116,6 +116,9 @@ struct StoreInner {
     committer: Committer,
     core: Arc<ReplicatedCore>,
     replication: RwLock<Replication>,
+    hook: RwLock<Option<Arc<dyn WriteHook>>>,
+    /// Held during a write with an addition.
+    turn: tokio::sync::Mutex<()>,
     records: Arc<RecordCheck>,
     inspection: Arc<Inspection>,
     engine: Arc<dyn Engine>,
@@ -158,6 +161,8 @@ impl Store {
                 committer,
                 core: Arc::new(core),
                 replication: RwLock::new(Replication::Alone),
+                hook: RwLock::new(None),
+                turn: tokio::sync::Mutex::new(()),
                 records,
                 inspection: Arc::default(),
                 engine,
@@ -202,6 +207,7 @@ impl Store {
     /// given, which may hold this store in turn.
     pub fn end_replication(&self) {
         *self.inner.replication.write() = Replication::Ended;
+        *self.inner.hook.write() = None;
         self.inner.inspection.end();
     }
 
@@ -211,6 +217,15 @@ impl Store {
     /// # Errors
     /// When a guard does not hold, the batch is too large, or the log (or disk) does not take it.
     pub async fn write_records(&self, batch: RecordBatch, deadline: Deadline) -> Result<(), WriteError> {
+        let Some(hook) = self.hook_for(&batch) else {
+            return self.write_entry(batch, deadline).await;
+        };
+        batch.check()?;
+        self.write_hooked(hook, batch, deadline).await
+    }
+
+    /// Writes a batch as it is, as one entry of the log.
+    async fn write_entry(&self, batch: RecordBatch, deadline: Deadline) -> Result<(), WriteError> {
         if batch.is_empty() {
             return Ok(());
         }

@@ -2,15 +2,21 @@
 
 use std::process::ExitCode;
 
-use clap::Args;
-use troupe_protocol::access::AuditPage;
+use clap::{Args, Subcommand};
+use troupe_protocol::access::{AuditPage, AuditVerification};
+use troupe_protocol::setup::FieldChange;
+use troupe_protocol::time::Timestamp;
 
 use crate::client::Client;
+use crate::cluster::call::{moment, warn_of_missing};
 use crate::error::CliError;
-use crate::output::{Output, Table};
+use crate::output::{Output, Table, in_one_line, or_dash};
 
 #[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub struct AuditArgs {
+    #[command(subcommand)]
+    command: Option<AuditCommand>,
     /// Show only actions of this user or key.
     #[arg(long)]
     principal: Option<String>,
@@ -20,24 +26,79 @@ pub struct AuditArgs {
     /// Show only actions whose subject contains this text, such as the name of a server.
     #[arg(long)]
     subject: Option<String>,
+    /// Show only actions that affect this user (name or ID): changes of role, groups, keys and accounts.
+    #[arg(long, value_name = "USER")]
+    person: Option<String>,
+    /// Show only actions since this time (2026-12-01T00:00:00Z) or within this period (such as 2w, 30d, 12h, 5m or 20s).
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    since: Option<Timestamp>,
+    /// Show only actions before this time, in the format of --since.
+    #[arg(long, value_name = "TIME", value_parser = moment)]
+    until: Option<Timestamp>,
     /// Maximum number of events, newest first.
     #[arg(long, default_value_t = 50)]
     limit: u32,
 }
 
+#[derive(Debug, Subcommand)]
+enum AuditCommand {
+    /// Check that no replicated entry was altered or removed. The exit code is 1 if one was.
+    Verify {
+        /// Also check that the head that an earlier check printed is still in the chain.
+        #[arg(long, value_name = "DIGEST")]
+        contains: Option<String>,
+    },
+}
+
 pub async fn run(client: &Client, args: AuditArgs, output: Output) -> Result<ExitCode, CliError> {
+    if let Some(AuditCommand::Verify { contains }) = args.command {
+        return verify(client, contains, output).await;
+    }
     let mut query = vec![("limit", args.limit.to_string())];
     query.extend(args.principal.map(|principal| ("principal", principal)));
     query.extend(args.action.map(|action| ("action", action)));
     query.extend(args.subject.map(|subject| ("subject", subject)));
+    query.extend(args.person.map(|person| ("person", person)));
+    query.extend(args.since.map(|since| ("since", since.to_string())));
+    query.extend(args.until.map(|until| ("until", until.to_string())));
     let page = client.get(&["audit"], &query).await?;
+    let unanswered = serde_json::from_value(page["unanswered"].clone()).unwrap_or_default();
     output.show(page, in_words)?;
+    warn_of_missing(client, "entries", unanswered, output).await;
     Ok(ExitCode::SUCCESS)
+}
+
+async fn verify(client: &Client, contains: Option<String>, output: Output) -> Result<ExitCode, CliError> {
+    let query = Vec::from_iter(contains.map(|digest| ("contains", digest)));
+    let checked = client.get(&["audit", "verify"], &query).await?;
+    let is_intact = checked["fault"].is_null();
+    output.show(checked, |checked: AuditVerification| match checked.fault {
+        Some(fault) => format!("the check failed: {fault}"),
+        None => format!(
+            "the audit log is intact\nentries: {}\nhead: {}",
+            checked.entries,
+            or_dash(checked.head)
+        ),
+    })?;
+    Ok(if is_intact {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::FAILURE
+    })
 }
 
 fn in_words(page: AuditPage) -> String {
     let mut table = Table::new(&["time", "user or key", "role", "action", "subject", "outcome"]);
+    // The lines below each row, beginning with the headings.
+    let mut below = vec![String::new()];
     for event in page.items {
+        below.push(event.changes.iter().map(change_in_words).collect());
+        let subject = match event.person {
+            Some(person) if !event.action.starts_with("user.") => {
+                format!("{} of {}", event.subject, person.name)
+            }
+            _ => event.subject,
+        };
         let outcome = match event.detail {
             Some(detail) => format!("{}: {detail}", event.outcome),
             None => event.outcome.to_string(),
@@ -51,9 +112,19 @@ fn in_words(page: AuditPage) -> String {
             principal,
             event.role.to_string(),
             event.action,
-            event.subject,
+            subject,
             outcome,
         ]);
     }
-    table.or("no events")
+    let table = table.or("no events");
+    table
+        .lines()
+        .zip(below)
+        .map(|(row, below)| format!("{row}\n{below}"))
+        .collect()
+}
+
+fn change_in_words(change: &FieldChange) -> String {
+    let (from, to) = (or_dash(change.from.as_ref()), or_dash(change.to.as_ref()));
+    format!("  {}: {from} -> {to}\n", in_one_line(&change.field))
 }

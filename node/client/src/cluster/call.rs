@@ -82,7 +82,7 @@ fn outcome(text: &str) -> Result<CallRecordOutcome, String> {
 }
 
 /// A time, or how long ago it was.
-pub(super) fn moment(text: &str) -> Result<Timestamp, String> {
+pub(crate) fn moment(text: &str) -> Result<Timestamp, String> {
     let now: Timestamp = jiff::Timestamp::now().into();
     let ago = |unit: char, unit_ms: i64| {
         let number: i64 = text.strip_suffix(unit)?.parse().ok()?;
@@ -115,7 +115,7 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
             let answer = client.get(&["call-records"], &parameters(wanted, limit)).await?;
             let page = CallRecordPage::deserialize(&answer).unwrap_or_default();
             output.show(answer, in_words)?;
-            warn_of_missing(client, page.unanswered, output).await;
+            warn_of_missing(client, "calls", page.unanswered, output).await;
             if page.items.is_empty() {
                 unknown_names::warn_of_search(client, &names, output).await;
             }
@@ -126,7 +126,12 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
 }
 
 /// Warns that records may be missing, because nodes did not respond. JSON has the IDs of these nodes.
-async fn warn_of_missing(client: &Client, mut unanswered: Vec<NodeId>, output: Output) {
+pub(crate) async fn warn_of_missing(
+    client: &Client,
+    what: &str,
+    mut unanswered: Vec<NodeId>,
+    output: Output,
+) {
     if unanswered.is_empty() || output.json {
         return;
     }
@@ -135,7 +140,7 @@ async fn warn_of_missing(client: &Client, mut unanswered: Vec<NodeId>, output: O
     let names = NodeNames::of(client, output).await.unwrap_or_default();
     let missing = names.missing(&unanswered);
     output.note(&format!(
-        "warning: some calls may be missing; {}",
+        "warning: some {what} may be missing; {}",
         missing.trim_end()
     ));
 }
@@ -156,7 +161,7 @@ async fn export(client: &Client, wanted: Wanted) -> Result<(), CliError> {
         unanswered.extend(page.unanswered);
         let Some(cursor) = page.next_cursor else {
             // The lines have no place for the warning.
-            warn_of_missing(client, unanswered, Output { json: false }).await;
+            warn_of_missing(client, "calls", unanswered, Output { json: false }).await;
             return Ok(());
         };
         query.retain(|(name, _)| *name != "cursor");

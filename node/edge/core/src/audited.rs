@@ -4,11 +4,12 @@ use std::{
     borrow::Cow,
     collections::VecDeque,
     fmt::Display,
-    sync::{Mutex, PoisonError},
+    sync::{Arc, Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
-use troupe_policy::audit::{AuditHandle, NewAuditEvent};
+use axum::extract::{MatchedPath, Request};
+use troupe_policy::audit::{Act, AuditHandle, NewAuditEvent};
 use troupe_protocol::access::Principal;
 
 /// Maximum number of failed sign-ins that are logged per minute: anyone can cause them, and the log deletes its oldest events.
@@ -25,19 +26,22 @@ const READS_MAX: usize = 256;
 pub struct Audited {
     log: AuditHandle,
     event: Option<NewAuditEvent>,
+    act: Arc<Act>,
 }
 
 impl Audited {
-    /// Starts an action of the principal.
+    /// Starts an action of the principal. The request's further writes are the principal's.
     pub fn begin(
         log: &AuditHandle,
         principal: &Principal,
         action: impl Into<Cow<'static, str>>,
         subject: &str,
     ) -> Self {
+        let event = NewAuditEvent::new(principal, action, subject);
         Self {
             log: log.clone(),
-            event: Some(NewAuditEvent::new(principal, action, subject)),
+            act: Act::begin(event.clone()),
+            event: Some(event),
         }
     }
 
@@ -46,25 +50,38 @@ impl Audited {
         self.event = self.event.take().map(|event| event.about(subject));
     }
 
-    /// Logs the result.
+    /// Logs the result, unless the writes of the action have done so.
     pub fn ended<T, E: Display>(mut self, outcome: &Result<T, E>) {
-        if let Some(event) = self.event.take() {
-            self.log.record(match outcome {
-                Ok(_) => event,
-                Err(error) => event.failed(error),
-            });
+        let Some(event) = self.event.take() else {
+            return;
+        };
+        match outcome {
+            Ok(_) if self.act.is_recorded() => {}
+            Ok(_) => self.log.record(event),
+            Err(error) => self.log.record(event.failed(error)),
         }
     }
 }
 
 impl Drop for Audited {
     fn drop(&mut self) {
+        self.act.end();
         if let Some(event) = self.event.take() {
             let reason =
                 "the client disconnected before the action ended; the action may have been completed";
             self.log.record(event.unknown(reason));
         }
     }
+}
+
+/// The subject of a refused request: its method and route. The path could contain private names.
+pub(crate) fn route_of(request: &Request) -> String {
+    let route = request.extensions().get::<MatchedPath>();
+    format!(
+        "{} {}",
+        request.method(),
+        route.map_or("(other)", MatchedPath::as_str)
+    )
 }
 
 /// Number of failed sign-ins in the current minute.

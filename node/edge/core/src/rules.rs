@@ -280,6 +280,7 @@ pub const RULES: &[Rule] = &[
     rule("DELETE", "/api/v1/secrets/{name}", ADMIN),
     rule("GET", "/api/v1/secret-sources", ADMIN),
     rule("GET", "/api/v1/audit", ADMIN_OR_AUDITOR),
+    rule("GET", "/api/v1/audit/verify", ADMIN_OR_AUDITOR),
     // accounts at servers; only administrators see those of others
     scoped("GET", "/api/v1/accounts", USER),
     scoped("PUT", "/api/v1/accounts/{server}", USER),

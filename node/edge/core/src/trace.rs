@@ -8,15 +8,17 @@ use axum::{
     middleware::Next,
     response::{IntoResponse, Response},
 };
-use futures::FutureExt;
-use http::{HeaderMap, HeaderName, HeaderValue, Method, Version};
+use futures::{FutureExt, future::Either};
+use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, Version};
 use troupe_protocol::{
     error::{Code, Problem},
     mcp::meta,
     trace::{Outcome, TraceParent},
 };
+use troupe_runtime::acting;
 use troupe_runtime::trace::{self, new_correlation_id};
 
+use crate::audited::route_of;
 use crate::caller::Caller;
 use crate::cors::Readers;
 use crate::problem::{self, ApiError, CORRELATION};
@@ -58,9 +60,26 @@ pub async fn correlate(State(state): State<EdgeState>, request: Request, next: N
         if let Some(caller) = caller {
             request.extensions_mut().insert(caller);
         }
-        next.run(request)
+        if request.uri().path().starts_with("/api/") {
+            return Either::Left(acting::within(None, run_audited(&state, request, next)));
+        }
+        Either::Right(next.run(request))
     };
     answer(&state, on_route, request, handler).await
+}
+
+/// Runs the handler of an API request, and records its refusal.
+async fn run_audited(state: &EdgeState, request: Request, next: Next) -> Response {
+    let caller = request.extensions().get::<Caller>().cloned();
+    let route = route_of(&request);
+    let response = next.run(request).await;
+    if response.status() == StatusCode::FORBIDDEN
+        && let Some(caller) = caller
+        && let Outcome::Failed { error } = outcome_of(&response)
+    {
+        state.audit_log.record_refusal(&caller.principal, &route, &error);
+    }
+    response
 }
 
 /// Opens the trace of a request, checks the access ([`auth`]), catches panics, and adds the correlation ID and the common headers

@@ -111,6 +111,7 @@ fn backups(
         placement: servers.placement.clone(),
         vault: records.vault.clone(),
         access: records.access.clone(),
+        audit_log: records.audit_log.clone(),
     };
     Ok(troupe_backup::actor(
         ground.system,

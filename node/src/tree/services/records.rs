@@ -58,6 +58,7 @@ pub(super) async fn build(
     let (audit_log, audit_child) =
         audit::actor(system, top.child("audit"), store, AuditSettings { events_max })?;
     audit_log.follow(access.policy().clone());
+    audit_log.replicate(store, cluster.clone(), config.audit.age_ms_max.millis());
     let key_source = settings::vault_key(config, ground.cluster_key.as_bytes())?;
     let vault_key = VaultKey::open(store, key_source).await?;
     let (vault, vault_child) =

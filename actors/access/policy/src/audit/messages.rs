@@ -4,15 +4,24 @@ use std::borrow::Cow;
 use std::fmt::Display;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use tokio::sync::broadcast;
-use troupe_protocol::access::{AuditEvent, AuditId, AuditOutcome, AuditPage, AuditQuery, Principal};
+use troupe_cluster::ClusterHandle;
+use troupe_protocol::access::{
+    AuditEvent, AuditId, AuditOutcome, AuditPage, AuditPerson, AuditQuery, AuditVerification, Principal,
+    Role, UserId,
+};
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Deadline, Mailbox, Reply, trace};
-use troupe_store::{StoreError, TypedTree};
+use troupe_store::{Store, StoreError, TypedTree, WriteError};
 use ulid::Ulid;
 
+use super::act::{Act, noun_of};
+use super::chain::Chain;
+use super::record::ChainHead;
+use super::tallies::Tallies;
 use super::{AuditError, query};
 use crate::PolicyHandle;
 
@@ -20,12 +29,30 @@ const SUBJECT_CHARS_MAX: usize = 300;
 const DETAIL_CHARS_MAX: usize = 2_000;
 /// Events that wait for a subscriber.
 const UNREAD_EVENTS_MAX: usize = 256;
+/// Refusals of a caller that the local log gets in one period.
+const REFUSALS_LOGGED_MAX: u64 = 10;
+/// The action of a refused request, and of a count of them.
+pub(super) const REFUSAL: &str = "request.refuse";
+/// Actions, or nouns of actions, that join the chain when they succeed, although they change no audited record.
+#[rustfmt::skip]
+const ADMINISTRATIVE: &[&str] = &[
+    "actor", "call", "calls", "cluster", "collection", "model", "node", "outcomes", "record", "setup", "tool",
+    "approval.approve", "approval.reject", "catalog.refresh", "catalog.reject", "document.list_all", "document.read",
+    "screen.switch", "server.import", "server.login", "server.move", "server.restart", "server.test", "session.link",
+    "user.invite",
+];
 
 /// Messages to the audit actor.
 #[derive(strum::IntoStaticStr)]
 pub enum AuditMessage {
     /// Store an event. The actor assigns the ID.
     Record(Box<AuditEvent>),
+    /// Append an event to the chain, or else store it.
+    Append(Box<AuditEvent>),
+    /// Whether the chain has taken an event, from the actor itself.
+    Appended(AuditId, bool),
+    /// Report the refusals of the period, and remove old entries.
+    EndPeriod,
     /// The outcome of a write, from the actor itself.
     Written(Result<(), StoreError>),
     /// Reply once all earlier events are written.
@@ -39,9 +66,9 @@ pub enum AuditMessage {
 /// Subject and detail are shortened to 300 and 2,000 characters. Never put a key, a secret or a tool's arguments into them.
 #[derive(Debug, Clone)]
 pub struct NewAuditEvent {
-    principal: Principal,
-    action: Cow<'static, str>,
-    subject: String,
+    pub(super) principal: Principal,
+    pub(super) action: Cow<'static, str>,
+    pub(super) subject: String,
     outcome: AuditOutcome,
     detail: Option<String>,
 }
@@ -107,16 +134,20 @@ impl NewAuditEvent {
     pub(super) fn at(self, at: Timestamp) -> AuditEvent {
         AuditEvent {
             node: None,
-            id: AuditId::from_ulid(Ulid::nil()), // given by the actor, in order
+            id: AuditId::from_ulid(Ulid::generate()), // replaced where IDs must rise
             at,
             principal: self.principal.name,
             user: None, // the handle knows the users
+            user_id: self.principal.user,
             role: self.principal.role,
             action: self.action.into_owned(),
             subject: self.subject,
             outcome: self.outcome,
             correlation_id: trace::current().map(|context| context.correlation_id),
             detail: self.detail,
+            person: None,
+            changes: Vec::new(),
+            digest: None,
         }
     }
 }
@@ -143,12 +174,20 @@ impl Counters {
     }
 }
 
+/// What else handle and actor share.
+#[derive(Default)]
+pub(super) struct Shared {
+    pub chain: OnceLock<Chain>,
+    pub tallies: Tallies,
+}
+
 /// Records and lists audit events. Cheap to clone.
 #[derive(Clone)]
 pub struct AuditHandle {
     mailbox: Mailbox<AuditMessage>,
     tree: TypedTree<AuditEvent>,
     counters: Arc<Counters>,
+    pub(super) shared: Arc<Shared>,
     /// Names the users behind keys and accounts.
     policy: Arc<OnceLock<PolicyHandle>>,
     recorded: broadcast::Sender<AuditEvent>,
@@ -164,6 +203,7 @@ impl AuditHandle {
             mailbox,
             tree,
             counters,
+            shared: Arc::default(),
             policy: Arc::default(),
             recorded: broadcast::Sender::new(UNREAD_EVENTS_MAX),
         }
@@ -175,7 +215,20 @@ impl AuditHandle {
         let _ = self.policy.set(policy);
     }
 
-    /// This node's events from now on.
+    /// Writes changes to the chain from now on, and keeps them for `age_max`.
+    pub fn replicate(&self, store: &Store, cluster: ClusterHandle, age_max: Duration) {
+        self.shared
+            .chain
+            .get_or_init(|| Chain::new(store, cluster, age_max));
+        store.set_hook(Arc::new(self.clone()));
+    }
+
+    /// The replicated entries, once all members know them.
+    pub fn chain(&self) -> Option<&Chain> {
+        self.shared.chain.get().filter(|chain| chain.is_in_use())
+    }
+
+    /// This node's events from now on, without former and new values, and without their final IDs.
     pub fn subscribe(&self) -> broadcast::Receiver<AuditEvent> {
         self.recorded.subscribe()
     }
@@ -183,18 +236,96 @@ impl AuditHandle {
     /// Records an event with the current time and trace. Never waits and never fails: an event without room is counted
     /// ([`lost`](Self::lost)), and its loss is logged.
     pub fn record(&self, event: NewAuditEvent) {
-        let user = self.user_behind(&event.principal);
-        let event = AuditEvent {
-            user,
-            ..event.at(jiff::Timestamp::now().into())
+        let message = match self.joins_chain(&event) {
+            true => AuditMessage::Append,
+            false => AuditMessage::Record,
         };
-        let _ = self.recorded.send(event.clone()); // fails without a subscriber
-        if let Err(error) = self.mailbox.tell(AuditMessage::Record(Box::new(event))) {
+        let event = self.completed(event);
+        self.announce(event.clone());
+        if let Err(error) = self.mailbox.tell(message(Box::new(event))) {
             self.counters.lose(1, &error.to_string());
         }
     }
 
-    /// Lists events, newest first. The latest events may be missing until a [`flush`](Self::flush).
+    /// Counts a refused request for the chain. The local log gets the first ones of a caller, unless their action has an entry.
+    pub fn record_refusal(&self, caller: &Principal, route: &str, reason: &str) {
+        if self.shared.tallies.refuse(caller) <= REFUSALS_LOGGED_MAX && Act::current().is_none() {
+            self.record(NewAuditEvent::new(caller, REFUSAL, route).refused(reason));
+        }
+    }
+
+    /// Records a restore that has added the records of the chain with this head.
+    ///
+    /// # Errors
+    /// When the cluster does not take the entry.
+    pub async fn record_restore(
+        &self,
+        by: &Principal,
+        joined: Option<ChainHead>,
+        deadline: Deadline,
+    ) -> Result<(), WriteError> {
+        let Some(chain) = self.chain() else {
+            return Ok(());
+        };
+        let event = self.completed(NewAuditEvent::new(by, "cluster.restore", ""));
+        chain.append(&event, joined, deadline).await?;
+        if let Some(act) = Act::current() {
+            act.note(&event.action);
+        }
+        self.announce(event);
+        Ok(())
+    }
+
+    /// Whether an event is for the chain. It then counts against the allowance of its principal.
+    fn joins_chain(&self, event: &NewAuditEvent) -> bool {
+        let noun = noun_of(&event.action);
+        let is_administrative = ADMINISTRATIVE
+            .iter()
+            .any(|listed| *listed == noun || *listed == event.action);
+        if !is_administrative || event.outcome != AuditOutcome::Succeeded || self.chain().is_none() {
+            return false;
+        }
+        let spender = format!("{} {noun}", event.principal.identity());
+        let is_allowed = event.principal.may(Role::Admin) || self.shared.tallies.has_allowance(&spender);
+        if is_allowed && !event.principal.may(Role::Admin) {
+            self.shared.tallies.spend(spender);
+        }
+        is_allowed
+    }
+
+    /// The event with the current time and trace, and with its users.
+    pub(super) fn completed(&self, new: NewAuditEvent) -> AuditEvent {
+        let principal = new.principal.clone();
+        let mut event = new.at(jiff::Timestamp::now().into());
+        let Some(policy) = self.policy.get() else {
+            return event;
+        };
+        let policy = policy.load();
+        if let Some(user) = policy.caller(&principal).user() {
+            event.user = Some(user.name.clone());
+            event.user_id = Some(user.id);
+        }
+        // The holder of an invitation can act as that user.
+        if event.action == "user.invite" {
+            let invited = policy.users().find(|user| user.name == event.subject);
+            event.person = invited.map(|user| AuditPerson {
+                id: user.id,
+                name: user.name.clone(),
+            });
+        }
+        event
+    }
+
+    pub(super) fn announce(&self, event: AuditEvent) {
+        let _ = self.recorded.send(event); // fails without a subscriber
+    }
+
+    pub(super) fn name_of(&self, user: UserId) -> Option<String> {
+        let policy = self.policy.get()?.load();
+        policy.user(user).map(|user| user.name.clone())
+    }
+
+    /// Lists the chain and this node's local events, newest first. The latest events may be missing until a [`flush`](Self::flush).
     ///
     /// # Errors
     /// When the limit is out of range, or the store fails.
@@ -202,16 +333,23 @@ impl AuditHandle {
         let (tree, total) = (self.tree.clone(), self.counters.kept.load(Ordering::Relaxed));
         let keys = query.principal.as_deref().map(|user| self.keys_of(user));
         let keys = keys.unwrap_or_default();
-        let look_up = tokio::task::spawn_blocking(move || query::list(&tree, &query, &keys, total));
-        look_up.await.map_err(|failure| AuditError::LookUp {
-            reason: failure.to_string(),
-        })?
+        let chain = self.chain().cloned();
+        if chain.is_none() && query.person.is_some() {
+            return Err(AuditError::EarlierRelease { what: "`person`" });
+        }
+        look_up(move || query::list(&tree, chain.as_ref(), &query, &keys, total)).await
     }
 
-    fn user_behind(&self, principal: &Principal) -> Option<String> {
-        let policy = self.policy.get()?.load();
-        let user = policy.caller(principal).user();
-        user.map(|user| user.name.clone())
+    /// Checks this node's copy of the chain, and that a record has the digest `contains`.
+    ///
+    /// # Errors
+    /// When the cluster has no chain yet, or the store fails.
+    pub async fn verify(&self, contains: Option<String>) -> Result<AuditVerification, AuditError> {
+        let chain = self.chain().cloned();
+        let chain = chain.ok_or(AuditError::EarlierRelease {
+            what: "a check of the audit log",
+        })?;
+        look_up(move || Ok(chain.verify(contains.as_deref())?)).await
     }
 
     /// Names of the user's keys.
@@ -234,7 +372,9 @@ impl AuditHandle {
     ///
     /// # Errors
     /// When the events cannot be written by the deadline.
-    pub async fn adopt(&self, events: Vec<AuditEvent>, deadline: Deadline) -> Result<u64, AuditError> {
+    pub async fn adopt(&self, mut events: Vec<AuditEvent>, deadline: Deadline) -> Result<u64, AuditError> {
+        // All nodes have the chain.
+        events.retain(|event| event.digest.is_none());
         let adopted = self
             .mailbox
             .ask(|reply| AuditMessage::Adopt(events, reply), deadline)
@@ -246,4 +386,13 @@ impl AuditHandle {
     pub fn lost(&self) -> u64 {
         self.counters.lost()
     }
+}
+
+async fn look_up<T: Send + 'static>(
+    read: impl FnOnce() -> Result<T, AuditError> + Send + 'static,
+) -> Result<T, AuditError> {
+    let read = tokio::task::spawn_blocking(read).await;
+    read.map_err(|failure| AuditError::LookUp {
+        reason: failure.to_string(),
+    })?
 }

@@ -1,37 +1,64 @@
-//! The audit log of a node: who did what.
+//! The audit log: who did what. It has two parts.
 //!
+//! **The chain** is replicated. The store passes each write of rights or setup to a hook, which adds entries to the same batch, so no
+//! way of writing can differ or lose them. Each record has the digest of the one before it. The entry of a restore also has the head of
+//! the backup's chain. Administrative actions that change no such record join through the actor.
+//!
+//! **The local log** has users' own activity, failures and refusals, and all events while a member does not know the chain.
 //! Recording never waits and never fails: an event goes into the actor's mailbox. If the mailbox is full, the event is counted as lost,
 //! and the loss is logged. The actor writes events in batches, one at a time. Beyond [`AuditSettings::events_max`], the oldest events are
 //! removed.
 //!
 //! State: owned by the node's store (tree `audit`, by ULID, so in the order of time). Before a node leaves the cluster, two
-//! others [adopt](AuditHandle::adopt) its events.
+//! others [adopt](AuditHandle::adopt) its events. The chain is in the replicated trees `audit_chain` and `audit_head`.
+//!
+//! # Layout
+//! - `act`: who causes a write; `kinds`: the entry for a changed record; `hook`: the entries of a write
+//! - `record`, `chain`, `verify`: the chain's format, its changes, its check; `tallies`: bounds for callers
+//! - `messages`, `state`: the handle, and the events that wait; `query`: reading both parts
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde_json::json;
-use troupe_protocol::access::{AuditEvent, AuditId};
-use ulid::Ulid;
+use troupe_protocol::access::AuditEvent;
+use troupe_protocol::text::counted;
 
-use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, ExitReason, Mailbox, System};
+use troupe_runtime::{
+    Actor, ActorError, ActorPath, ChildSpec, Context, Deadline, ExitReason, Mailbox, System,
+};
 use troupe_store::{Change, Store, StoreError, TypedTree};
 
+mod act;
+mod chain;
 mod error;
+mod hook;
+mod kinds;
 mod messages;
 mod query;
+mod record;
 mod state;
+mod tallies;
+mod verify;
 
 #[cfg(test)]
 mod tests;
 
+pub use act::Act;
+pub use chain::{CHAIN_TREE, Chain, HEAD_TREE};
 pub use error::AuditError;
 pub use messages::{AuditHandle, AuditMessage, NewAuditEvent};
+pub use record::ChainHead;
 
-use messages::Counters;
+use messages::{Counters, REFUSAL};
 use state::AuditState;
 
 /// Events that wait in the mailbox. As many can wait for the next batch.
 const MAILBOX_MESSAGES_MAX: u32 = 4096;
+/// An event that the chain has not taken by then stays local.
+const APPEND_WITHIN: Duration = Duration::from_secs(3);
+/// The chain gets one count of refusals for each caller in this time.
+const PERIOD: Duration = Duration::from_secs(600);
 const AUDIT_TREE: &str = "audit";
 const AUDIT_SCHEMA: u16 = 1;
 
@@ -50,6 +77,7 @@ impl Default for AuditSettings {
 
 /// Opens the trees of this family, for the list of all trees.
 pub fn open_trees(store: &Store) -> Result<(), StoreError> {
+    chain::trees(store);
     store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA).map(drop)
 }
 
@@ -68,7 +96,9 @@ pub fn actor(
     counters.set_kept(AuditState::restore(settings.events_max, &tree)?.kept());
     let mailbox = Mailbox::new(system, path, MAILBOX_MESSAGES_MAX);
     let handle = AuditHandle::new(mailbox.clone(), tree.clone(), Arc::clone(&counters));
+    let log = handle.clone();
     let factory = move || Audit {
+        log: log.clone(),
         tree: tree.clone(),
         counters: Arc::clone(&counters),
         state: AuditState::new(settings.events_max),
@@ -77,6 +107,7 @@ pub fn actor(
 }
 
 struct Audit {
+    log: AuditHandle,
     tree: TypedTree<AuditEvent>,
     counters: Arc<Counters>,
     state: AuditState,
@@ -86,7 +117,8 @@ impl Actor for Audit {
     type Message = AuditMessage;
     const KIND: &'static str = "audit";
 
-    async fn started(&mut self, _: &Context<Self>) -> Result<(), ActorError> {
+    async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
+        let _timer = ctx.send_after(PERIOD, AuditMessage::EndPeriod);
         self.state = AuditState::restore(self.state.events_max(), &self.tree)?;
         self.counters.set_kept(self.state.kept());
         Ok(())
@@ -99,6 +131,9 @@ impl Actor for Audit {
                     self.counters.lose(1, "too many events at once");
                 }
             }
+            AuditMessage::Append(event) => self.append(*event, ctx),
+            AuditMessage::Appended(id, succeeded) => self.state.appended(id, succeeded),
+            AuditMessage::EndPeriod => self.end_period(ctx),
             AuditMessage::Written(outcome) => {
                 let written = self.state.written(outcome.is_ok());
                 match outcome {
@@ -133,6 +168,37 @@ impl Actor for Audit {
 }
 
 impl Audit {
+    /// Sends an event to the chain, or leaves it to the local log.
+    fn append(&mut self, event: AuditEvent, ctx: &Context<Self>) {
+        if !self.state.gather(event) {
+            self.counters.lose(1, "too many events at once");
+        } else if let Some(chain) = self.log.chain().cloned()
+            && let Some(event) = self.state.set_aside()
+        {
+            ctx.spawn_to_self("append to the chain", async move {
+                let appended = chain.append(&event, None, Deadline::within(APPEND_WITHIN)).await;
+                AuditMessage::Appended(event.id, appended.is_ok())
+            });
+        }
+    }
+
+    fn end_period(&mut self, ctx: &Context<Self>) {
+        for (caller, count) in self.log.shared.tallies.end_period() {
+            let event = NewAuditEvent::new(&caller, REFUSAL, counted(count as usize, "request"));
+            let event = self.log.completed(event.refused("in 10 minutes at one node"));
+            self.log.announce(event.clone());
+            self.append(event, ctx);
+        }
+        if let Some(chain) = self.log.chain().cloned() {
+            ctx.spawn("remove old entries", async move {
+                if let Err(error) = chain.remove_old().await {
+                    tracing::warn!(%error, "cannot remove old audit entries");
+                }
+            });
+        }
+        let _timer = ctx.send_after(PERIOD, AuditMessage::EndPeriod);
+    }
+
     /// Writes the events of another node that are not here.
     async fn adopt(&mut self, events: Vec<AuditEvent>) -> Result<u64, StoreError> {
         let mut new = Vec::with_capacity(events.len());
@@ -180,8 +246,7 @@ async fn write(
 /// When the store cannot be written.
 pub async fn record_offline(store: &Store, event: NewAuditEvent) -> Result<(), AuditError> {
     let tree = store.tree::<AuditEvent>(AUDIT_TREE, AUDIT_SCHEMA)?;
-    let mut event = event.at(jiff::Timestamp::now().into());
-    event.id = AuditId::from_ulid(Ulid::generate());
+    let event = event.at(jiff::Timestamp::now().into());
     Ok(tree.put(&event.id.to_string(), &event).await?)
 }
 

@@ -1,9 +1,10 @@
 //! Finding audit events: a walk back from the newest, or from where the last page ended.
 
 use troupe_protocol::access::{AuditEvent, AuditId, AuditPage, AuditQuery};
-use troupe_store::TypedTree;
+use troupe_store::{StoreError, TypedTree};
 
 use super::AuditError;
+use super::chain::Chain;
 
 const LIMIT_DEFAULT: u32 = 50;
 const LIMIT_MAX: u32 = 500;
@@ -15,6 +16,7 @@ const TAKEN_IN_WITHIN_MS: i64 = 60_000;
 /// A page of events. `keys` are those of the user with the name in the query. Reads from the disk.
 pub(super) fn list(
     tree: &TypedTree<AuditEvent>,
+    chain: Option<&Chain>,
     query: &AuditQuery,
     keys: &[String],
     total: u64,
@@ -26,21 +28,31 @@ pub(super) fn list(
             limit_max: LIMIT_MAX,
         });
     }
+    let replicated = match chain {
+        Some(chain) => chain.head()?.entries,
+        None => 0,
+    };
     let mut page = AuditPage {
         items: Vec::new(),
         next_cursor: None,
-        total,
+        total: total + replicated,
+        replicated,
         unanswered: Vec::new(),
     };
     let mut last_read: Option<AuditId> = None;
-    for (scanned, event) in newest_first(tree, query.cursor).enumerate() {
-        let (_, event) = event?;
+    for (scanned, event) in newest_first(tree, chain, query.cursor).enumerate() {
+        let event = event?;
+        // An event whose append had an unknown outcome may be in both logs.
+        if last_read == Some(event.id) {
+            continue;
+        }
         if page.items.len() >= limit as usize || scanned >= SCANNED_EVENTS_MAX {
             page.next_cursor = last_read;
             break;
         }
         let passed_since = |since: troupe_protocol::time::Timestamp| {
-            event.at.unix_ms() < since.unix_ms().saturating_sub(TAKEN_IN_WITHIN_MS)
+            // By its ID, because `at` is not in order where clocks differ.
+            (event.id.as_ulid().timestamp_ms() as i64) < since.unix_ms().saturating_sub(TAKEN_IN_WITHIN_MS)
         };
         if query.since.is_some_and(passed_since) {
             break;
@@ -53,14 +65,34 @@ pub(super) fn list(
     Ok(page)
 }
 
+/// Merges the local log and the chain.
 fn newest_first(
     tree: &TypedTree<AuditEvent>,
+    chain: Option<&Chain>,
     before: Option<AuditId>,
-) -> Box<dyn Iterator<Item = Result<(String, AuditEvent), troupe_store::StoreError>>> {
-    match before {
+) -> impl Iterator<Item = Result<AuditEvent, StoreError>> {
+    let local: Box<dyn Iterator<Item = Result<(String, AuditEvent), StoreError>>> = match before {
         Some(cursor) => Box::new(tree.scan_before(&cursor.to_string()).rev()),
         None => Box::new(tree.scan_prefix("").rev()),
-    }
+    };
+    let mut local = local.map(|record| record.map(|(_, event)| event)).peekable();
+    let mut chained = chain
+        .map(|chain| chain.before(before))
+        .into_iter()
+        .flatten()
+        .peekable();
+    std::iter::from_fn(move || {
+        let is_local_next = match (local.peek(), chained.peek()) {
+            (Some(Ok(local)), Some(Ok(chained))) => local.id > chained.id,
+            (Some(Err(_)), _) | (_, None) => true,
+            _ => false,
+        };
+        if is_local_next {
+            local.next()
+        } else {
+            chained.next()
+        }
+    })
 }
 
 fn matches(query: &AuditQuery, keys: &[String], event: &AuditEvent) -> bool {
@@ -76,7 +108,12 @@ fn matches(query: &AuditQuery, keys: &[String], event: &AuditEvent) -> bool {
         let rest = event.action.strip_prefix(wanted.as_str());
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.') || wanted.ends_with('.'))
     };
+    let person_matches = |wanted: &String| {
+        let person = event.person.as_ref();
+        person.is_some_and(|person| person.name == *wanted || person.id.to_string() == *wanted)
+    };
     query.principal.as_ref().is_none_or(principal_matches)
+        && query.person.as_ref().is_none_or(person_matches)
         && query.action.as_ref().is_none_or(action_matches)
         && query
             .subject

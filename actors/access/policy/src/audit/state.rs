@@ -9,6 +9,8 @@ use ulid::Ulid;
 
 /// The most events that wait during a write.
 pub(super) const GATHERED_EVENTS_MAX: usize = 4096;
+/// The most events on their way to the chain.
+const APPENDING_EVENTS_MAX: usize = 256;
 /// Events of one batch.
 const BATCH_EVENTS_MAX: usize = 1024;
 /// Old events that one batch removes beyond its own number, so that a lowered limit is reached step by step.
@@ -27,6 +29,8 @@ pub(super) struct AuditState {
     last_id: Ulid,
     gathered: Vec<AuditEvent>,
     writing: Vec<AuditEvent>,
+    /// On their way to the chain.
+    appending: Vec<AuditEvent>,
     writing_surplus: u64,
     flushes: Vec<Reply<()>>,
 }
@@ -40,6 +44,7 @@ impl AuditState {
             last_id: Ulid::nil(),
             gathered: Vec::new(),
             writing: Vec::new(),
+            appending: Vec::new(),
             writing_surplus: 0,
             flushes: Vec::new(),
         }
@@ -65,7 +70,7 @@ impl AuditState {
     }
 
     pub(super) fn gathered(&self) -> usize {
-        self.gathered.len() + self.writing.len()
+        self.gathered.len() + self.writing.len() + self.appending.len()
     }
 
     /// Adds an event and assigns its ID; returns false if there is no room.
@@ -85,6 +90,27 @@ impl AuditState {
         event.id = AuditId::from_ulid(id);
         self.gathered.push(event);
         true
+    }
+
+    /// Sets the event that was gathered last aside for the chain, unless too many wait for it.
+    pub(super) fn set_aside(&mut self) -> Option<AuditEvent> {
+        if self.appending.len() >= APPENDING_EVENTS_MAX {
+            return None;
+        }
+        let event = self.gathered.pop()?;
+        self.appending.push(event.clone());
+        Some(event)
+    }
+
+    /// Ends an append. An event that the chain has not taken stays local.
+    pub(super) fn appended(&mut self, id: AuditId, succeeded: bool) {
+        if let Some(index) = self.appending.iter().position(|event| event.id == id) {
+            let event = self.appending.remove(index);
+            if !succeeded {
+                self.gathered.push(event);
+            }
+        }
+        self.answer_flushes();
     }
 
     /// The next batch, unless a write is running.
@@ -135,6 +161,7 @@ impl AuditState {
     pub(super) fn take_all(&mut self) -> Vec<AuditEvent> {
         let mut events = std::mem::take(&mut self.writing);
         events.append(&mut self.gathered);
+        events.append(&mut self.appending);
         events
     }
 

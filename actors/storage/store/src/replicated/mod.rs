@@ -12,6 +12,7 @@
 //! - `batch`: what is written, what stands in its way
 //! - `tree`: the typed view; `index`: its records by other keys; `feed`: which records have changed
 //! - `core`: the raw tree; `state`, `snapshot`: the log's view of it; `redo`: changes that are larger than a batch of the engine
+//! - `hook`: what is added to batches
 //! - `value`: records outside a store
 //! - `former`: records from before there were replicated trees
 //!
@@ -21,6 +22,7 @@ mod batch;
 mod core;
 mod feed;
 mod former;
+mod hook;
 mod index;
 mod loose;
 mod redo;
@@ -36,6 +38,7 @@ pub use batch::{
 };
 pub(super) use core::{RAW_TREES, ReplicatedCore, raw_key, split_raw_key};
 pub use feed::{AppliedChanges, RecordKey, TreeChange, TreeFeed, nudge};
+pub use hook::{Addition, Replacement, WriteHook};
 pub use index::{Index, IndexKeys};
 pub use loose::LooseRecord;
 pub use snapshot::{Installation, ReplicatedSnapshot, SNAPSHOT_CHUNK_BYTES_MAX, records_of_chunk};

@@ -4,6 +4,7 @@
 //! joins them, and applies the batch as part of that entry.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -19,6 +20,8 @@ use crate::{Store, StoreError};
 const TREE: &str = "staged_batch";
 /// Two pieces fit into an entry.
 const PIECE_BYTES_MAX: usize = 90 * 1024;
+/// How long a batch of any size waits for its turn, and is repeated after conflicts of its addition.
+const REPEATED_WITHIN: Duration = Duration::from_secs(60);
 
 /// A batch as JSON, with its records in Base64.
 type Packed = (Vec<RecordGuard>, Vec<(String, String, Option<String>)>);
@@ -60,10 +63,23 @@ impl Store {
     /// # Errors
     /// As [`write_records`](Self::write_records).
     pub async fn write_whole(&self, batch: RecordBatch) -> Result<(), WriteError> {
-        let write = |batch| self.write_records(batch, Deadline::within(WRITE_WITHIN));
+        let Some(hook) = self.hook_for(&batch) else {
+            return self.write_any_size(batch, Deadline::within(WRITE_WITHIN)).await;
+        };
+        self.write_hooked(hook, batch, Deadline::within(REPEATED_WITHIN))
+            .await
+    }
+
+    /// The deadline is that of a batch that fits into one entry. Pieces have their own.
+    pub(super) async fn write_any_size(
+        &self,
+        batch: RecordBatch,
+        deadline: Deadline,
+    ) -> Result<(), WriteError> {
         if batch.check().is_ok() {
-            return write(batch).await;
+            return self.write_entry(batch, deadline).await;
         }
+        let write = |batch| self.write_entry(batch, Deadline::within(WRITE_WITHIN));
         let (tree, mut last) = (staged_tree(self), RecordBatch::default());
         let changes = batch.changes.into_iter();
         let changes = changes.map(|change| {

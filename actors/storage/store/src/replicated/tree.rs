@@ -268,8 +268,25 @@ where
         &self,
         prefix: &str,
     ) -> impl DoubleEndedIterator<Item = Result<(String, V), StoreError>> + use<V> {
+        self.decoded(Bound::Included(prefix.as_bytes().to_vec()), end_of_prefix(prefix))
+    }
+
+    /// The records between two keys, in the order of keys.
+    pub fn scan_range(
+        &self,
+        from: Bound<String>,
+        to: Bound<String>,
+    ) -> impl DoubleEndedIterator<Item = Result<(String, V), StoreError>> + use<V> {
+        self.decoded(from.map(String::into_bytes), to.map(String::into_bytes))
+    }
+
+    fn decoded(
+        &self,
+        from: Bound<Vec<u8>>,
+        to: Bound<Vec<u8>>,
+    ) -> impl DoubleEndedIterator<Item = Result<(String, V), StoreError>> + use<V> {
         let tree = self.clone();
-        self.range(prefix).filter_map(move |record| {
+        self.between(from, to).filter_map(move |record| {
             let decode = |(key, record): (String, Vec<u8>)| {
                 let value = tree.readable(key.as_bytes(), tree.codec.decode(&key, &record))?;
                 Ok(value.map(|value| (key, value)))
@@ -326,9 +343,16 @@ where
         &self,
         prefix: &str,
     ) -> impl DoubleEndedIterator<Item = Result<(String, Vec<u8>), StoreError>> + use<V> {
+        self.between(Bound::Included(prefix.as_bytes().to_vec()), end_of_prefix(prefix))
+    }
+
+    fn between(
+        &self,
+        from: Bound<Vec<u8>>,
+        to: Bound<Vec<u8>>,
+    ) -> impl DoubleEndedIterator<Item = Result<(String, Vec<u8>), StoreError>> + use<V> {
         let tree = self.clone();
-        let from = Bound::Included(prefix.as_bytes().to_vec());
-        let records = self.store.core().range(self.name(), from, end_of_prefix(prefix));
+        let records = self.store.core().range(self.name(), from, to);
         records.filter_map(move |record| {
             let read = |(key, record): (Vec<u8>, Vec<u8>)| {
                 let text = tree.codec.key_text(&key);

@@ -187,7 +187,12 @@ pub fn audit(here: AuditPage, others: Gathered<AuditPage>, limit: usize) -> Audi
     let mut pages = vec![here];
     pages.extend(others.answers.into_iter().map(|(_, page)| page));
     let broken_off = pages.iter().filter_map(|page| page.next_cursor).max();
-    let total = pages.iter().map(|page| page.total).sum();
+    // Each node lists the chain, too.
+    let replicated = pages.iter().map(|page| page.replicated).max().unwrap_or(0);
+    let local: u64 = pages
+        .iter()
+        .map(|page| page.total.saturating_sub(page.replicated))
+        .sum();
     let mut items: Vec<AuditEvent> = pages.into_iter().flat_map(|page| page.items).collect();
     items.retain(|event| broken_off.is_none_or(|oldest| event.id >= oldest));
     items.sort_by_key(|event| std::cmp::Reverse(event.id));
@@ -202,7 +207,8 @@ pub fn audit(here: AuditPage, others: Gathered<AuditPage>, limit: usize) -> Audi
     AuditPage {
         items,
         next_cursor,
-        total,
+        total: local + replicated,
+        replicated,
         unanswered: others.unanswered,
     }
 }
@@ -312,6 +318,10 @@ mod tests {
             node: None,
             principal: "admin".to_owned(),
             user: None,
+            user_id: None,
+            person: None,
+            changes: Vec::new(),
+            digest: None,
             role: Role::Admin,
             action: "key.create".to_owned(),
             subject: String::new(),
@@ -324,6 +334,7 @@ mod tests {
     fn page(numbers: &[u128], next: Option<u128>) -> AuditPage {
         AuditPage {
             items: numbers.iter().map(|number| event(*number)).collect(),
+            replicated: 0,
             next_cursor: next.map(|number| AuditId::from_ulid(Ulid(number))),
             total: numbers.len() as u64,
             unanswered: Vec::new(),

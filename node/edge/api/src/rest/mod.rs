@@ -65,6 +65,7 @@ fn documented() -> OpenApiRouter<ApiState> {
         .merge(screen::routes())
         .merge(access::secrets::routes())
         .merge(access::keys::routes())
+        .merge(access::audit::routes())
         .merge(access::key_rotation::routes())
         .merge(access::on_behalf::routes())
         .merge(access::routes())

@@ -2,8 +2,9 @@
 
 use troupe_identity::access::{Noted, ProofTerms, Statement};
 use troupe_identity::issuer::TokenError;
+use troupe_policy::audit::Act;
 use troupe_protocol::{
-    access::Principal,
+    access::{Principal, Role},
     api::{Severity, Warning},
 };
 
@@ -34,7 +35,16 @@ impl EdgeState {
             let terms = ProofTerms {
                 age_max: self.config.oauth.sign_in_age_max(),
             };
-            if let Noted::NewRole(user, role) = self.access.meet(statement, terms).await? {
+            let meeting = self.access.meet(statement, terms);
+            let noted = if is_sign_in {
+                let by = Principal::of_account(name, role.unwrap_or(Role::User), account.clone());
+                Box::pin(Act::run(&by, "session.open", name, meeting)).await?
+            } else {
+                meeting.await?
+            };
+            if let Noted::NewRole(user, role) = noted
+                && self.audit_log.chain().is_none()
+            {
                 let subject = format!("{user} (role {role}, from the authorization server)");
                 self.record(&Principal::node(), "user.change", &subject);
             }

@@ -1,4 +1,4 @@
-//! API keys and the audit log.
+//! API keys.
 
 use axum::{Json, extract::State, response::IntoResponse};
 use http::{HeaderMap, StatusCode};
@@ -7,14 +7,13 @@ use troupe_connections::upstream::is_secret_of_owner;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_identity::access::AccessError;
 use troupe_protocol::{
-    access::{AuditPage, AuditQuery, KeyId, KeyInfo, NewKey, Role},
-    api::{CreatedKey, PAGE_ITEMS_DEFAULT, Page, PageQuery},
+    access::{KeyId, KeyInfo, NewKey, Role},
+    api::{CreatedKey, Page, PageQuery},
     cluster::ClusterFormat,
     error::Code,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::everywhere::{self, Scope, as_it_is, located};
 use crate::rest::servers::server_accounts;
 use crate::state::ApiState;
 
@@ -22,7 +21,6 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_keys, create_key))
         .routes(routes!(revoke_key))
-        .routes(routes!(list_audit))
 }
 
 /// Lists the API keys without their secret part. Administrators and auditors see all keys; other users see their own keys.
@@ -137,26 +135,4 @@ async fn revoke_key(
     // The accounts of a key without a user.
     server_accounts::remove(&state, |secret| is_secret_of_owner(secret, &key.to_string())).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// Returns the audit log of all nodes, newest entries first.
-#[utoipa::path(
-    get, path = "/api/v1/audit", tag = "keys",
-    params(
-        AuditQuery,
-        ("node" = Option<String>, Query, description = "name or ID of a member, or all (default)"),
-    ),
-    responses((status = 200, body = AuditPage))
-)]
-async fn list_audit(
-    State(state): State<ApiState>,
-    caller: Caller,
-    scope: Scope,
-    ApiQuery(query): ApiQuery<AuditQuery>,
-) -> ApiResult<Json<AuditPage>> {
-    let limit = query.limit.unwrap_or(PAGE_ITEMS_DEFAULT) as usize;
-    let mut here = state.audit_log.list(query).await?;
-    here.items = located(here.items, state.node_id);
-    let others = scope.ask_others(&state, &caller, as_it_is).await;
-    Ok(Json(everywhere::audit(here, others, limit)))
 }

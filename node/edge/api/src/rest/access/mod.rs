@@ -4,6 +4,7 @@ pub(crate) mod access_changes;
 pub(crate) mod access_explanation;
 pub mod accounts;
 pub(crate) mod approvals;
+pub(crate) mod audit;
 pub(super) mod guards;
 pub(crate) mod key_rotation;
 pub(crate) mod keys;

@@ -1,0 +1,80 @@
+//! Who causes a write. An act travels with the work that it starts ([`troupe_runtime::acting`]).
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::Instant;
+use troupe_protocol::access::Principal;
+use troupe_runtime::acting;
+
+use super::NewAuditEvent;
+
+/// How long work may continue after its request. Later writes of a task that the request has started are the node's.
+const AFTERWARDS_MAX: Duration = Duration::from_secs(600);
+
+/// An action of a principal, while it runs.
+pub struct Act {
+    pub(super) request: NewAuditEvent,
+    /// The nouns of the actions that the chain has of this act.
+    chained: Mutex<BTreeSet<String>>,
+    ended_at: OnceLock<Instant>,
+}
+
+impl Act {
+    /// Makes an action that of the current request.
+    pub fn begin(request: NewAuditEvent) -> Arc<Self> {
+        let act = Arc::new(Self {
+            request,
+            chained: Mutex::default(),
+            ended_at: OnceLock::new(),
+        });
+        acting::set(Arc::clone(&act));
+        act
+    }
+
+    /// Runs work as an action of the principal. The action has no entry of its own.
+    pub async fn run<F: Future>(by: &Principal, action: &'static str, subject: &str, work: F) -> F::Output {
+        let acted = async {
+            let act = Self::begin(NewAuditEvent::new(by, action, subject));
+            let output = work.await;
+            act.end();
+            output
+        };
+        acting::within(None, acted).await
+    }
+
+    /// The act for which the calling task works.
+    pub fn current() -> Option<Arc<Self>> {
+        let act = acting::current()?.downcast::<Self>()?;
+        let is_over = act.ended_at.get().is_some_and(|at| at.elapsed() > AFTERWARDS_MAX);
+        (!is_over).then_some(act)
+    }
+
+    /// The request has ended, or its client has left.
+    pub fn end(&self) {
+        self.ended_at.get_or_init(Instant::now);
+    }
+
+    /// Whether the chain has any entry of this act.
+    pub fn has_entries(&self) -> bool {
+        !self.chained.lock().is_empty()
+    }
+
+    /// Whether the entries in the chain say what the action did, so that it needs none of its own.
+    pub fn is_recorded(&self) -> bool {
+        let action: &str = &self.request.action;
+        // An import stands above its servers, as an apply does.
+        action != "server.import" && self.chained.lock().contains(noun_of(action))
+    }
+
+    pub(super) fn note(&self, action: &str) {
+        self.chained.lock().insert(noun_of(action).to_owned());
+    }
+}
+
+/// `server` for `server.register`.
+pub(super) fn noun_of(action: &str) -> &str {
+    action.split_once('.').map_or(action, |(noun, _)| noun)
+}

@@ -1,0 +1,198 @@
+//! The audited records, and the entry for a change of one. Pure.
+
+use serde::Deserialize;
+use serde_json::{Map, Value};
+use troupe_protocol::access::{AccessRule, AuditPerson, UserId};
+use troupe_protocol::difference::field_changes;
+use troupe_protocol::text::{PRIVATE, shortened};
+use troupe_secrets::sensitive::without_credentials;
+use troupe_store::RecordChange;
+use troupe_store::replicated::Replacement;
+use ulid::Ulid;
+
+use super::record::{Entry, json_of};
+
+const VALUE_CHARS_MAX: usize = 2_000;
+const FIELD_CHARS_MAX: usize = 200;
+const SUBJECT_CHARS_MAX: usize = 2_000;
+const CHANGES_BYTES_MAX: usize = 40 * 1024;
+
+/// A kind of object: tree, prefix of the keys, JSON pointer to the fields, and the actions that add, change and remove an object.
+type Kind = (&'static str, &'static str, &'static str, [&'static str; 3]);
+
+/// Points to nothing.
+const NO_FIELDS: &str = "/-";
+const ACCOUNTS: &str = "secret/mine/of/";
+
+/// The first match counts.
+#[rustfmt::skip]
+const KINDS: &[Kind] = &[
+    ("access_default", "", "", ["access.default"; 3]),
+    ("access_rules", "", "", ["access.add", "access.add", "access.remove"]),
+    ("catalogs", "", "/source", ["catalog.add", "catalog.add", "catalog.remove"]),
+    ("groups", "", "", ["group.put", "group.put", "group.remove"]),
+    ("guards", "", "/definition", ["guard.set", "guard.set", "guard.remove"]),
+    ("keys", "", "", ["key.create", "key.change", "key.revoke"]),
+    ("language_model", "", "", ["language_model.add", "language_model.add", "language_model.remove"]),
+    ("language_model_settings", "", "", ["language_model.change"; 3]),
+    ("limits", "", "/definition", ["limit.set", "limit.set", "limit.remove"]),
+    ("registry", "server/", "/server/operation", ["server.register", "server.change", "server.remove"]),
+    ("users", "", "", ["user.create", "user.change", "user.remove"]),
+    ("vault", ACCOUNTS, NO_FIELDS, ["account.connect", "account.connect", "account.disconnect"]),
+    ("vault", "secret/", NO_FIELDS, ["secret.put", "secret.put", "secret.remove"]),
+    ("virtual_servers", "", "/definition", ["virtual.put", "virtual.put", "virtual.remove"]),
+];
+
+/// Fields that no entry shows: bookkeeping, measurements, and what is derived from a key's secret.
+#[rustfmt::skip]
+const LEFT_OUT: &[&str] = &[
+    "id", "created_at", "created_by", "updated_at", "updated_by", "revision", "restarted_at",
+    "load_ms", "reply_ms", "context_tokens",
+    "hash", "hint", "old_secret",
+];
+
+/// Changes with an action of their own: usual action, field, new value, action.
+const NAMED_CHANGES: [(&str, &str, &str, &str); 5] = [
+    ("server.change", "enabled", "true", "server.enable"),
+    ("server.change", "enabled", "false", "server.disable"),
+    ("user.change", "is_deactivated", "true", "user.deactivate"),
+    ("user.change", "is_deactivated", "false", "user.activate"),
+    ("key.change", "secret", PRIVATE, "key.rotate"),
+];
+
+pub(super) fn kind_of(change: &RecordChange) -> Option<&'static Kind> {
+    KINDS
+        .iter()
+        .find(|(tree, prefix, ..)| change.tree == *tree && change.key.starts_with(prefix))
+}
+
+/// The entry for a change, unless no audited field changes. `name_of` returns the names of users.
+pub(super) fn entry_of(
+    replacement: &Replacement,
+    name_of: impl Fn(UserId) -> Option<String>,
+) -> Option<Entry> {
+    let &(tree, prefix, pointer, [add, change, remove]) = kind_of(&replacement.new)?;
+    if replacement.former == replacement.new {
+        return None;
+    }
+    let name = replacement.new.key.strip_prefix(prefix)?;
+    // An unreadable record exists, without fields.
+    let former = replacement.former.value::<Value>().unwrap_or(Some(Value::Null));
+    let new = replacement.new.value::<Value>().unwrap_or(Some(Value::Null));
+    let mut changes = changes_of(former.as_ref(), new.as_ref(), pointer);
+    let (usual, record) = match (&former, &new) {
+        (None, None) => return None,
+        (None, Some(new)) => (add, new),
+        (Some(former), None) => (remove, former),
+        (Some(former), Some(new)) => {
+            // The tokens of a login are renewed automatically.
+            let is_login = tree == "vault" && is_login(name, prefix);
+            if !is_login && (former["hash"] != new["hash"] || former["sealed"] != new["sealed"]) {
+                let hidden = Some(PRIVATE.to_owned());
+                changes.push(("secret".to_owned(), hidden.clone(), hidden));
+            }
+            if changes.is_empty() {
+                return None;
+            }
+            (change, new)
+        }
+    };
+    let named = NAMED_CHANGES.iter().find(|(action, field, value, _)| {
+        *action == usual
+            && changes
+                .iter()
+                .any(|(changed, _, to)| changed == field && to.as_deref() == Some(*value))
+    });
+    let action = named.map_or(usual, |(.., action)| *action);
+    let person = match tree {
+        "users" => name.parse().ok(),
+        "keys" => record["user"].as_str().and_then(|id| id.parse().ok()),
+        _ if prefix == ACCOUNTS => owner_of_account(name),
+        _ => None,
+    };
+    let subject = subject_of(action, name, record);
+    let person = person.map(|id| {
+        let name = match tree {
+            "users" => record["name"].as_str().map(str::to_owned),
+            _ => name_of(id),
+        };
+        let name = name.unwrap_or_else(|| id.to_string());
+        AuditPerson { id, name }
+    });
+    Some(Entry {
+        action: action.to_owned(),
+        subject: shortened(&subject, SUBJECT_CHARS_MAX),
+        person,
+        changes,
+    })
+}
+
+fn changes_of(
+    former: Option<&Value>,
+    new: Option<&Value>,
+    pointer: &str,
+) -> Vec<(String, Option<String>, Option<String>)> {
+    let is_change = former.is_some() && new.is_some();
+    let fields_of = |record: Option<&Value>| {
+        let mut fields = Map::new();
+        let object = record.and_then(|record| record.pointer(pointer)?.as_object());
+        for (field, value) in object.into_iter().flatten() {
+            // Of a whole object, the subject has the name, and empty lists say nothing.
+            let is_idle = !is_change && (field == "name" || value.as_array().is_some_and(Vec::is_empty));
+            if !is_idle && !LEFT_OUT.contains(&field.as_str()) {
+                fields.insert(field.clone(), value.clone());
+            }
+        }
+        Value::Object(fields)
+    };
+    let shown = |field: &str, value: &Value| {
+        shortened(&without_credentials(field, value).to_string(), VALUE_CHARS_MAX)
+    };
+    let all = field_changes(Some(&fields_of(former)), Some(&fields_of(new)), &shown);
+    let count = all.len();
+    let mut changes = Vec::new();
+    let mut bytes = 0;
+    for change in all {
+        let change = (shortened(&change.field, FIELD_CHARS_MAX), change.from, change.to);
+        bytes += json_of(&change).len();
+        if bytes > CHANGES_BYTES_MAX {
+            changes.push((format!("({} more fields)", count - changes.len()), None, None));
+            break;
+        }
+        changes.push(change);
+    }
+    changes
+}
+
+/// `key` is that of the record, without the prefix of its kind.
+fn subject_of(action: &str, key: &str, record: &Value) -> String {
+    let name = record["name"]
+        .as_str()
+        .or(record["model"].as_str())
+        .unwrap_or(key);
+    match action {
+        "user.create" | "key.create" => format!("{name} ({})", record["role"].as_str().unwrap_or_default()),
+        "access.default" if record["closed"] == true => "closed".to_owned(),
+        "access.default" => "open".to_owned(),
+        "access.add" | "access.remove" => {
+            AccessRule::deserialize(record).map_or_else(|_| key.to_owned(), |rule| rule.definition.in_words())
+        }
+        "account.connect" | "account.disconnect" => key.split('/').nth(1).unwrap_or(key).to_owned(),
+        _ => name.to_owned(),
+    }
+}
+
+/// Whether a secret is `OWNER/SERVER/login` of an account, or `server/SERVER/oauth/login`.
+fn is_login(name: &str, prefix: &str) -> bool {
+    match name.split('/').collect::<Vec<_>>()[..] {
+        [_, _, "login"] => prefix == ACCOUNTS,
+        ["server", _, "oauth", "login"] => true,
+        _ => false,
+    }
+}
+
+/// The user in `account.ID/SERVER/…`. Other accounts belong to keys without a user.
+fn owner_of_account(name: &str) -> Option<UserId> {
+    let (id, _) = name.strip_prefix("account.")?.split_once('/')?;
+    Some(UserId::from_ulid(Ulid(u128::from_str_radix(id, 16).ok()?)))
+}

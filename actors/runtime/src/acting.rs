@@ -1,0 +1,38 @@
+//! On whose behalf a task works. The value travels through mailboxes and [`Context::spawn`](crate::Context::spawn) like the trace
+//! context, but a client cannot choose it, and it never leaves the node. The runtime does not know its type.
+
+use std::any::Any;
+use std::cell::RefCell;
+use std::sync::Arc;
+
+tokio::task_local! {
+    static CURRENT: RefCell<Option<Acting>>;
+}
+
+/// The value that travels.
+#[derive(Clone)]
+pub struct Acting(Arc<dyn Any + Send + Sync>);
+
+impl Acting {
+    pub fn downcast<T: Any + Send + Sync>(self) -> Option<Arc<T>> {
+        self.0.downcast().ok()
+    }
+}
+
+/// The value of the calling task.
+pub fn current() -> Option<Acting> {
+    CURRENT
+        .try_with(|current| current.borrow().clone())
+        .ok()
+        .flatten()
+}
+
+/// Sets the value for the rest of the enclosing [`within`]. Does nothing outside of one.
+pub fn set<T: Any + Send + Sync>(value: Arc<T>) {
+    let _ = CURRENT.try_with(|current| current.replace(Some(Acting(value))));
+}
+
+/// Runs a future with this value.
+pub fn within<F: Future>(acting: Option<Acting>, future: F) -> impl Future<Output = F::Output> + use<F> {
+    CURRENT.scope(RefCell::new(acting), future)
+}
