@@ -44,7 +44,9 @@ fn compare(
             .as_array()
             .is_some_and(|items| items.first().is_some_and(Value::is_object))
     };
-    if sides().all(Value::is_object) && (path.is_empty() || !keys.is_empty()) {
+    // Only its name tells whether such a value is a credential.
+    let is_pair = sides().any(|side| side["name"].is_string() && side["value"].is_string());
+    if sides().all(Value::is_object) && !is_pair && (path.is_empty() || !keys.is_empty()) {
         for key in keys {
             compare(
                 &below(key),

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use troupe_protocol::setup::{FieldChange, Setup, SetupAction, SetupChange};
+use troupe_protocol::difference::field_changes;
+use troupe_protocol::setup::{Setup, SetupAction, SetupChange};
 use troupe_protocol::text::shortened;
 use troupe_secrets::sensitive::without_credentials;
 
@@ -43,7 +44,8 @@ pub(super) fn between(before: &Objects, after: &Objects) -> Vec<SetupChange> {
             _ => SetupAction::Change,
         };
         if action != SetupAction::Remove {
-            compare("", from, to, &mut fields);
+            let shown = |field: &str, value: &Value| shortened(&without_credentials(field, value).to_string(), VALUE_CHARS_MAX);
+            fields = field_changes(from, to, &shown);
         }
         Some(SetupChange {
             table: id.0.clone(),
@@ -53,61 +55,4 @@ pub(super) fn between(before: &Objects, after: &Objects) -> Vec<SetupChange> {
         })
     };
     ids.into_iter().filter_map(change_of).collect()
-}
-
-fn compare(path: &str, from: Option<&Value>, to: Option<&Value>, fields: &mut Vec<FieldChange>) {
-    if from == to {
-        return;
-    }
-    let sides = || from.into_iter().chain(to);
-    let keys: BTreeSet<&String> = sides()
-        .filter_map(Value::as_object)
-        .flat_map(|members| members.keys())
-        .collect();
-    let below = |part: &str| {
-        if path.is_empty() {
-            part.to_owned()
-        } else {
-            format!("{path}.{part}")
-        }
-    };
-    let has_tables = |value: &Value| {
-        value
-            .as_array()
-            .is_some_and(|items| items.first().is_some_and(Value::is_object))
-    };
-    // Only its name tells whether such a value is a credential.
-    let is_pair = sides().any(|side| side["name"].is_string() && side["value"].is_string());
-    if sides().all(Value::is_object) && !is_pair && (path.is_empty() || !keys.is_empty()) {
-        for key in keys {
-            compare(
-                &below(key),
-                from.and_then(|from| from.get(key)),
-                to.and_then(|to| to.get(key)),
-                fields,
-            );
-        }
-    } else if from.zip(to).is_some() && sides().all(has_tables) {
-        for index in 0..sides()
-            .filter_map(Value::as_array)
-            .map(Vec::len)
-            .max()
-            .unwrap_or_default()
-        {
-            compare(
-                &below(&index.to_string()),
-                from.and_then(|from| from.get(index)),
-                to.and_then(|to| to.get(index)),
-                fields,
-            );
-        }
-    } else {
-        let shown = |value: &Value| shortened(&without_credentials(path, value).to_string(), VALUE_CHARS_MAX);
-        let (from, to) = (from.map(shown), to.map(shown));
-        fields.push(FieldChange {
-            field: path.to_owned(),
-            from,
-            to,
-        });
-    }
 }
