@@ -4,7 +4,7 @@ use axum::{
     extract::{MatchedPath, Request},
     response::{IntoResponse, Response},
 };
-use http::{HeaderMap, HeaderValue, Method, header};
+use http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use secrecy::{ExposeSecret, SecretString};
 use troupe_protocol::{
     access::{Principal, Role},
@@ -12,6 +12,7 @@ use troupe_protocol::{
 };
 
 use crate::address::CookieScope;
+use crate::audited::route_of;
 use crate::caller::{Caller, Proof, unauthenticated};
 use crate::peer::{FromNode, asserted_principal};
 use crate::problem::{ApiError, ApiResult};
@@ -49,16 +50,46 @@ pub async fn authorize<A: Future<Output = Response>>(
         None => None,
     };
     let has_token = vouched.is_some();
+    let of_token = vouched
+        .as_ref()
+        .and_then(|vouched| vouched.as_ref().ok())
+        .cloned()
+        .map(Box::new);
     let refusal = match admit(state, access, &request, vouched) {
         Ok(caller) => return handler(caller, request).await,
         Err(refusal) => refusal,
     };
+    audit_refusal(state, access, &request, of_token, &refusal);
     let code = refusal.problem().code.parse().unwrap_or(Code::Internal);
     let challenge = resource::challenge(state, path, access, code, has_token);
     match challenge {
         Some(challenge) => refusal.challenging(challenge).into_response(),
         None => refusal.into_response(),
     }
+}
+
+/// Records a request that lacks a permission or has wrong credentials.
+fn audit_refusal(
+    state: &EdgeState,
+    access: Access,
+    request: &Request,
+    of_token: Option<Box<Principal>>,
+    refusal: &ApiError,
+) {
+    let problem = refusal.problem();
+    let is_wrong = problem.status == StatusCode::UNAUTHORIZED && presented(request.headers()).is_some();
+    if !is_wrong && problem.status != StatusCode::FORBIDDEN {
+        return;
+    }
+    let caller = identify(state, request.headers(), access).ok();
+    let anonymous = Principal::anonymous();
+    let principal = of_token
+        .as_deref()
+        .or(caller.as_ref().map(|caller| &*caller.principal));
+    let reason = format!("{}: {}", problem.code, problem.title);
+    state
+        .audit_log
+        .record_refusal(principal.unwrap_or(&anonymous), &route_of(request), &reason);
 }
 
 /// The principal of an access token, for a request to this path.
