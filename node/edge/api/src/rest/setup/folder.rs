@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use troupe_adapters::openapi::Documents;
 use troupe_machine::read_setup_files;
+use troupe_policy::audit::Act;
 use troupe_protocol::{
     access::Principal,
     setup::{ApplySetup, SetupFile},
@@ -198,7 +199,9 @@ async fn catch_up(
         strict: state.config.node.setup_strict,
         ..ApplySetup::default()
     };
-    let report = Box::pin(super::apply(state, &request, &Principal::node())).await?;
+    let by = Principal::node();
+    let applying = Box::pin(super::apply(state, &request, &by));
+    let report = Act::run(&by, "setup.apply", SOURCE, applying).await?;
     for note in &report.notes {
         tracing::info!(%note, "the setup folder is applied with a note");
     }

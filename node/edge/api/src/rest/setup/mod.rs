@@ -4,7 +4,7 @@ mod folder;
 
 use axum::{Json, extract::State};
 use troupe_adapters::openapi::{self, DocumentError, Fetching};
-use troupe_policy::audit::NewAuditEvent;
+use troupe_policy::audit::{Act, NewAuditEvent};
 use troupe_protocol::{
     access::{Principal, Role},
     error::Code,
@@ -40,9 +40,8 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 /// Returns the setup as one TOML file. Secrets appear by name only, and credentials in clear text are masked.
 #[utoipa::path(get, path = "/api/v1/setup", tag = "setup", responses((status = 200, body = ExportedSetup)))]
 async fn export_setup(State(state): State<ApiState>, caller: Caller) -> ApiResult<Json<ExportedSetup>> {
-    let audited = state.auditing(&caller, "setup.export", "");
     let exported = state.setups.export().await;
-    audited.ended(&exported);
+    state.audit(&caller, "setup.export", "", &exported);
     Ok(Json(exported?))
 }
 
@@ -181,12 +180,14 @@ async fn apply_once(
         }
     }
     state.setups.commit(&mut plan).await?;
-    audit(state, &plan, &request.source, by).await;
+    if !Act::current().is_some_and(|act| act.has_entries()) {
+        audit(state, &plan, &request.source, by).await;
+    }
     state.vault.refresh().await;
     Ok(plan.report)
 }
 
-/// Records each change under the action of its single command.
+/// Records each change under the action of its single command, where the write has not added entries to the chain.
 async fn audit(state: &ApiState, plan: &Plan, source: &str, by: &Principal) {
     for changes in plan.report.changes.chunks(AUDITED_AT_ONCE_MAX) {
         for change in changes {
