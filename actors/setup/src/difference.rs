@@ -44,7 +44,9 @@ pub(super) fn between(before: &Objects, after: &Objects) -> Vec<SetupChange> {
             _ => SetupAction::Change,
         };
         if action != SetupAction::Remove {
-            let shown = |field: &str, value: &Value| shortened(&without_credentials(field, value).to_string(), VALUE_CHARS_MAX);
+            let shown = |field: &str, value: &Value| {
+                shortened(&without_credentials(field, value).to_string(), VALUE_CHARS_MAX)
+            };
             fields = field_changes(from, to, &shown);
         }
         Some(SetupChange {
