@@ -57,6 +57,51 @@ pub struct Setup {
     /// What must be true afterwards. Expectations are checked, and not stored.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub expectations: BTreeMap<String, Expectation>,
+    /// Former names and sources of the objects in the files.
+    #[serde(skip_serializing_if = "FormerSetup::is_empty")]
+    pub former: FormerSetup,
+}
+
+/// Former names and sources. A renamed or moved object keeps all that belongs to it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct FormerSetup {
+    /// Sources whose objects move to this source, if the files have them.
+    pub sources: Vec<String>,
+    /// Servers, as `NEW = "OLD"`.
+    pub servers: BTreeMap<String, String>,
+    /// Virtual servers, as `NEW = "OLD"`.
+    pub virtual_servers: BTreeMap<String, String>,
+    /// Groups, as `NEW = "OLD"`.
+    pub groups: BTreeMap<String, String>,
+    /// Users, as `NEW = "OLD"`.
+    pub users: BTreeMap<String, String>,
+    /// Access rules, as `NEW = "OLD"`.
+    pub rules: BTreeMap<String, String>,
+    /// Limits, as `NEW = "OLD"`.
+    pub limits: BTreeMap<String, String>,
+    /// Guards, as `NEW = "OLD"`.
+    pub guards: BTreeMap<String, String>,
+}
+
+impl FormerSetup {
+    /// Whether it has no source and no name.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// For each table, the former names by the new ones.
+    pub fn names(&self) -> [(&'static str, &BTreeMap<String, String>); 7] {
+        [
+            ("servers", &self.servers),
+            ("virtual_servers", &self.virtual_servers),
+            ("groups", &self.groups),
+            ("users", &self.users),
+            ("rules", &self.rules),
+            ("limits", &self.limits),
+            ("guards", &self.guards),
+        ]
+    }
 }
 
 impl Setup {
@@ -249,6 +294,9 @@ pub struct ApplySetup {
     /// Refuse the request unless its plan has this digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
+    /// Servers and users that get back what a removal within seven days has taken: `NAME`, `servers.NAME` or `users.NAME`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub restore: Vec<String>,
 }
 
 /// The setup of a cluster as text.
@@ -288,7 +336,7 @@ pub struct SetupReport {
     /// Whether objects that the files lack remain, and either belong to this source, or belong to none and give rights.
     #[serde(default)]
     pub has_extra_objects: bool,
-    /// Digest of the source, `prune`, the meaning of the files, and the setup before the change.
+    /// Digest of the source, `prune`, `restore`, the meaning of the files, and the setup before the change.
     #[serde(default)]
     pub digest: String,
 }
@@ -362,7 +410,7 @@ pub enum RiskKind {
     Unprotects,
     /// An enabled server, a virtual server or the default model stops working.
     Stops,
-    /// A user or server is removed with its belongings.
+    /// A user or server is removed with its belongings, or personal accounts are disconnected.
     Destroys,
 }
 
@@ -375,7 +423,7 @@ pub struct SetupChange {
     pub name: String,
     /// What happens to the object.
     pub action: SetupAction,
-    /// Fields that differ.
+    /// Fields that differ. A rename is a change of the field `name`, and a restore adds the field `restored`.
     pub fields: Vec<FieldChange>,
 }
 

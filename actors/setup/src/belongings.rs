@@ -1,10 +1,18 @@
 //! The belongings of servers and users in a setup. [`RegistryDraft`] renames, sets aside and restores them.
 
+use std::collections::BTreeMap;
+
+use serde_json::json;
+use troupe_policy::Policy;
 use troupe_protocol::access::User;
+use troupe_protocol::setup::{FieldChange, SetupReport};
+use troupe_protocol::text::quoted;
 use troupe_registry::{RegistryDraft, SetAside};
 use troupe_store::WriteError;
 
-use crate::{SetupError, Setups};
+use crate::difference::{FINDINGS_SHOWN_MAX, Objects, add_field};
+use crate::draft::Draft;
+use crate::{Id, Order, SetupError, Setups};
 
 /// The most attempts while accounts change at the same time.
 const WRITES_MAX: u32 = 4;
@@ -32,18 +40,105 @@ impl Setups {
         Ok(())
     }
 
-    /// Such as "12 personal accounts, a login, a home folder of 3 MB". Empty if people would miss nothing.
-    pub fn belongings_in_words(&self, belongings: &SetAside) -> String {
+    /// What the draft takes from users and servers, in words. `before` is the policy before the change.
+    pub(super) fn belongings_lost(&self, draft: &Draft, before: &Policy) -> BTreeMap<Id, Vec<String>> {
+        let mut keys: BTreeMap<String, usize> = BTreeMap::new();
+        for principal in before.principals() {
+            let caller = before.caller(&principal);
+            if let (Some(_), Some(user)) = (caller.key(), caller.user()) {
+                *keys.entry(user.name.clone()).or_default() += 1;
+            }
+        }
+        let mut lost: BTreeMap<Id, Vec<String>> = BTreeMap::new();
+        for taken in draft.registry.taken() {
+            let count = taken.user.as_ref().and_then(|user| keys.get(&user.name));
+            let mut words = Vec::from_iter(count.map(|count| counted(*count, "key")));
+            words.extend(self.belongings_in_words(taken));
+            if !words.is_empty() {
+                lost.entry(id_of(taken)).or_default().extend(words);
+            }
+        }
+        lost
+    }
+
+    /// What the order restores. Notes what else the new servers and users could get back.
+    pub(super) fn choose_restores(
+        &self,
+        draft: &Draft,
+        order: &Order,
+        objects: &Objects,
+        report: &mut SetupReport,
+    ) -> Result<BTreeMap<Id, SetAside>, SetupError> {
+        let mut offers = BTreeMap::new();
+        for offer in draft.registry.offers()? {
+            offers.insert(id_of(&offer), offer);
+        }
+        // An existing user cannot get another ID.
+        offers.retain(|id, offer| order.files.has(id) && (offer.user.is_none() || !objects.contains_key(id)));
+        let mut restores = BTreeMap::new();
+        for given in &order.restore {
+            let is_meant =
+                |id: &Id| id.1 == *given || given.split_once('.') == Some((id.0.as_str(), id.1.as_str()));
+            let meant = Vec::from_iter(offers.iter().filter(|(id, _)| is_meant(id)));
+            let [(id, offer)] = meant[..] else {
+                return Err(SetupError::Invalid(match meant.len() {
+                    0 => format!(
+                        "there is nothing to restore for {given}; name a server of the files, or a user whom they add, that \
+                         was removed within seven days"
+                    ),
+                    _ => format!(
+                        "both a server and a user can be restored; write servers.{given} or users.{given}"
+                    ),
+                }));
+            };
+            restores.insert(id.clone(), offer.clone());
+        }
+        offers.retain(|id, _| !objects.contains_key(id) && !restores.contains_key(id));
+        for ((table, name), offer) in offers.iter().take(FINDINGS_SHOWN_MAX) {
+            let words = self.belongings_in_words(offer).join(", ");
+            let keys = if offer.user.is_some() {
+                "; keys never return"
+            } else {
+                ""
+            };
+            if !words.is_empty() {
+                report.notes.push(format!(
+                    "{table}.{name}: this name was removed at {} with {words}; if it means the same as then, `--restore {}` \
+                     brings that back{keys}",
+                    offer.at,
+                    quoted(name)
+                ));
+            }
+        }
+        Ok(restores)
+    }
+
+    /// Shows each restore as a new field `restored`.
+    pub(super) fn report_restores(&self, draft: &Draft, report: &mut SetupReport) {
+        for (id, offer) in &draft.restores {
+            let mut words = self.belongings_in_words(offer);
+            words.push(format!("as removed at {}", offer.at));
+            let (field, to) = ("restored".to_owned(), Some(json!(words.join(", ")).to_string()));
+            add_field(
+                report,
+                id,
+                FieldChange {
+                    field,
+                    from: None,
+                    to,
+                },
+            );
+        }
+    }
+
+    /// Such as "12 personal accounts", "a login", "a home folder of 3 MB". Empty if people would miss nothing.
+    fn belongings_in_words(&self, belongings: &SetAside) -> Vec<String> {
         let mut words = Vec::new();
         for (count, noun) in [
             (belongings.accounts, "personal account"),
             (belongings.secrets, "secret"),
         ] {
-            match count {
-                0 => {}
-                1 => words.push(format!("1 {noun}")),
-                _ => words.push(format!("{count} {noun}s")),
-            }
+            words.extend((count > 0).then(|| counted(count, noun)));
         }
         if belongings.has_login {
             words.push("a login".to_owned());
@@ -54,6 +149,22 @@ impl Setups {
                 None => "a home folder".to_owned(),
             });
         }
-        words.join(", ")
+        if belongings.user.is_some() {
+            words.push("the former ID, with which chats and documents stay".to_owned());
+        }
+        words
     }
+}
+
+fn id_of(belongings: &SetAside) -> Id {
+    let table = if belongings.user.is_some() {
+        "users"
+    } else {
+        "servers"
+    };
+    (table.to_owned(), belongings.name.clone())
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -6,21 +6,21 @@ use std::sync::Arc;
 use troupe_identity::access::DirectoryDraft;
 use troupe_language_model::ModelsDraft;
 use troupe_policy::Known;
-use troupe_protocol::access::{SecretName, User};
+use troupe_protocol::access::SecretName;
 use troupe_protocol::pattern::matches;
-use troupe_protocol::server::ServerName;
 use troupe_protocol::server::name::BUILTIN_SERVER;
-use troupe_protocol::setup::Setup;
+use troupe_protocol::server::{NewServer, ServerName};
+use troupe_protocol::setup::{Setup, UserSetup};
 use troupe_protocol::time::Timestamp;
-use troupe_registry::{RegistryDraft, VirtualServer};
+use troupe_registry::{RegistryDraft, SetAside, VirtualServer};
 use troupe_store::RecordBatch;
 
 use crate::files::Fault;
 use crate::kinds::{Context, KINDS};
-use crate::references::{Refers, Target};
+use crate::references::{self, Refers, Rename, Target};
 use crate::{Id, SetupError, SetupParts};
 
-type Failure = Box<dyn std::error::Error>;
+pub(super) type Failure = Box<dyn std::error::Error>;
 
 pub(super) struct Draft {
     parts: Arc<SetupParts>,
@@ -32,7 +32,9 @@ pub(super) struct Draft {
     batch: RecordBatch,
     /// Servers that stay disabled, with the secrets that they lack.
     pub waiting: BTreeMap<String, Vec<SecretName>>,
-    pub removed_users: Vec<User>,
+    pub renames: Vec<Rename>,
+    /// What [`Self::change`] brings back.
+    pub restores: BTreeMap<Id, SetAside>,
 }
 
 impl Draft {
@@ -42,14 +44,15 @@ impl Draft {
             (kind.export)(&parts, &mut rest)?;
         }
         Ok(Self {
-            directory: DirectoryDraft::read(&parts.access)?,
+            directory: DirectoryDraft::read(&parts.access, parts.issuers.state_roles())?,
             models: ModelsDraft::read(&parts.language_model)?,
             parts,
             registry,
             rest,
             batch: RecordBatch::default(),
             waiting: BTreeMap::new(),
-            removed_users: Vec::new(),
+            renames: Vec::new(),
+            restores: BTreeMap::new(),
         })
     }
 
@@ -91,6 +94,33 @@ impl Draft {
         }
     }
 
+    /// Takes the references that a rename has rewritten in `state`, an export of this draft.
+    pub fn take_references(&mut self, rename: &Rename, state: &Setup, by: &str) -> Result<(), Failure> {
+        references::visit(&mut self.rest, &mut |_, _, reference| {
+            rename.rewrite(reference);
+        });
+        Ok(self
+            .directory
+            .take_references(state, &rename.old, &rename.new, by)?)
+    }
+
+    /// Renames an object, but no reference to it. [`Self::change`] must follow, with the object under its new name.
+    pub fn rename(&mut self, Rename { table, old, new }: &Rename) -> Result<(), Failure> {
+        match table.as_str() {
+            "servers" => self
+                .registry
+                .rename(&ServerName::new(old)?, &ServerName::new(new)?)?,
+            "users" => self.directory.rename_user(old, new)?,
+            "groups" => self.directory.rename_group(old, new)?,
+            "rules" => self.directory.rename_rule(old, new)?,
+            "virtual_servers" => rename_key(&mut self.rest.virtual_servers, old, new),
+            "limits" => rename_key(&mut self.rest.limits, old, new),
+            "guards" => rename_key(&mut self.rest.guards, old, new),
+            _ => return Err("cannot be renamed".into()),
+        }
+        Ok(())
+    }
+
     /// Makes the changes, each after those that it depends on.
     pub fn change(&mut self, wanted: &Setup, pruned: &BTreeSet<Id>, by: &str) -> Vec<Fault> {
         let mut faults = Faults::default();
@@ -104,16 +134,16 @@ impl Draft {
             self.directory.remove_rule(name);
         }
         for (name, server) in &wanted.servers {
-            match self.registry.put(name, server, by) {
-                Ok(missing) if missing.is_empty() => {}
-                Ok(missing) => drop(self.waiting.insert(name.clone(), missing)),
-                Err(error) => faults.0.push(Fault::at(&["servers", name], error)),
-            }
+            faults.note("servers", name, self.put_server(name, server, by));
             faults.note("servers", name, same_name(name, server.name.as_deref()));
         }
         let servers = self.registry.entries().map(|entry| entry.name.to_string());
         let servers: BTreeSet<_> = servers.chain([BUILTIN_SERVER.to_owned()]).collect();
         faults.0.extend(self.change_kinds(wanted, pruned, &servers, by));
+        // Renames have changed these objects in memory only.
+        if !self.renames.is_empty() && faults.0.is_empty() {
+            faults.0 = self.change_kinds(&self.rest.clone(), pruned, &servers, by);
+        }
         for (name, model) in &wanted.language_models {
             faults.note("language_models", name, self.models.put(name, model));
         }
@@ -121,7 +151,7 @@ impl Draft {
             faults.note("groups", name, self.directory.put_group(name, group, by));
         }
         for (name, user) in &wanted.users {
-            faults.note("users", name, self.directory.put_user(name, user, by));
+            faults.note("users", name, self.put_user(name, user, by));
         }
         for (name, rule) in &wanted.rules {
             let mut opens = rule.servers.clone();
@@ -168,7 +198,9 @@ impl Draft {
                 by,
                 is_only_virtual: &is_only_virtual,
             };
-            let pruned = names_in(pruned, kind.name);
+            let mut pruned = names_in(pruned, kind.name);
+            let renames = self.renames.iter().filter(|rename| rename.table == kind.name);
+            pruned.extend(renames.map(|rename| rename.old.as_str()));
             faults.extend((kind.apply)(
                 &context,
                 wanted,
@@ -180,6 +212,32 @@ impl Draft {
         faults
     }
 
+    fn put_server(&mut self, name: &str, server: &NewServer, by: &str) -> Result<(), Failure> {
+        let mut missing = self.registry.put(name, server, by)?;
+        if let Some(offer) = self.restores.get(&("servers".to_owned(), name.to_owned())) {
+            self.registry.restore(offer)?;
+            // The restore may have brought the secrets for which the server waits.
+            if !missing.is_empty() {
+                self.registry.enabled_in_files.insert(name.to_owned(), false);
+                missing = self.registry.put(name, server, by)?;
+            }
+        }
+        if !missing.is_empty() {
+            self.waiting.insert(name.to_owned(), missing);
+        }
+        Ok(())
+    }
+
+    fn put_user(&mut self, name: &str, user: &UserSetup, by: &str) -> Result<(), Failure> {
+        let offer = self.restores.get(&("users".to_owned(), name.to_owned()));
+        let Some((offer, former)) = offer.and_then(|offer| Some((offer, offer.user.clone()?))) else {
+            return Ok(self.directory.put_user(name, user, by)?);
+        };
+        self.directory.restore_user(former, name, user)?;
+        self.registry.restore(offer)?;
+        Ok(())
+    }
+
     fn remove_server(&mut self, name: &str) -> Result<(), Failure> {
         self.registry.remove(&ServerName::new(name)?)?;
         Ok(())
@@ -188,7 +246,6 @@ impl Draft {
     fn remove_user(&mut self, name: &str) -> Result<(), Failure> {
         let user = self.directory.remove_user(name)?;
         self.registry.set_user_aside(&user)?;
-        self.removed_users.push(user);
         Ok(())
     }
 
@@ -218,6 +275,12 @@ impl Faults {
         if let Err(error) = done {
             self.0.push(Fault::at(&[table, name], error));
         }
+    }
+}
+
+fn rename_key<T>(objects: &mut BTreeMap<String, T>, old: &str, new: &str) {
+    if let Some(object) = objects.remove(old) {
+        objects.insert(new.to_owned(), object);
     }
 }
 

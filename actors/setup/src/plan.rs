@@ -1,45 +1,27 @@
 //! What applying a setup would do: its report and its batch. Blocks.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use troupe_assistant::tools::document::ToolDocument;
-use troupe_policy::Policy;
 use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::names_credential;
 use troupe_protocol::server::recipe::BUILTIN_CATALOG;
 use troupe_protocol::setup::{Setup, SetupAction, SetupReport};
 use troupe_store::RecordBatch;
 
-use crate::difference::{Objects, between, objects_of};
+use crate::difference::{FINDINGS_SHOWN_MAX, Objects, between, listed, objects_of};
 use crate::draft::Draft;
-use crate::files::{Fault, Files, printable};
+use crate::files::{Fault, printable};
+use crate::former::{Renamed, of_other_source, suspected_renames};
 use crate::names::Names;
 use crate::rights;
 use crate::risks::{openness, risks_of};
 use crate::tools::Tools;
-use crate::{Id, SINGLE_TABLES, SetupError, Setups, SourceRecord};
-
-/// Failed expectations, doubtful names, and the objects in a note.
-const FINDINGS_SHOWN_MAX: usize = 20;
-
-/// The source of each object.
-type Sources = BTreeMap<Id, SourceRecord>;
-
-/// Who applies which files, and how.
-pub(super) struct Order {
-    pub files: Files,
-    pub source: String,
-    pub prune: bool,
-    pub by: String,
-    /// The tools that servers have listed.
-    pub tools: Vec<Arc<ToolDocument>>,
-}
+use crate::{Id, Order, SINGLE_TABLES, SetupError, Setups, SourceRecord, Sources};
 
 /// A change of the setup that is checked, and not made yet.
 pub struct Plan {
     pub report: SetupReport,
-    /// The setups before and after the change.
+    /// The setups before and after the change. Renamed objects have their new names in both.
     pub before: Setup,
     pub after: Setup,
     /// Whether the change has OpenAPI documents or gRPC descriptors that are not stored yet.
@@ -48,45 +30,28 @@ pub struct Plan {
     pub(super) batch: RecordBatch,
 }
 
-impl Plan {
-    /// The users that the change removes.
-    pub fn removed_users(&self) -> &[troupe_protocol::access::User] {
-        &self.draft.removed_users
-    }
-}
-
 impl Setups {
     pub(super) fn plan_in(
         &self,
         mut draft: Draft,
+        mut renamed: Renamed,
         before: Setup,
         wanted: &Setup,
         order: &Order,
     ) -> Result<Plan, SetupError> {
-        let Order {
-            files, source, by, ..
-        } = order;
-        let sources = self.stored_sources()?;
+        let (files, source, by) = (&order.files, &order.source, &order.by);
+        let sources = std::mem::take(&mut renamed.sources);
         draft.registry.enabled_in_files = crate::progress::enabled_in_files(&sources);
         let objects = objects_of(&before);
         let former_policy = draft.directory.policy();
-        let is_left_over = |(id, record): &(&Id, &SourceRecord)| {
-            record.source == *source && !files.has(id) && objects.contains_key(*id)
-        };
-        let left_over: BTreeSet<Id> = sources
-            .iter()
-            .filter(is_left_over)
-            .map(|(id, _)| id.clone())
-            .collect();
         let mut report = SetupReport::default();
-        if !order.prune && !left_over.is_empty() {
-            report.has_extra_objects = true;
-            report.notes.push(format!(
-                "objects of the source {source} that the files no longer have: {}; --prune removes them",
-                listed(&Vec::from_iter(&left_over))
-            ));
-        }
-        let pruned = if order.prune { left_over } else { BTreeSet::new() };
+        let left_over = left_over(order, &sources, &objects, &mut report);
+        let pruned = if order.prune {
+            left_over.clone()
+        } else {
+            BTreeSet::new()
+        };
+        draft.restores = self.choose_restores(&draft, order, &objects, &mut report)?;
 
         let ids = objects
             .keys()
@@ -107,6 +72,11 @@ impl Setups {
         let objects_after = objects_of(&after);
         report.changes = between(&objects, &objects_after);
         faults.extend(changes_of_other_sources(order, &sources, &report));
+        self.report_restores(&draft, &mut report);
+        renamed.report(&draft.renames, &mut report);
+        report
+            .notes
+            .extend(suspected_renames(&left_over, &objects, &objects_after));
         let tools = Tools::new(&order.tools, &before, &after);
         let mut expectations = Vec::new();
         for (name, expectation) in &wanted.expectations {
@@ -118,13 +88,10 @@ impl Setups {
         if !faults.is_empty() {
             return Err(files.error(&faults));
         }
-        let doubts = Vec::from_iter(tools.doubts().into_iter().chain(ended_rules(wanted)));
-        report.notes.extend(
-            doubts
-                .iter()
-                .take(FINDINGS_SHOWN_MAX)
-                .map(|doubt| files.in_words(doubt)),
-        );
+        let mut doubts = renamed.doubts;
+        doubts.extend(tools.doubts().into_iter().chain(ended_rules(wanted)));
+        let shown = doubts.iter().take(FINDINGS_SHOWN_MAX);
+        report.notes.extend(shown.map(|doubt| files.in_words(doubt)));
         report.notes.extend(notes_on_sources(order, &sources, &pruned));
 
         let policy = draft.directory.policy();
@@ -143,7 +110,7 @@ impl Setups {
             report.access_by_group = rights::by_group(&report.access, &policy);
             report.rights =
                 Vec::from_iter(rights::gained(&before, &after).iter().map(|line| printable(line)));
-            let lost = belongings_lost(&former_policy, &pruned);
+            let lost = self.belongings_lost(&draft, &former_policy);
             report.risks = risks_of(&before, &after, &report.access, &doubts, &lost);
         }
 
@@ -151,7 +118,7 @@ impl Setups {
         let owned = sources_after(order, &draft, &sources, &objects, &objects_after);
         note_adopted(source, &sources, &owned, &objects, &mut report);
         note_unmanaged(&after, &owned, &objects_after, &mut report);
-        self.store_sources(&mut batch, &sources, &owned)?;
+        self.store_sources(&mut batch, &renamed.stored_sources, &owned)?;
         self.note_secrets(wanted, &draft, &mut report);
         Ok(Plan {
             report,
@@ -225,6 +192,27 @@ impl Setups {
     }
 }
 
+/// The objects of this source that the files no longer have.
+fn left_over(order: &Order, sources: &Sources, objects: &Objects, report: &mut SetupReport) -> BTreeSet<Id> {
+    let source = &order.source;
+    let is_left_over = |(id, record): &(&Id, &SourceRecord)| {
+        record.source == *source && !order.files.has(id) && objects.contains_key(*id)
+    };
+    let left_over: BTreeSet<Id> = sources
+        .iter()
+        .filter(is_left_over)
+        .map(|(id, _)| id.clone())
+        .collect();
+    if !order.prune && !left_over.is_empty() {
+        report.has_extra_objects = true;
+        report.notes.push(format!(
+            "objects of the source {source} that the files no longer have: {}; --prune removes them",
+            listed(&Vec::from_iter(&left_over))
+        ));
+    }
+    left_over
+}
+
 /// An ended rule is no error, because a file must stay valid as time passes.
 fn ended_rules(wanted: &Setup) -> impl Iterator<Item = Fault> {
     wanted.rules.iter().filter_map(|(name, rule)| {
@@ -258,7 +246,7 @@ fn notes_on_sources(
     let others = order.files.ids().filter_map(|id| Some(&sources.get(id)?.source));
     for other in others.filter(|other| *other != source).collect::<BTreeSet<_>>() {
         notes.push(format!(
-            "objects in the files belong to the source {other}, not to {source}; to change or prune them, apply with --source {other}"
+            "objects in the files belong to the source {other}, not to {source}; to move them, write `sources = [{other:?}]` in the table [former]"
         ));
     }
     notes
@@ -274,30 +262,10 @@ fn changes_of_other_sources(order: &Order, sources: &Sources, report: &SetupRepo
             && other.source != order.source
             && order.files.has(&id)
         {
-            let text = format!(
-                "belongs to the source {0}; change it there, or apply with --source {0}",
-                other.source
-            );
-            faults.push(Fault::at(&[&id.0, &id.1], text));
+            faults.push(Fault::at(&[&id.0, &id.1], of_other_source(&other.source)));
         }
     }
     faults
-}
-
-/// What removed users and servers lose, in words.
-fn belongings_lost(policy: &Policy, removed: &BTreeSet<Id>) -> BTreeMap<Id, Vec<String>> {
-    let mut keys: BTreeMap<Id, usize> = BTreeMap::new();
-    for principal in policy.principals() {
-        let caller = policy.caller(&principal);
-        if let (Some(_), Some(user)) = (caller.key(), caller.user()) {
-            *keys.entry(("users".to_owned(), user.name.clone())).or_default() += 1;
-        }
-    }
-    keys.retain(|id, _| removed.contains(id));
-    let in_words = |count: usize| format!("{count} {}", if count == 1 { "key" } else { "keys" });
-    keys.into_iter()
-        .map(|(id, count)| (id, vec![in_words(count)]))
-        .collect()
 }
 
 fn note_adopted(
@@ -342,15 +310,6 @@ fn note_unmanaged(after: &Setup, owned: &Sources, objects: &Objects, report: &mu
     }
 }
 
-fn listed(ids: &[&Id]) -> String {
-    let shown = ids.iter().take(FINDINGS_SHOWN_MAX);
-    let shown = Vec::from_iter(shown.map(|(table, name)| format!("{table} {name}"))).join(", ");
-    match ids.len().saturating_sub(FINDINGS_SHOWN_MAX) {
-        0 => shown,
-        more => format!("{shown} and {more} more"),
-    }
-}
-
 /// The source of each object after the change.
 fn sources_after<T>(
     order: &Order,
@@ -376,6 +335,7 @@ fn sources_after<T>(
                 .get(&id.1)
                 .copied()
                 .filter(|_| id.0 == "servers"),
+            former: other.and_then(|other| other.former.clone()),
         };
         owned.insert(id.clone(), record);
     }

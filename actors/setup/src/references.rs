@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use troupe_protocol::access::{AccessDefault, NewAccessRule, RuleApprover, RuleCaller};
+use troupe_protocol::access::{AccessDefault, KeyScope, NewAccessRule, RuleApprover, RuleCaller};
 use troupe_protocol::guard::GuardDefinition;
 use troupe_protocol::limits::LimitDefinition;
 use troupe_protocol::server::ServerName;
@@ -71,6 +71,34 @@ pub struct Use {
     pub reference: Reference,
 }
 
+/// The change of an object's name.
+pub(crate) struct Rename {
+    pub table: String,
+    pub old: String,
+    pub new: String,
+}
+
+impl Rename {
+    pub fn is_of(&self, target: Target) -> bool {
+        matches!(
+            (self.table.as_str(), target),
+            ("servers", Target::Server | Target::ServerOrVirtual)
+                | ("virtual_servers", Target::ServerOrVirtual)
+                | ("users", Target::User)
+                | ("groups", Target::Group)
+        )
+    }
+
+    /// Returns whether the reference had the old name.
+    pub fn rewrite(&self, reference: &mut Reference) -> bool {
+        let is_meant = self.is_of(reference.target) && reference.name == self.old;
+        if is_meant {
+            reference.name.clone_from(&self.new);
+        }
+        is_meant
+    }
+}
+
 /// Passes each reference to a function, and writes its name back.
 pub struct Visitor<'a>(&'a mut dyn FnMut(&mut Reference));
 
@@ -134,6 +162,11 @@ pub trait Refers: Clone {
         let is_meant = |reference: &Reference| reference.target == target && reference.name == name;
         self.references().iter().any(is_meant)
     }
+}
+
+/// Passes each reference of one object to a function, which may change the name.
+pub fn visit_one(object: &mut impl Refers, each: &mut dyn FnMut(&mut Reference)) {
+    object.visit(&mut Visitor(each));
 }
 
 /// Passes each reference of a setup to a function, with the table and name of its object. The function may change the name.
@@ -269,6 +302,15 @@ impl Refers for Expectation {
         visitor.caller("caller", Need::One, &mut self.caller);
         visitor.names("server", Target::ServerOrVirtual, Need::One, [&mut self.server]);
         visitor.tools("tool", Need::Prefix, &mut self.tool);
+    }
+}
+
+impl Refers for KeyScope {
+    fn visit(&mut self, visitor: &mut Visitor<'_>) {
+        let (target, need) = (Target::ServerOrVirtual, Need::OneOrPattern);
+        visitor.names("servers", target, need, &mut self.servers);
+        visitor.names("virtual_servers", target, need, &mut self.virtual_servers);
+        visitor.tools("tools", Need::Prefix, &mut self.tools);
     }
 }
 

@@ -23,7 +23,7 @@ struct Risks<'a> {
     found: Vec<SetupRisk>,
 }
 
-/// `doubts` are names of tools that match nothing; `lost` has the belongings of removed objects, in words.
+/// `doubts` are names of tools that match nothing; `lost` has the belongings that objects lose, in words.
 pub(super) fn risks_of(
     before: &Setup,
     after: &Setup,
@@ -58,11 +58,13 @@ pub(super) fn risks_of(
         }
     }
     for ((table, name), belongings) in lost {
+        let stays = table == "servers" && after.servers.contains_key(name);
+        let verb = if stays { "loses" } else { "is removed with" };
         risks.add(
             Destroys,
             table,
             name,
-            &format!("is removed with {}", belongings.join(", ")),
+            &format!("{verb} {}", belongings.join(", ")),
         );
     }
     risks.found.sort();

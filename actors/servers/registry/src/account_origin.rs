@@ -3,6 +3,7 @@
 use semver::Version;
 use troupe_adapters::openapi::Documents;
 use troupe_outbound::runner::Runner;
+use troupe_protocol::access::SecretTemplate;
 use troupe_protocol::server::Transport;
 use url::Url;
 
@@ -12,8 +13,21 @@ pub fn account_origin(transport: Option<&Transport>) -> String {
     let words = match transport {
         None => Vec::new(),
         Some(Transport::Stdio {
-            command, args, cwd, ..
-        }) => program_of(command, args, cwd.as_deref()),
+            command,
+            args,
+            cwd,
+            env,
+        }) => {
+            let mut words = program_of(command, args, cwd.as_deref());
+            let values = env.values().map(SecretTemplate::as_str);
+            words.extend(
+                args.iter()
+                    .map(String::as_str)
+                    .chain(values)
+                    .filter_map(origin_in),
+            );
+            words
+        }
         Some(
             Transport::StreamableHttp { url, .. }
             | Transport::Sse { url, .. }
@@ -36,6 +50,12 @@ fn origin_of(text: &str) -> String {
     format!("{}://{host}:{port}", url.scheme())
 }
 
+/// The origin of the URL in `URL` or `NAME=URL`.
+fn origin_in(word: &str) -> Option<String> {
+    let (start, _) = word.split_once("://")?;
+    Some(origin_of(&word[start.find('=').map_or(0, |at| at + 1)..]))
+}
+
 fn program_of(command: &str, args: &[String], cwd: Option<&str>) -> Vec<String> {
     let mut words = vec![command.to_owned()];
     match Runner::of(command, args).filter(|runner| runner.refusal().is_none()) {
@@ -45,13 +65,34 @@ fn program_of(command: &str, args: &[String], cwd: Option<&str>) -> Vec<String> 
             words.extend(runner.packages.iter().map(|package| without_version(package)));
             words.extend(runner.program);
         }
-        // Any argument may name the script or the image.
         None => {
             words.extend(cwd.map(str::to_owned));
-            words.extend(args.iter().map(|arg| without_version(arg)));
+            let mut follows_option = false;
+            for arg in args {
+                // Any other word may name a script, an image or a host, also as the value of an option.
+                let is_setting = match arg.split_once('=') {
+                    Some((name, value)) => is_option(name) && is_number(value),
+                    None => is_option(arg) || (follows_option && is_number(arg)),
+                };
+                follows_option = is_option(arg);
+                if !is_setting {
+                    words.push(without_version(arg));
+                }
+            }
         }
     }
     words
+}
+
+/// `--name` or `-n`. A longer word with one dash may contain a value.
+fn is_option(word: &str) -> bool {
+    let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+    is_plain && (word.starts_with("--") || (word.starts_with('-') && word.len() == 2))
+}
+
+/// Greater numbers can be IP addresses or IDs.
+fn is_number(word: &str) -> bool {
+    word.parse::<u32>().is_ok_and(|number| number < 1 << 24)
 }
 
 /// Without the end of `NAME@1.2.3`, `NAME==1.2` or `IMAGE:latest`. An address or a port is no version.
@@ -103,6 +144,15 @@ mod tests {
             ("docker run a/b:1.0.0", "docker run a/b:1.1.0", true),
             ("ssh me@10.0.0.1", "ssh me@10.0.0.2", false),
             ("python a.py", "python b.py", false),
+            ("python a.py", "python a.py --verbose --timeout 30", true),
+            ("server --timeout=30", "server -v --timeout=60", true),
+            ("python -m a", "python -m b", false),
+            ("python -ma", "python -mb", false),
+            ("docker run --rm a", "docker run --rm b", false),
+            ("server --host=a.example", "server --host=b.example", false),
+            ("npx r https://a.example/1", "npx r https://a.example/2", true),
+            ("npx r https://a.example", "npx r https://b.example", false),
+            ("npx r --to=https://a.test", "npx r --to=https://b.test", false),
         ] {
             assert_eq!(origin(one) == origin(other), is_same, "{one} and {other}");
         }

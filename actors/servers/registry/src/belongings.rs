@@ -10,6 +10,7 @@ use troupe_store::{RecordBatch, StoreError};
 
 use crate::account_origin::account_origin;
 use crate::draft::seal::login_secret;
+use crate::error::RegistryError;
 use crate::record::ServerRecord;
 use crate::set_aside::{Reason, SetAside, SetAsideTree};
 use crate::state::{Change, RegistryState};
@@ -35,6 +36,10 @@ pub(crate) fn secret_in(record: &LooseRecord) -> Option<&str> {
         .key
         .strip_prefix(SECRET_PREFIX)
         .filter(|_| record.tree == VAULT)
+}
+
+pub(crate) fn failed(error: StoreError) -> RegistryError {
+    RegistryError::store(&error)
 }
 
 fn account_in(record: &LooseRecord) -> Option<(&str, &str)> {
@@ -144,21 +149,32 @@ impl Belongings {
         &mut self,
         state: &RegistryState,
         change: &Change,
-    ) -> Result<BTreeMap<ServerName, RecordBatch>, StoreError> {
+    ) -> Result<BTreeMap<ServerName, RecordBatch>, RegistryError> {
         let mut batches = BTreeMap::new();
         for record in &change.puts {
             match state.servers().get(&record.name) {
                 // A call that ran during the removal of a former server may have left them.
-                None => drop(self.take(&record.name, &[ACCEPTED_TOOLS])?),
+                None => drop(self.take(&record.name, &[ACCEPTED_TOOLS]).map_err(failed)?),
                 Some(before) if origin_of(before) != origin_of(record) => {
-                    self.change_origin(before, record)?
+                    if !self.sets_aside && self.has_accounts_at(&record.name).map_err(failed)? {
+                        let field = if record.operation.is_process() {
+                            "command"
+                        } else {
+                            "url"
+                        };
+                        let detail = "cannot get another origin yet, because the server's personal accounts would be deleted; \
+                                      first finish the upgrade of all nodes";
+                        return Err(RegistryError::field(field, detail));
+                    }
+                    self.change_origin(before, record).map_err(failed)?;
                 }
                 Some(_) => continue,
             }
             batches.insert(record.name.clone(), std::mem::take(&mut self.batch));
         }
         for record in change.removes.iter().filter_map(|name| state.servers().get(name)) {
-            self.remove_server(record, &change.dropped_secrets)?;
+            self.remove_server(record, &change.dropped_secrets)
+                .map_err(failed)?;
             batches.insert(record.name.clone(), std::mem::take(&mut self.batch));
         }
         Ok(batches)

@@ -77,6 +77,10 @@ impl SetAside {
         jiff::Timestamp::now().as_millisecond() - self.at.unix_ms()
     }
 
+    pub(crate) fn can_return(&self) -> bool {
+        self.age_ms() < KEPT_MS
+    }
+
     /// Whether the nodes still keep its folder.
     pub fn keeps_folder(&self) -> bool {
         self.age_ms() < FOLDER_KEPT_MS
@@ -131,8 +135,7 @@ impl SetAsideTree {
     /// What can still return under a name.
     pub(crate) fn under(&self, reason: Reason, name: &str) -> Result<Vec<SetAside>, StoreError> {
         let mut found = self.all()?;
-        found
-            .retain(|summary| summary.reason == reason && summary.name == name && summary.age_ms() < KEPT_MS);
+        found.retain(|summary| summary.reason == reason && summary.name == name && summary.can_return());
         Ok(found)
     }
 

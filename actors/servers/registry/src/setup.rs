@@ -340,11 +340,7 @@ impl RegistryDraft {
             .servers()
             .get(name)
             .and_then(|record| record.operation.transport.clone());
-        let followed = self.belongings.follow(&self.state, &change);
-        for batch in followed
-            .map_err(|error| RegistryError::store(&error))?
-            .into_values()
-        {
+        for batch in self.belongings.follow(&self.state, &change)?.into_values() {
             self.batch.append(batch);
         }
         let parts = self.kept.parts(&self.state, &change, BTreeMap::new());

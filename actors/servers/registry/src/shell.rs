@@ -1,6 +1,5 @@
 //! The registry's actor: performs what [`super::state`] decides.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -361,9 +360,8 @@ impl RegistryActor {
         secrets: Secrets,
         guards: Option<(ServerName, RecordBatch)>,
     ) -> Result<Vec<Part>, RegistryError> {
-        let followed = Belongings::new(&self.kept.aside, self.state.format).follow(&self.state, change);
-        let mut of_servers: BTreeMap<ServerName, RecordBatch> =
-            followed.map_err(|error| RegistryError::store(&error))?;
+        let mut of_servers =
+            Belongings::new(&self.kept.aside, self.state.format).follow(&self.state, change)?;
         if let Some((server, guards)) = guards {
             of_servers.entry(server).or_default().append(guards);
         }

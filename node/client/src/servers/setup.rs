@@ -62,12 +62,13 @@ pub struct ApplyArgs {
     ///
     /// `opens`: a server becomes open to every user, or a deny rule denies less. `unprotects`: a guard, limit, ask rule or
     /// sandbox may protect less, or credentials go to another address or command. `stops`: an enabled server, a virtual
-    /// server or the default model stops working. `destroys`: a user or server is removed with its belongings.
+    /// server or the default model stops working. `destroys`: a user or server is removed with its belongings, or
+    /// personal accounts are disconnected.
     #[arg(long, value_name = "KIND[:NAME]", requires = "strict")]
     accept: Vec<String>,
     /// Refuse unless the plan has this digest, which a dry run prints.
     ///
-    /// The digest covers the source, --prune, the meaning of the files and the cluster's setup, but no document that is
+    /// The digest covers the source, --prune, --restore, the meaning of the files and the cluster's setup, but no document that is
     /// fetched from a URL.
     #[arg(long, value_name = "DIGEST")]
     digest: Option<String>,
@@ -76,10 +77,17 @@ pub struct ApplyArgs {
     /// Removing a user removes the user's keys. An empty file is refused.
     #[arg(long)]
     prune: bool,
+    /// Give a server or user of the files what its removal within the last seven days has taken; can be repeated.
+    ///
+    /// A server gets its personal accounts, login, secrets and home folder, unless it has accounts or a login of its own. A
+    /// user whom this apply adds gets the former ID, chats, documents and personal accounts, but no keys. If both have the
+    /// name, write servers.NAME or users.NAME.
+    #[arg(long, value_name = "NAME")]
+    restore: Vec<String>,
     /// Name that the objects remember [default: the name of the file without .toml, or of the folder].
     ///
     /// An object that a command created joins the first source that has it. Changing an object of another source is an
-    /// error.
+    /// error, unless the table [former] of the files has that source in `sources`.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
 }
@@ -126,6 +134,7 @@ pub async fn apply(client: &Client, args: ApplyArgs, output: Output) -> Result<E
         strict: args.strict,
         accept: args.accept,
         digest: args.digest,
+        restore: args.restore,
     };
     let answer = match client.post_within(&["setup"], &request, APPLIED_WITHIN).await {
         // These errors have a line for each finding.
@@ -159,12 +168,13 @@ fn in_words(report: &SetupReport, is_dry_run: bool) -> String {
             SetupAction::Remove => (2, '-'),
         };
         counts[kind] += 1;
-        line(
-            format!("{mark} {} {}", change.table, change.name)
-                .trim_end()
-                .to_owned(),
-        );
-        for FieldChange { field, from, to } in &change.fields {
+        let (table, name, mut fields) = (&change.table, &change.name, change.fields.iter().peekable());
+        let renamed = fields.next_if(|first| first.field == "name");
+        line(match renamed.and_then(|renamed| renamed.from.as_deref()) {
+            Some(old) => format!("> {table} {} -> {name}", old.trim_matches('"')),
+            None => format!("{mark} {table} {name}").trim_end().to_owned(),
+        });
+        for FieldChange { field, from, to } in fields {
             line(match (from, to) {
                 (Some(from), Some(to)) => format!("    ~ {field}: {from} -> {to}"),
                 (None, to) => format!("    + {field}: {}", to.as_deref().unwrap_or_default()),

@@ -6,8 +6,10 @@
 //! - here: the order of the events
 //! - [`run`]: the events, and the model of acknowledged writes
 //! - [`keepers`]: the servers
+//! - [`renames`]: a file renames such a server
 
 mod keepers;
+mod renames;
 mod run;
 
 use std::panic::{AssertUnwindSafe, resume_unwind};

@@ -3,6 +3,7 @@
 mod access;
 mod apply;
 mod belongings;
+mod former;
 mod large;
 mod names;
 mod owner_rules;

@@ -156,9 +156,8 @@ impl AccessState {
         self.has_new_policy = true;
     }
 
-    pub(super) fn keys_naming(&self, server: &str) -> Vec<KeyRecord> {
-        let names_it = |key: &&KeyRecord| key.scope.servers.iter().any(|name| name == server);
-        self.keys.values().filter(names_it).cloned().collect()
+    pub(super) fn key_records(&self) -> Vec<KeyRecord> {
+        self.keys.values().cloned().collect()
     }
 
     pub(super) fn drop_key(&mut self, id: KeyId) {

@@ -37,6 +37,12 @@ impl Issuers {
         self.0.is_empty()
     }
 
+    /// Whether any authorization server can give an account a role above user.
+    pub fn state_roles(&self) -> bool {
+        let mut settings = self.0.iter().map(Issuer::settings);
+        settings.any(|settings| !settings.admins.is_empty() || !settings.operators.is_empty())
+    }
+
     /// How the authorization servers name themselves, for clients that look for them.
     pub fn names(&self) -> Vec<String> {
         self.0.iter().map(Issuer::name).collect()

@@ -6,13 +6,11 @@ use std::sync::Arc;
 use troupe_protocol::access::{SecretName, SecretTemplate, User};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_protocol::server::{Operation, ServerName};
-use troupe_protocol::time::Timestamp;
-use troupe_store::StoreError;
 use troupe_store::replicated::LooseRecord;
 
 use super::RegistryDraft;
-use crate::belongings::{ACCEPTED_TOOLS, ACCOUNTS, PACKAGE_LOCKS, account_of, secret_in, summary_of};
-use crate::draft::{LOCAL_NAMESPACE, seal};
+use crate::belongings::{ACCEPTED_TOOLS, ACCOUNTS, PACKAGE_LOCKS, account_of, failed, secret_in, summary_of};
+use crate::draft::{LOCAL_NAMESPACE, local_manifest, seal};
 use crate::error::RegistryError;
 use crate::record::ServerRecord;
 use crate::set_aside::{Reason, SetAside};
@@ -20,10 +18,6 @@ use crate::shell::now;
 use crate::state::{request_restart, updated};
 
 const FORMER_NAMES_MAX: usize = 8;
-
-fn failed(error: StoreError) -> RegistryError {
-    RegistryError::store(&error)
-}
 
 impl RegistryDraft {
     /// What the changes so far take from servers and users.
@@ -41,8 +35,13 @@ impl RegistryDraft {
         let (description, former_manifest) = (self.description(old), record.manifest_name().to_owned());
         let mut removal = self.state.remove(old, now())?;
         if former_manifest == format!("{LOCAL_NAMESPACE}{old}") {
+            let [from, to] = [old, new].map(|name| local_manifest(name, None, None));
             for version in &mut record.versions {
-                Arc::make_mut(&mut version.manifest).name = format!("{LOCAL_NAMESPACE}{new}");
+                let manifest = Arc::make_mut(&mut version.manifest);
+                manifest.name.clone_from(&to.name);
+                if manifest.description == from.description {
+                    manifest.description.clone_from(&to.description);
+                }
             }
         } else {
             // The manifest stays published.
@@ -163,27 +162,31 @@ impl RegistryDraft {
         Ok(())
     }
 
-    /// What a removal has set aside under a name before `added_at`. Of several, the one with the most to lose.
+    /// What removals have set aside, and can still return. Of several for one name, the one with the most to lose comes last.
     ///
     /// # Errors
     /// When the store cannot read.
-    pub fn offer(
-        &self,
-        reason: Reason,
-        name: &str,
-        added_at: Timestamp,
-    ) -> Result<Option<SetAside>, RegistryError> {
-        let all = self.belongings.aside.under(reason, name).map_err(failed)?;
-        let earlier = all.into_iter().filter(|summary| summary.at <= added_at);
-        Ok(earlier.max_by_key(|summary| (summary.accounts, summary.has_login, summary.at)))
+    pub fn offers(&self) -> Result<Vec<SetAside>, RegistryError> {
+        let mut all = self.belongings.aside.all().map_err(failed)?;
+        all.retain(|summary| {
+            let server = self.state.servers().get(summary.name.as_str());
+            let is_offered = match summary.reason {
+                Reason::ServerRemoved => server.is_none_or(|server| summary.at <= server.created_at),
+                Reason::UserRemoved => true,
+                Reason::OriginChanged | Reason::Superseded => false,
+            };
+            is_offered && summary.can_return()
+        });
+        all.sort_by_key(|summary| (summary.accounts, summary.has_login, summary.at));
+        Ok(all)
     }
 
-    /// Brings back an [offer](Self::offer), after the changes of servers. Returns the number of secrets of accounts that do not
-    /// return, because their server is gone or has another origin.
+    /// Brings back an [offer](Self::offers), after the changes of its servers. Accounts do not return if their server is gone or has
+    /// another origin.
     ///
     /// # Errors
     /// When the server is not registered, or has accounts or a login of its own.
-    pub fn restore(&mut self, offer: &SetAside) -> Result<usize, RegistryError> {
+    pub fn restore(&mut self, offer: &SetAside) -> Result<(), RegistryError> {
         if let Some(registered_at) = offer.registered_at {
             let name = ServerName::new(offer.name.as_str())?;
             let mut record = ServerRecord::clone(self.state.get(&name)?);
@@ -205,8 +208,13 @@ impl RegistryDraft {
             self.take(name.as_str(), updated(record, now()))?;
         }
         let left = self.belongings.bring_back(&self.state, offer).map_err(failed)?;
-        let count = left.len();
-        if count > 0 && offer.registered_at.is_some() {
+        if !left.is_empty() {
+            self.notes.push(format!(
+                "{}: some personal accounts are not restored, because their server is gone or has another origin",
+                offer.name
+            ));
+        }
+        if !left.is_empty() && offer.registered_at.is_some() {
             let waiting = SetAside {
                 reason: Reason::OriginChanged,
                 folder: None,
@@ -218,7 +226,7 @@ impl RegistryDraft {
                 .map_err(failed)?;
         }
         self.take_belongings();
-        Ok(count)
+        Ok(())
     }
 }
 

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashSet};
 
 use troupe_policy::Policy;
 use troupe_protocol::access::{
-    AccessDefault, AccessRule, Group, NewAccessRule, NewGroup, NewUser, Role, RuleCaller, RuleId, User,
-    UserKind, UserPatch,
+    AccessDefault, AccessRule, Group, KeyScope, NewAccessRule, NewGroup, NewUser, Role, RuleCaller, RuleId,
+    User, UserKind, UserPatch,
 };
 use troupe_protocol::setup::{GroupSetup, Setup, UserSetup};
 use troupe_store::RecordBatch;
@@ -23,6 +23,8 @@ pub struct DirectoryDraft {
     state: AccessState,
     /// A rule without a name has one that is derived from its definition.
     rule_ids: BTreeMap<String, RuleId>,
+    /// Otherwise every account has the role user, which says nothing about the person.
+    providers_state_roles: bool,
     pub batch: RecordBatch,
     /// Where the result differs from what the setup says or suggests.
     pub notes: Vec<String>,
@@ -33,7 +35,7 @@ impl DirectoryDraft {
     ///
     /// # Errors
     /// When the store cannot read them.
-    pub fn read(access: &AccessHandle) -> Result<Self, AccessError> {
+    pub fn read(access: &AccessHandle, providers_state_roles: bool) -> Result<Self, AccessError> {
         let state = access.kept.read()?;
         let (mut rule_ids, mut rules) = (BTreeMap::new(), Vec::from_iter(state.directory().rules.values()));
         rules.sort_by_key(|rule| rule.definition.name.is_none());
@@ -50,6 +52,7 @@ impl DirectoryDraft {
             kept: access.kept.clone(),
             state,
             rule_ids,
+            providers_state_roles,
             batch: RecordBatch::default(),
             notes: Vec::new(),
         })
@@ -163,7 +166,10 @@ impl DirectoryDraft {
             return Err(AccessError::Rule(reason));
         }
         let wanted_role = wanted.role.unwrap_or(Role::User);
-        let role = wanted_role.min(directory.role_max_of(known));
+        let role = match self.providers_state_roles {
+            true => wanted_role.min(directory.role_max_of(known)),
+            false => wanted_role,
+        };
         if role < wanted_role {
             self.notes.push(format!(
                 "users.{name}: the role is {role}, not {wanted_role}, because the authorization server states a lower \
@@ -194,10 +200,21 @@ impl DirectoryDraft {
             return Err(AccessError::Rule(reason));
         }
         let new = self.new_user(name, wanted, &former.created_by)?;
+        // The removal has deleted what the authorization server stated.
+        let role = match former.account_ids().is_empty() {
+            true => new.role,
+            false => new.role.min(former.role),
+        };
+        if role < new.role {
+            self.notes.push(format!(
+                "users.{name}: the role is {role}, as at the removal, and not {}",
+                new.role
+            ));
+        }
         let user = User {
             name: new.name,
             kind: new.kind,
-            role: new.role,
+            role,
             groups: new.groups,
             ..former
         };
@@ -331,16 +348,55 @@ impl DirectoryDraft {
         Ok(())
     }
 
-    /// Gives the scopes of keys the new name of a server. Patterns stay as they are.
-    pub fn rename_server_in_keys(&mut self, old: &str, new: &str) -> Result<(), AccessError> {
-        for mut key in self.state.keys_naming(old) {
-            for server in key.scope.servers.iter_mut().filter(|server| *server == old) {
-                new.clone_into(server);
+    /// Stores the scopes that `rewrite` changes. It also gets the name of each key.
+    pub fn rewrite_scopes(
+        &mut self,
+        mut rewrite: impl FnMut(&str, &mut KeyScope),
+    ) -> Result<(), AccessError> {
+        for mut key in self.state.key_records() {
+            let former = key.scope.clone();
+            rewrite(&key.name, &mut key.scope);
+            if key.scope != former {
+                self.kept.replace_key(&mut self.batch, &key)?;
+                self.state.take_key(key);
             }
-            self.kept.replace_key(&mut self.batch, &key)?;
-            self.state.take_key(key);
         }
         Ok(())
+    }
+
+    /// Stores the rules, groups and default of an export in which a rename has replaced `old` by `new`. Unlike with
+    /// [`Self::put_rule`], a rule stays that of its owner, and opens no further virtual server.
+    pub fn take_references(
+        &mut self,
+        export: &Setup,
+        old: &str,
+        new: &str,
+        by: &str,
+    ) -> Result<(), AccessError> {
+        for (name, id) in &self.rule_ids {
+            let rule = self.state.directory_mut().rules.get_mut(id);
+            let (Some(rule), Some(mut definition)) = (rule, export.rules.get(name).cloned()) else {
+                continue;
+            };
+            definition.name.clone_from(&rule.definition.name);
+            if definition == rule.definition {
+                continue;
+            }
+            for opened in &mut rule.opens_virtual_servers {
+                if opened.as_str() == old && !definition.servers.contains(opened) {
+                    new.clone_into(opened);
+                }
+            }
+            rule.definition = definition;
+            self.kept.directory.put_rule(&mut self.batch, rule)?;
+        }
+        for (name, group) in &export.groups {
+            self.put_group(name, group, by)?;
+        }
+        export
+            .access
+            .as_ref()
+            .map_or(Ok(()), |access| self.put_default(access))
     }
 
     pub fn remove_rule(&mut self, name: &str) {

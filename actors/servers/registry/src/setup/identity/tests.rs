@@ -109,6 +109,19 @@ async fn a_rename_takes_no_account_to_another_origin() {
 }
 
 #[tokio::test]
+async fn accounts_prevent_another_origin_during_an_upgrade() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = with_account(&folder).await;
+    let sealer = Arc::new(OpenVault(store.replicated(VAULT, 1)));
+    let mut draft = RegistryDraft::read(&store, sealer, Capacity::DEFAULT, ClusterFormat::V3)
+        .await
+        .unwrap();
+    let wanted = serde_json::from_value(json!({ "url": "https://b.example/mcp" })).unwrap();
+    let error = draft.put("old", &wanted, "admin").unwrap_err().to_string();
+    assert!(error.contains("finish the upgrade"), "{error}");
+}
+
+#[tokio::test]
 async fn a_restored_account_waits_for_its_origin() {
     let folder = tempfile::tempdir().unwrap();
     let store = with_account(&folder).await;
@@ -118,9 +131,10 @@ async fn a_restored_account_waits_for_its_origin() {
             .is_empty()
     );
     let elsewhere = apply(&store, |draft| {
+        let offer = draft.offers().unwrap().pop().unwrap();
         put(draft, "old", "b.example");
-        let offer = draft.offer(Reason::ServerRemoved, "old", now()).unwrap().unwrap();
-        assert_eq!((offer.accounts, draft.restore(&offer).unwrap()), (1, 1));
+        draft.restore(&offer).unwrap();
+        assert_eq!((offer.accounts, draft.notes.len()), (1, 1));
     });
     assert!(elsewhere.await.is_empty());
     assert_eq!(

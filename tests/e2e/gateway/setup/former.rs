@@ -1,0 +1,105 @@
+//! Renames, moves between sources, and restores after a removal.
+
+use serde_json::json;
+use troupe_tests::Node;
+use troupe_tests::api::Api;
+use troupe_tests::cluster::servers::first_answer;
+use troupe_tests::issue_tracker::IssueTracker;
+
+use super::{apply, assert_has, company, export};
+
+async fn key_of_ada(node: &Node) -> Api {
+    let key = json!({ "name": "laptop", "role": "user", "user": "ada" });
+    let made = node.api.post("/api/v1/keys", &key).await.ok();
+    node.api.with_key(made["key"].as_str())
+}
+
+#[tokio::test]
+async fn a_pruned_user_returns_on_request_and_without_keys() {
+    let (tracker, node) = (IssueTracker::start().await, Node::start().await);
+    let without = format!(
+        "[servers.tracker]\nurl = '{}'\nheaders = {{ Authorization = 'Bearer ${{secret:mine/token}}' }}\n",
+        tracker.url
+    );
+    let with = format!("{without}[users.ada]\n");
+    apply(&node, &with, &[]).await.ok();
+    let ada = key_of_ada(&node).await;
+    let values = json!({ "values": { "token": tracker.create_token("ada") } });
+    ada.put("/api/v1/accounts/tracker", &values).await.ok();
+    let chat = ada.post("/api/v1/conversations", &json!({})).await.ok();
+    let chat = format!("/api/v1/conversations/{}", chat["id"].as_str().unwrap());
+
+    let pruned = apply(&node, &without, &["--prune"]).await.ok();
+    assert_has(
+        &pruned,
+        &["risk (destroys): users ada", "1 key, 1 personal account", "chats"],
+    );
+    let offered = apply(&node, &with, &["--dry-run"]).await.ok();
+    assert_has(&offered, &["--restore ada", "keys never return"]);
+    let misspelt = apply(&node, &with, &["--restore", "adda"]).await.failed();
+    assert_has(&misspelt, &["nothing to restore for adda"]);
+    assert_has(
+        &apply(&node, &with, &["--restore", "ada"]).await.ok(),
+        &["+ restored"],
+    );
+
+    assert_eq!(ada.get(&chat).await.status, 401);
+    let ada = key_of_ada(&node).await;
+    ada.get(&chat).await.ok();
+    let issues = first_answer(&ada, "tracker", "list_my_issues", &json!({})).await;
+    assert_has(&issues, &["assigned to ada"]);
+}
+
+#[tokio::test]
+async fn objects_move_to_another_source() {
+    let node = Node::start().await;
+    apply(&node, "[users.ada]\n[users.bob]", &["--source", "old"])
+        .await
+        .ok();
+    let (ada, changed) = (key_of_ada(&node).await, "[users.ada]\nkind = 'program'\n");
+    assert_has(
+        &apply(&node, changed, &[]).await.failed(),
+        &["sources = [\"old\"]"],
+    );
+    let moving = format!("{changed}[former]\nsources = ['old']");
+    assert_has(
+        &apply(&node, &moving, &[]).await.ok(),
+        &["move to the source company: users ada"],
+    );
+    let pruned = apply(&node, "# empty", &["--source", "old", "--prune"])
+        .await
+        .ok();
+    assert_has(&pruned, &["- users bob", "1 removed"]);
+    ada.get("/api/v1/conversations").await.ok();
+}
+
+#[tokio::test]
+async fn renames_change_no_rights_and_a_revert_undoes_them() {
+    let node = Node::start().await;
+    let text = company() + "[limits.few]\nuser = 'ada'\ncalls = 5\nper = 'day'\n";
+    apply(&node, &text, &[]).await.ok();
+    node.cli(&["access", "deny", "user:ada", "troupe"]).await.ok();
+    let (ada, before) = (key_of_ada(&node).await, export(&node).await);
+    let renamed = text
+        .replace("[users.ada]", "[users.eve]")
+        .replace("'ada'", "'eve'")
+        .replace("sales", "trade")
+        .replace("limits.few", "limits.some")
+        + "[former]\nusers.eve = 'ada'\ngroups.trade = 'sales'\nrules.trade-crm = 'sales-crm'\nlimits.some = 'few'\n";
+    let printed = apply(&node, &renamed, &["--strict", "--prune"]).await.ok();
+    assert_has(&printed, &["> users ada -> eve", "0 added, 4 changed, 0 removed"]);
+    assert!(!export(&node).await.contains("user:ada"));
+    assert_has(&apply(&node, &renamed, &["--prune"]).await.ok(), &["no changes"]);
+    apply(&node, &text, &["--strict", "--prune"]).await.ok();
+    assert_eq!(export(&node).await, before);
+    ada.get("/api/v1/conversations").await.ok();
+
+    node.cli(&["access", "deny", "user:bob", "cr*"]).await.ok();
+    let other = text
+        .replace("servers.crm", "servers.deals")
+        .replace("\"crm\"", "\"deals\"");
+    let advice = apply(&node, &other, &["--dry-run"]).await.ok();
+    assert_has(&advice, &["\"deals\" = \"crm\"", "[former.servers]"]);
+    let escaping = apply(&node, &(other + "[former.servers]\ndeals = 'crm'"), &[]).await;
+    assert_has(&escaping.failed(), &["matches only one of the two names"]);
+}
