@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use troupe_protocol::difference::field_changes;
-use troupe_protocol::setup::{Setup, SetupAction, SetupChange};
+use troupe_protocol::setup::{FieldChange, Setup, SetupAction, SetupChange, SetupReport};
 use troupe_protocol::text::shortened;
 use troupe_secrets::sensitive::without_credentials;
 
 use super::{Id, SINGLE_TABLES};
 
 const VALUE_CHARS_MAX: usize = 300;
+/// Failed expectations, doubtful names, and the objects in a note.
+pub(super) const FINDINGS_SHOWN_MAX: usize = 20;
 
 pub(super) type Objects = BTreeMap<Id, Value>;
 
@@ -57,4 +59,30 @@ pub(super) fn between(before: &Objects, after: &Objects) -> Vec<SetupChange> {
         })
     };
     ids.into_iter().filter_map(change_of).collect()
+}
+
+/// Reports a change that no export shows, as the first field of its object.
+pub(super) fn add_field(report: &mut SetupReport, (table, name): &Id, field: FieldChange) {
+    let changes = &mut report.changes;
+    match changes.binary_search_by(|change| (&change.table, &change.name).cmp(&(table, name))) {
+        Ok(position) => changes[position].fields.insert(0, field),
+        Err(position) => {
+            let change = SetupChange {
+                table: table.clone(),
+                name: name.clone(),
+                action: SetupAction::Change,
+                fields: vec![field],
+            };
+            changes.insert(position, change);
+        }
+    }
+}
+
+pub(super) fn listed(ids: &[&Id]) -> String {
+    let shown = ids.iter().take(FINDINGS_SHOWN_MAX);
+    let shown = Vec::from_iter(shown.map(|(table, name)| format!("{table} {name}"))).join(", ");
+    match ids.len().saturating_sub(FINDINGS_SHOWN_MAX) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
 }

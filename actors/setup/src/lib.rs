@@ -7,6 +7,7 @@
 //! - here: the steps that wait; `plan`: the report and the batch; `draft`: all drafts together
 //! - `kinds`: objects that commands and files write in one way; `references`: which field names which object
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
+//! - `former`: renames, and moves between sources; `belongings`: what removals take, and restores bring back
 //! - `rights`: who gains what; `risks`: what `--strict` refuses; `redaction`: masked credentials
 //! - `progress`: which files of the folder are applied, and which servers wait for secrets
 //!
@@ -16,6 +17,7 @@ mod belongings;
 mod difference;
 mod draft;
 mod files;
+mod former;
 pub mod kinds;
 mod names;
 mod plan;
@@ -54,12 +56,24 @@ use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, WriteError};
 
 use draft::Draft;
 use files::{Fault, Files};
-use plan::Order;
 pub use plan::Plan;
 pub use progress::{AppliedFolder, FolderProgress, WaitingServer};
 
 /// The table and the name of an object.
 type Id = (String, String);
+/// The source of each object.
+type Sources = BTreeMap<Id, SourceRecord>;
+
+/// Who applies which files, and how.
+struct Order {
+    files: Files,
+    source: String,
+    prune: bool,
+    restore: BTreeSet<String>,
+    by: String,
+    /// The tools that servers have listed.
+    tools: Vec<Arc<ToolDocument>>,
+}
 
 /// Tables that are one object, without a name.
 const SINGLE_TABLES: [&str; 2] = ["access", "assistant"];
@@ -81,7 +95,7 @@ const OTHER_TREES: [&str; 7] = [
 /// The trees of access that change without an administrator.
 const BUSY_TREES: [&str; 3] = ["account_proofs", "login_codes", "sessions"];
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourceRecord {
     source: String,
     /// Whether a server is disabled only because secrets are missing.
@@ -90,6 +104,8 @@ pub struct SourceRecord {
     /// `enabled` of a server as its file has it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     enabled: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    former: Option<former::FormerName>,
 }
 
 /// Opens the trees of this family, for the list of all trees.
@@ -302,24 +318,26 @@ impl Setups {
             .parts
             .store
             .follow(&[access::TREES, troupe_registry::TREES, &OTHER_TREES[..]].concat());
-        let (draft, this) = (self.draft().await?, self.clone());
+        let (mut draft, this) = (self.draft().await?, self.clone());
         let order = Order {
             files,
             source: request.source.clone(),
             prune: request.prune,
+            restore: request.restore.iter().cloned().collect(),
             by: by.to_owned(),
             tools,
         };
         let reading = blocking(move || {
             let before = draft.export();
             let digest = this.digest(&order, &wanted, &before)?;
+            let (before, renamed) = this.rename_in(&mut draft, before, &wanted, &order)?;
             let wanted = match order.files.have_masks() {
                 true => redaction::restored(&wanted, &before).map_err(|faults| order.files.error(&faults))?,
                 false => wanted,
             };
-            Ok((draft, order, before, wanted, digest))
+            Ok((draft, renamed, order, before, wanted, digest))
         });
-        let (draft, order, before, mut wanted, digest) = reading.await?;
+        let (draft, renamed, order, before, mut wanted, digest) = reading.await?;
         // Files that were not reviewed must not cause a request.
         if request
             .digest
@@ -346,7 +364,7 @@ impl Setups {
         }
         let this = self.clone();
         let plan = blocking(move || {
-            let mut plan = this.plan_in(draft, before, &wanted, &order)?;
+            let mut plan = this.plan_in(draft, renamed, before, &wanted, &order)?;
             this.parts.store.guard_changes(&mut plan.batch)?;
             Ok(plan)
         });
@@ -380,7 +398,8 @@ impl Setups {
     fn digest(&self, order: &Order, wanted: &Setup, before: &Setup) -> Result<String, SetupError> {
         let mut wanted = json!(wanted);
         wanted.sort_all_objects();
-        let all = serde_json::to_vec(&(&order.source, order.prune, wanted, before, self.managed()?))
+        let options = (&order.source, order.prune, &order.restore);
+        let all = serde_json::to_vec(&(options, wanted, before, self.managed()?))
             .map_err(|error| SetupError::Internal(error.to_string()))?;
         Ok(hex::encode(&Sha256::digest(all)[..DIGEST_BYTES]))
     }

@@ -155,11 +155,6 @@ impl AccessTrees {
         self.keys.put_into(batch, &key.id.to_string(), key)
     }
 
-    /// Stores a changed key that keeps its name.
-    pub fn replace_key(&self, batch: &mut RecordBatch, key: &KeyRecord) -> Result<(), StoreError> {
-        self.keys.put_into(batch, &key.id.to_string(), key)
-    }
-
     /// Removes the keys that were made for these nodes, unless no administrator would be left.
     pub fn remove_keys_of_nodes(
         &self,
