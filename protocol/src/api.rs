@@ -25,6 +25,8 @@ pub const PAGE_ITEMS_DEFAULT: u32 = 50;
 pub const PAGE_ITEMS_MAX: u32 = 500;
 /// Response header with the comma-separated names of the nodes that have not confirmed a change.
 pub const UNCONFIRMED_NODES_HEADER: &str = "troupe-unconfirmed-nodes";
+/// Response header with the mistakes in the setup that a change has caused: comma-separated texts, each percent-encoded.
+pub const WARNING_HEADER: &str = "troupe-warning";
 
 /// One page of a list.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

@@ -54,7 +54,7 @@ pub struct Setup {
     /// Language models.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub language_models: BTreeMap<String, ModelSetup>,
-    /// What must be true afterwards. Expectations are checked, and not stored.
+    /// What must be true afterwards. Expectations are stored, and later changes are checked against them.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub expectations: BTreeMap<String, Expectation>,
     /// Former names and sources of the objects in the files.

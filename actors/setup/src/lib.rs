@@ -9,14 +9,17 @@
 //! - `files`: TOML, and the lines of errors; `names`, `tools`: names that match nothing; `difference`: two setups compared
 //! - `former`: renames, and moves between sources; `belongings`: what removals take, and restores bring back
 //! - `rights`: who gains what; `risks`: what `--strict` refuses; `redaction`: masked credentials
+//! - `expectations`: whether they hold, and what a change does to them; `findings`: what is wrong with the current state
 //! - `progress`: which files of the folder are applied, and which servers wait for secrets
 //!
-//! State: replicated (trees `setup_sources`, `setup_folder` and `setup_folder_error`).
+//! State: replicated (trees `setup_sources`, `setup_expectations`, `setup_folder` and `setup_folder_error`).
 
 mod belongings;
 mod difference;
 mod draft;
+mod expectations;
 mod files;
+mod findings;
 mod former;
 pub mod kinds;
 mod names;
@@ -31,6 +34,7 @@ mod tools;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -56,6 +60,7 @@ use troupe_store::{ReplicatedTree, Store, StoreError, TreeChange, WriteError};
 
 use draft::Draft;
 use files::{Fault, Files};
+pub use findings::{Finding, Findings};
 pub use plan::Plan;
 pub use progress::{AppliedFolder, FolderProgress, WaitingServer};
 
@@ -83,12 +88,13 @@ const DIGEST_BYTES: usize = 16;
 const NOT_FETCHED: &str = "(not fetched)";
 const ERROR_KEY: &str = "error";
 /// The trees on which a plan depends, beside those of access and the registry.
-const OTHER_TREES: [&str; 7] = [
+const OTHER_TREES: [&str; 8] = [
     "catalogs",
     "guards",
     "language_model",
     "language_model_settings",
     "limits",
+    "setup_expectations",
     "setup_sources",
     "virtual_servers",
 ];
@@ -112,6 +118,7 @@ pub struct SourceRecord {
 pub fn open_trees(store: &Store) -> (ReplicatedTree<SourceRecord>, ReplicatedTree<String>) {
     staged_tree(store);
     FolderProgress::open(store);
+    kinds::Expectations::open(store);
     (
         store.replicated("setup_sources", 1),
         store.replicated("setup_folder_error", 1),
@@ -179,6 +186,7 @@ pub struct Setups {
     parts: Arc<SetupParts>,
     sources: ReplicatedTree<SourceRecord>,
     folder_error: ReplicatedTree<String>,
+    findings: Arc<Mutex<Option<findings::Cache>>>,
     pub folder: FolderProgress,
 }
 
@@ -190,6 +198,7 @@ impl Setups {
             parts: Arc::new(parts),
             sources,
             folder_error,
+            findings: Arc::default(),
         }
     }
 

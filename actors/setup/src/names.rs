@@ -98,7 +98,8 @@ impl<'a> Names<'a> {
             let is_server = matches!(reference.target, Target::Server | Target::ServerOrVirtual);
             let is_withdrawn = is_server && !may_be_renamed(reference.target);
             // Single commands accept servers that come later.
-            let is_tolerated = stored.contains(&found) && (!existed || is_withdrawn);
+            let is_tolerated =
+                stored.contains(&found) && (!existed || is_withdrawn) && !is_expectation(&found);
             self.report(&found, reference.is_required() && !is_tolerated, "");
         }
         let in_files = Names::of(wanted, HashSet::new()).ids;
@@ -106,7 +107,8 @@ impl<'a> Names<'a> {
             let (id, reference) = ((found.table, found.object.as_str()), &found.reference);
             let stays = self.ids.contains(&id) && !in_files.contains(&id);
             if stays && reference.need != Need::Attached && former.has(reference) {
-                let is_refused = reference.is_required() && may_be_renamed(reference.target);
+                let is_refused =
+                    reference.is_required() && may_be_renamed(reference.target) && !is_expectation(found);
                 let advice = " after this change; change or remove this object, which is not in the files";
                 self.report(found, is_refused, advice);
             }
@@ -137,6 +139,11 @@ impl<'a> Names<'a> {
     }
 }
 
+/// An expectation grants and restricts nothing, so only its own files must keep its names right.
+fn is_expectation(found: &Use) -> bool {
+    found.table == "expectations"
+}
+
 fn tables_of(target: Target) -> &'static [&'static str] {
     match target {
         Target::Server => &["servers"],
@@ -149,7 +156,7 @@ fn tables_of(target: Target) -> &'static [&'static str] {
     }
 }
 
-fn noun_of(target: Target) -> &'static str {
+pub(super) fn noun_of(target: Target) -> &'static str {
     match target {
         Target::Server | Target::ServerOrVirtual => "server",
         Target::User | Target::Account => "user",

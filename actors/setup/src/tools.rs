@@ -1,7 +1,7 @@
 //! Finds the names of tools and arguments in a setup that the servers do not have. Pure.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use troupe_assistant::tools::document::ToolDocument;
 use troupe_policy::arguments_read_by;
@@ -19,6 +19,8 @@ pub(super) struct Tools<'a> {
     of_server: HashMap<&'a str, Vec<&'a ToolDocument>>,
     before: &'a Setup,
     after: &'a Setup,
+    /// Leaves out patterns, which may be meant for later, and conditions.
+    has_only_names: bool,
 }
 
 impl<'a> Tools<'a> {
@@ -32,6 +34,17 @@ impl<'a> Tools<'a> {
             of_server,
             before,
             after,
+            has_only_names: false,
+        }
+    }
+
+    /// For a state instead of a change: doubts the exact names of tools in all objects.
+    pub fn of_state(listed: &'a [Arc<ToolDocument>], setup: &'a Setup) -> Self {
+        static NOTHING: LazyLock<Setup> = LazyLock::new(Setup::default);
+        Self {
+            before: &NOTHING,
+            has_only_names: true,
+            ..Self::new(listed, setup, setup)
         }
     }
 
@@ -141,10 +154,14 @@ impl<'a> Tools<'a> {
         for pattern in rule
             .tools
             .iter()
+            .filter(|pattern| !(self.has_only_names && pattern.contains('*')))
             .filter(|pattern| !tools.iter().any(|tool| fits(pattern, tool)))
         {
             let text = no_tool(pattern, tools.iter().map(|tool| tool.name.as_str()));
             doubts.push(Fault::at(&["rules", name, "tools"], text));
+        }
+        if self.has_only_names {
+            return doubts;
         }
         tools.retain(|tool| rule.tools.is_empty() || rule.tools.iter().any(|pattern| fits(pattern, tool)));
         for argument in rule

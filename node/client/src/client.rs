@@ -12,6 +12,7 @@ use std::{
 use futures::StreamExt;
 use http::HeaderMap;
 use parking_lot::Mutex;
+use percent_encoding::percent_decode_str;
 use reqwest::{Method, RequestBuilder, StatusCode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -20,7 +21,7 @@ use tokio_util::io::ReaderStream;
 use troupe_machine::data_dir_default;
 use troupe_protocol::jsonrpc::edit::with_valid_escapes;
 use troupe_protocol::{
-    api::UNCONFIRMED_NODES_HEADER,
+    api::{UNCONFIRMED_NODES_HEADER, WARNING_HEADER},
     error::{Code, Problem},
 };
 use url::Url;
@@ -76,6 +77,10 @@ pub struct Client {
     http: reqwest::Client,
     /// Names of the nodes that have not confirmed a change of this client.
     unconfirmed: Mutex<BTreeSet<String>>,
+    /// The node's warnings about the changes of this client.
+    warnings: Mutex<Vec<String>>,
+    /// Unknown servers and tools about which the command has already warned.
+    pub(crate) doubted: Mutex<BTreeSet<String>>,
 }
 
 impl Client {
@@ -115,6 +120,8 @@ impl Client {
             key,
             http,
             unconfirmed: Mutex::default(),
+            warnings: Mutex::default(),
+            doubted: Mutex::default(),
         })
     }
 
@@ -123,8 +130,23 @@ impl Client {
         &self.base
     }
 
-    /// Prints a warning if nodes have not confirmed the changes of this client. With `--json`, the warning is a line of JSON.
-    pub fn warn_of_unconfirmed_nodes(&self, output: Output) {
+    /// Prints the node's warnings about the changes of this client. With `--json`, each is a line of JSON.
+    pub fn warn_of_changes(&self, output: Output) {
+        let doubted = self.doubted.lock();
+        for warning in self.warnings.lock().iter() {
+            if output.json {
+                let _ = writeln!(io::stderr(), "{}", json!({ "warning": warning }));
+            } else if !doubted
+                .iter()
+                .any(|name| warning.contains(&format!("matches `{name}`")))
+            {
+                output.note(&format!("warning: {warning}"));
+            }
+        }
+        self.warn_of_unconfirmed_nodes(output);
+    }
+
+    fn warn_of_unconfirmed_nodes(&self, output: Output) {
         let nodes = Vec::from_iter(self.unconfirmed.lock().iter().cloned());
         let subject = match nodes.as_slice() {
             [] => return,
@@ -341,6 +363,11 @@ impl Client {
         if let Some(names) = unconfirmed.and_then(|names| names.to_str().ok()) {
             let names = names.split(',').map(|name| name.trim().to_owned());
             self.unconfirmed.lock().extend(names);
+        }
+        let warnings = answer.headers().get(WARNING_HEADER);
+        if let Some(texts) = warnings.and_then(|texts| texts.to_str().ok()) {
+            let decoded = |text: &str| percent_decode_str(text.trim()).decode_utf8_lossy().into_owned();
+            self.warnings.lock().extend(texts.split(',').map(decoded));
         }
         let bytes = answer.bytes().await.map_err(|error| self.unreachable(&error))?;
         if status.is_success() {

@@ -130,6 +130,8 @@ async fn warn_by(client: &Client, names: &[Names], means: NamesTool, output: Out
         let tools: Vec<(String, String)> = tools.collect();
         for warning in warnings(names, &servers, &tools, means) {
             output.note(&warning);
+            let checked = names.servers.iter().chain(&names.tools);
+            client.doubted.lock().extend(checked.cloned());
         }
     }
 }

@@ -375,7 +375,7 @@ async fn ask_node(target: &Target, command: Command, output: Output) -> Result<E
     };
     // With `--json`, the standard error of a failed command is one document.
     if outcome.is_ok() || !output.json {
-        client.warn_of_unconfirmed_nodes(output);
+        client.warn_of_changes(output);
     }
     match outcome {
         Err(error) if !output.json => Err(unknown_names::with_suggestion(&client, error).await),

@@ -42,6 +42,13 @@ export function whenUnconfirmed(listener: (nodes: string) => void): void {
   onUnconfirmed = listener;
 }
 
+let onWarning: (text: string) => void = () => {};
+
+/** Sets what runs for each mistake in the setup that a change has caused. */
+export function whenWarned(listener: (text: string) => void): void {
+  onWarning = listener;
+}
+
 export function get<T>(path: string, query?: Query, options?: CallOptions): Promise<T> {
   return call<T>("GET", withQuery(path, query), undefined, options);
 }
@@ -104,6 +111,7 @@ export async function request(method: string, path: string, body: unknown, optio
   const unconfirmed = response.headers.get("troupe-unconfirmed-nodes");
   // The header also follows a sign-in, which withdraws nothing.
   if (unconfirmed && path !== "/api/v1/login") onUnconfirmed(unconfirmed);
+  for (const text of response.headers.get("troupe-warning")?.split(",") ?? []) onWarning(decodeURIComponent(text.trim()));
   return response;
 }
 

@@ -1,5 +1,5 @@
 // Short notices that disappear by themselves.
-import { ProblemError, whenUnconfirmed } from "./api";
+import { ProblemError, whenUnconfirmed, whenWarned } from "./api";
 
 export type Toast = { id: number; tone: "ok" | "bad"; text: string; code?: string };
 
@@ -32,6 +32,7 @@ class Toasts {
 }
 
 export const toasts = new Toasts();
+whenWarned((text) => toasts.failed("Saved, with a warning", text));
 whenUnconfirmed((nodes) =>
   toasts.failed(`Not confirmed by ${nodes}`, "the change is saved, and applies there after the next connection to the cluster."),
 );

@@ -6,6 +6,7 @@
 
 mod catalog;
 mod command;
+mod expectation;
 mod guard;
 mod limit;
 mod table;
@@ -22,17 +23,19 @@ use troupe_store::{RecordBatch, ReplicatedTree, StoreError, WriteError};
 use crate::SetupParts;
 pub use catalog::Catalogs;
 pub use command::Prepared;
+pub(crate) use expectation::Expectations;
 pub use guard::Guards;
 pub use limit::Limits;
 use table::Table;
 pub use virtual_server::VirtualServers;
 
 /// Each kind comes after those that its check depends on.
-pub(crate) const KINDS: [Table; 4] = [
+pub(crate) const KINDS: [Table; 5] = [
     Table::of::<VirtualServers>(),
     Table::of::<Catalogs>(),
     Table::of::<Limits>(),
     Table::of::<Guards>(),
+    Table::of::<Expectations>(),
 ];
 
 /// A kind of object.
@@ -76,6 +79,14 @@ pub trait Kind: 'static {
 
     fn remove_into(parts: &SetupParts, batch: &mut RecordBatch, name: &str) {
         Self::tree(parts).remove_into(batch, name);
+    }
+
+    fn advice_if_full() -> String {
+        format!(
+            "first remove a {} with `troupe {} remove NAME`",
+            Self::NOUN,
+            Self::COMMAND
+        )
     }
 
     /// Waits until this node uses the records that it has received.
@@ -150,9 +161,9 @@ fn check_room<K: Kind>(parts: &SetupParts, set: &[&str], removed: &[&str]) -> Re
         names.remove(name);
     }
     if has_new && names.len() > K::OBJECTS_MAX {
-        let (max, noun, command) = (K::OBJECTS_MAX, K::NOUN, K::COMMAND);
+        let (max, noun, advice) = (K::OBJECTS_MAX, K::NOUN, K::advice_if_full());
         let text = format!(
-            "there would be {} {noun}s, but the maximum is {max}; first remove a {noun} with `troupe {command} remove NAME`",
+            "there would be {} {noun}s, but the maximum is {max}; {advice}",
             names.len()
         );
         return Err(ObjectError::Refused { code: K::FULL, text });

@@ -54,7 +54,9 @@ pub fn routes(state: ApiState) -> Router {
         .merge(official::routes())
         .route_layer(middleware::from_fn(withdrawals::name_unconfirmed))
         .route_layer(middleware::from_fn_with_state(state.clone(), everywhere::direct))
-        .route_layer(middleware::from_fn_with_state(state.clone(), limit_time));
+        .route_layer(middleware::from_fn_with_state(state.clone(), limit_time))
+        // Outside the timeout, which must not turn a change that was made into an error.
+        .route_layer(middleware::from_fn_with_state(state.clone(), status::findings::name_new));
     Router::new()
         .merge(timed)
         .route("/healthz", get(probes::healthz))

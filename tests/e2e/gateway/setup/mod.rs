@@ -3,6 +3,7 @@
 mod access;
 mod apply;
 mod belongings;
+mod checks;
 mod former;
 mod large;
 mod names;

@@ -1,6 +1,7 @@
 //! The status of the node.
 
 pub(crate) mod cluster;
+pub(crate) mod findings;
 pub(crate) mod setup;
 pub(crate) mod sharing;
 
@@ -8,7 +9,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use axum::{Json, extract::State};
 use troupe_backup::LastBackup;
-use troupe_edge::certificates::CertificateStore;
+use troupe_edge::{Caller, certificates::CertificateStore};
 use troupe_models::speech::language::Spoken;
 use troupe_protocol::health::HealthStatus;
 use troupe_protocol::{
@@ -49,8 +50,13 @@ pub fn routes() -> OpenApiRouter<ApiState> {
     params(("node" = Option<String>, Query, description = "name or ID of a member; default: this node")),
     responses((status = 200, body = NodeStatus))
 )]
-async fn show_status(State(state): State<ApiState>) -> Json<NodeStatus> {
-    Json(status_of(&state).await)
+async fn show_status(State(state): State<ApiState>, caller: Caller) -> Json<NodeStatus> {
+    let mut status = status_of(&state).await;
+    status
+        .warnings
+        .extend(findings::warnings(&state, &caller.principal).await);
+    status.warnings.sort_by_key(|warning| Reverse(warning.severity));
+    Json(status)
 }
 
 /// Combines the published states of the node's parts.

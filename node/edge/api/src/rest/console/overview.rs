@@ -75,6 +75,10 @@ pub(super) async fn show_overview(
     if matches!(scope, Scope::Everywhere { .. }) {
         overview.warnings = of_cluster(&state, state.cluster.status().await);
         overview.warnings.extend(status::call_warnings(&state).await);
+        let findings = status::findings::warnings(&state, &caller.principal).await;
+        overview
+            .warnings
+            .extend(findings.into_iter().map(Attention::from));
         add_servers(&state, &mut overview);
     }
     of_nodes.sort_by_key(|found| found.node);

@@ -1,0 +1,215 @@
+//! Whether expectations hold in a state, and what a change does to them. Pure.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use troupe_policy::{Known, Policy};
+use troupe_protocol::access::SecretName;
+use troupe_protocol::setup::{Expectation, RiskKind, Setup, SetupAction, SetupReport, SetupRisk};
+
+use crate::files::{Fault, Files};
+use crate::kinds::{Expectations, Kind};
+use crate::names::Names;
+use crate::tools::Tools;
+use crate::{Id, SourceRecord};
+
+const TABLE: &str = Expectations::TABLE;
+/// Of failed expectations, and of notes about expectations.
+const LINES_MAX: usize = 20;
+
+/// A setup with all that decides its expectations.
+pub(super) struct State<'a> {
+    setup: &'a Setup,
+    policy: &'a Policy,
+    known: &'a Known,
+    tools: Tools<'a>,
+}
+
+pub(super) enum Verdict {
+    /// With the name that the tool has at its server.
+    Holds(Expectation),
+    Broken(String),
+    /// The server lacks the tool.
+    NoTool(Fault),
+    /// The caller or the server does not exist; `names` reports that.
+    Dangles,
+}
+
+impl<'a> State<'a> {
+    pub fn new(setup: &'a Setup, policy: &'a Policy, known: &'a Known, tools: Tools<'a>) -> Self {
+        Self {
+            setup,
+            policy,
+            known,
+            tools,
+        }
+    }
+
+    pub fn verdicts(&self, expectations: &BTreeMap<String, Expectation>) -> BTreeMap<String, Verdict> {
+        let mut verdicts = BTreeMap::new();
+        // Deciding costs a copy of the policy.
+        if expectations.is_empty() {
+            return verdicts;
+        }
+        let alone = Setup {
+            expectations: expectations.clone(),
+            ..Setup::default()
+        };
+        for found in Names::of(self.setup, self.policy.key_names().collect()).dangling(&alone) {
+            if found.reference.is_required() {
+                verdicts.insert(found.object, Verdict::Dangles);
+            }
+        }
+        let mut resolved = BTreeMap::new();
+        for (name, expectation) in expectations {
+            match self.tools.resolved(name, expectation) {
+                _ if verdicts.contains_key(name) => {}
+                Ok(expectation) => drop(resolved.insert(name.clone(), expectation)),
+                Err(fault) => drop(verdicts.insert(name.clone(), Verdict::NoTool(fault))),
+            }
+        }
+        let reasons = self
+            .policy
+            .contradictions(&Vec::from_iter(resolved.values()), self.known);
+        for ((name, expectation), reason) in resolved.into_iter().zip(reasons) {
+            verdicts.insert(name, reason.map_or(Verdict::Holds(expectation), Verdict::Broken));
+        }
+        verdicts
+    }
+}
+
+/// The wanted setup without the expectations that would replace one of another source.
+pub(super) fn storable<'a>(
+    wanted: &'a Setup,
+    sources: &BTreeMap<Id, SourceRecord>,
+    source: &str,
+) -> Cow<'a, Setup> {
+    let mut storable = Cow::Borrowed(wanted);
+    for name in wanted.expectations.keys() {
+        if source_of(sources, name).is_some_and(|other| other != source) {
+            storable.to_mut().expectations.remove(name);
+        }
+    }
+    storable
+}
+
+fn source_of<'a>(sources: &'a BTreeMap<Id, SourceRecord>, name: &str) -> Option<&'a str> {
+    Some(&sources.get(&(TABLE.to_owned(), name.to_owned()))?.source)
+}
+
+/// The states before and after an apply.
+pub(super) struct Transition<'a> {
+    pub before: State<'a>,
+    pub after: State<'a>,
+    /// The servers that are disabled afterwards, because they lack secrets.
+    pub waiting: &'a BTreeMap<String, Vec<SecretName>>,
+}
+
+impl Transition<'_> {
+    /// Holds the change against the expectations of the files, and against the stored ones.
+    pub fn check(
+        self,
+        wanted: &Setup,
+        files: &Files,
+        sources: &BTreeMap<Id, SourceRecord>,
+        report: &mut SetupReport,
+    ) {
+        let (mut failed, mut notes) = (Vec::new(), Vec::from_iter(take_changes(report)));
+        for (name, verdict) in self.verdicts_after(&wanted.expectations) {
+            if let Verdict::Broken(reason) = verdict {
+                failed.push(files.in_words(&Fault::at(&[TABLE, &name], format!("does not hold: {reason}"))));
+            }
+            if self.after.setup.expectations.get(&name) != wanted.expectations.get(&name) {
+                let reason = match source_of(sources, &name) {
+                    Some(other) => format!("the source {other} has another of this name; rename one of them"),
+                    None => "some nodes cannot store it; apply again after their upgrade".to_owned(),
+                };
+                notes.push(format!(
+                    "{TABLE}.{name}: is checked, but not stored, because {reason}"
+                ));
+            }
+        }
+        let mut stored = self.after.setup.expectations.clone();
+        stored.retain(|name, expectation| wanted.expectations.get(name) != Some(expectation));
+        let mut verdicts = self.verdicts_after(&stored);
+        verdicts.retain(|_, verdict| matches!(verdict, Verdict::Broken(_) | Verdict::NoTool(_)));
+        let mut former = self.before.setup.expectations.clone();
+        former.retain(|name, _| verdicts.contains_key(name));
+        let former = self.before.verdicts(&former);
+        for (name, verdict) in verdicts {
+            let source = source_of(sources, &name).unwrap_or_default();
+            let place = format!("{TABLE}.{name} of the source {source}");
+            match (former.get(&name), verdict) {
+                (Some(Verdict::Broken(_)), _) => {}
+                (_, Verdict::Broken(reason)) if !stored[&name].allowed => failed.push(format!(
+                    "{place} does not hold after this change: {reason}; if that is intended, first change or prune the \
+                     expectation in that source"
+                )),
+                // A withdrawal is never refused.
+                (Some(Verdict::Holds(_)), Verdict::Broken(reason)) => {
+                    notes.push(format!("{place} does not hold after this change: {reason}"));
+                    report.risks.push(SetupRisk {
+                        kind: RiskKind::Stops,
+                        table: TABLE.to_owned(),
+                        name,
+                        text: format!("no longer holds: {reason}"),
+                    });
+                }
+                (Some(Verdict::Holds(_)), Verdict::NoTool(fault)) => {
+                    notes.push(format!("{place}: {}", fault.text));
+                }
+                _ => {}
+            }
+        }
+        report.risks.sort();
+        report
+            .failed_expectations
+            .extend(failed.into_iter().take(LINES_MAX));
+        report.notes.extend(notes.into_iter().take(LINES_MAX));
+    }
+
+    fn verdicts_after(&self, expectations: &BTreeMap<String, Expectation>) -> BTreeMap<String, Verdict> {
+        let mut verdicts = self.after.verdicts(expectations);
+        for verdict in verdicts.values_mut() {
+            if let Verdict::Holds(expectation) = verdict
+                && expectation.allowed
+                && let Some(server) = self.stopped_server(expectation)
+            {
+                *verdict = Verdict::Broken(format!("the server {server} stops, because a secret is missing"));
+            }
+        }
+        verdicts
+    }
+
+    /// A server of the expectation, if all of them ran before and now wait for secrets.
+    fn stopped_server(&self, expectation: &Expectation) -> Option<String> {
+        let (setup, name) = (self.after.setup, expectation.server.as_str());
+        let mut servers = vec![name];
+        if let Some(definition) = setup.virtual_servers.get(name)
+            && !setup.servers.contains_key(name)
+        {
+            let tool = expectation.tool.as_deref();
+            let items = definition.items.iter();
+            let items =
+                items.filter(|item| item.is_whole() || tool.is_none_or(|tool| item.exposed_name() == tool));
+            servers = items.map(|item| item.server.as_str()).collect();
+        }
+        let is_stopped = |server: &&str| {
+            let former = self.before.setup.servers.get(*server);
+            self.waiting.contains_key(*server) && former.is_some_and(|former| former.enabled != Some(false))
+        };
+        let first = servers.first()?;
+        servers.iter().all(is_stopped).then(|| (*first).to_owned())
+    }
+}
+
+/// Replaces the changes of expectations by a note: programs read `changes` as changes of the cluster's behaviour.
+fn take_changes(report: &mut SetupReport) -> Option<String> {
+    let own = Vec::from_iter(report.changes.extract_if(.., |change| change.table == TABLE));
+    let removed = own
+        .iter()
+        .filter(|change| change.action == SetupAction::Remove)
+        .count();
+    let stored = own.len() - removed;
+    (!own.is_empty()).then(|| format!("expectations: {stored} newly stored, {removed} removed"))
+}

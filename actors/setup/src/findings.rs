@@ -1,0 +1,235 @@
+//! What is wrong with the current setup: names that match nothing, tools that servers lack, and expectations that do not hold.
+//!
+//! State: cached, until something changes on which the findings depend.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use troupe_assistant::tools::document::ToolDocument;
+use troupe_language_model::ModelsDraft;
+use troupe_policy::{Known, Policy};
+use troupe_protocol::access::{Principal, RuleEffect};
+use troupe_protocol::api::Severity;
+use troupe_protocol::server::NewServer;
+use troupe_protocol::setup::{Expectation, GroupSetup, Setup, UserSetup};
+use troupe_registry::RegistryView;
+use troupe_registry::virtual_servers::VirtualServers;
+use troupe_store::replicated::TreeFeed;
+
+use crate::expectations::{State, Verdict};
+use crate::files::{Fault, printable};
+use crate::kinds::KINDS;
+use crate::names::{Names, noun_of};
+use crate::references::Need;
+use crate::tools::Tools;
+use crate::{OTHER_TREES, SetupError, SetupParts, Setups, blocking};
+
+/// A probable mistake in one object. It has names that only administrators may see.
+#[derive(Debug, Clone)]
+pub struct Finding {
+    pub table: String,
+    /// `Warning` if the object is meant to restrict, and may fail to; otherwise `Info`.
+    pub severity: Severity,
+    pub text: String,
+}
+
+/// The findings by a key that stays the same as long as the mistake does.
+pub type Findings = BTreeMap<String, Finding>;
+
+/// The last findings, and what they were made from.
+pub(super) struct Cache {
+    changes: TreeFeed,
+    views: Views,
+    findings: Arc<Findings>,
+    known: Known,
+    /// The names that match nothing.
+    missing: Vec<String>,
+    /// The expectations that hold.
+    holding: BTreeMap<String, Expectation>,
+}
+
+struct Views {
+    policy: Arc<Policy>,
+    registry: Arc<RegistryView>,
+    virtual_servers: Arc<VirtualServers>,
+    tools: Vec<Arc<ToolDocument>>,
+}
+
+impl Setups {
+    /// The findings of the state that this node uses. `tools` are those that servers have listed.
+    ///
+    /// # Errors
+    /// When the store cannot read.
+    pub async fn findings(&self, tools: Vec<Arc<ToolDocument>>) -> Result<Arc<Findings>, SetupError> {
+        let this = self.clone();
+        blocking(move || {
+            let (parts, mut slot) = (&*this.parts, this.findings.lock());
+            let views = Views {
+                policy: parts.access.policy().load_full(),
+                registry: parts.registry.view(),
+                virtual_servers: parts.virtual_servers.view(),
+                tools,
+            };
+            let cache = match slot.take().and_then(|cache| cache.updated(&views)) {
+                Some(cache) => cache,
+                None => Cache::new(parts, views)?,
+            };
+            Ok(Arc::clone(&slot.insert(cache).findings))
+        })
+        .await
+    }
+}
+
+impl Cache {
+    fn new(parts: &SetupParts, views: Views) -> Result<Self, SetupError> {
+        let changes = parts.store.follow(&OTHER_TREES);
+        let setup = outline(parts, &views)?;
+        let mut known = Known::default();
+        for server in views.virtual_servers.values() {
+            let shares_name = setup.servers.contains_key(server.name.as_str());
+            known.virtual_servers.push((Arc::clone(server), shares_name));
+        }
+        let tools = Tools::of_state(&views.tools, &setup);
+        let (mut faults, mut missing) = (tools.doubts(), Vec::new());
+        for found in Names::of(&setup, views.policy.key_names().collect()).dangling(&setup) {
+            let reference = found.reference;
+            if !reference.is_pattern() && reference.need != Need::Prefix {
+                let text = format!("no {} matches `{}`", noun_of(reference.target), reference.name);
+                faults.push(Fault::at(&[found.table, &found.object, reference.field], text));
+                missing.push(reference.name);
+            }
+        }
+        let (mut findings, mut holding) = (Findings::new(), BTreeMap::new());
+        let verdicts = State::new(&setup, &views.policy, &known, tools).verdicts(&setup.expectations);
+        for (name, verdict) in verdicts {
+            match verdict {
+                Verdict::Holds(expectation) => drop(holding.insert(name, expectation)),
+                Verdict::Broken(reason) => {
+                    findings.extend([broken(&name, &setup.expectations[&name], &reason)])
+                }
+                Verdict::NoTool(fault) => faults.push(fault),
+                Verdict::Dangles => {}
+            }
+        }
+        for Fault { mut path, text } in faults {
+            let (table, severity) = (path[0].clone(), severity(restricts(&setup, &path[0], &path[1])));
+            path.retain(|part| !part.is_empty());
+            let text = printable(&format!("{}: {text}", path.join(".")));
+            findings.insert(
+                text.clone(),
+                Finding {
+                    table,
+                    severity,
+                    text,
+                },
+            );
+        }
+        Ok(Self {
+            changes,
+            views,
+            findings: Arc::new(findings),
+            known,
+            missing,
+            holding,
+        })
+    }
+
+    /// The cache for these views, if at most users and keys were added. Those come by the thousand, so only they are checked.
+    fn updated(mut self, views: &Views) -> Option<Self> {
+        let own = &self.views;
+        let is_same = self.changes.drain().is_none()
+            && Arc::ptr_eq(&own.registry, &views.registry)
+            && Arc::ptr_eq(&own.virtual_servers, &views.virtual_servers)
+            && own
+                .tools
+                .iter()
+                .map(Arc::as_ptr)
+                .eq(views.tools.iter().map(Arc::as_ptr));
+        if !is_same {
+            return None;
+        }
+        if Arc::ptr_eq(&own.policy, &views.policy) {
+            return Some(self);
+        }
+        let added: Vec<Principal> = views.policy.callers_added_since(&own.policy)?;
+        if added.iter().any(|caller| self.missing.contains(&caller.name)) {
+            return None;
+        }
+        self.views.policy = Arc::clone(&views.policy);
+        for (name, expectation) in std::mem::take(&mut self.holding) {
+            match views
+                .policy
+                .contradiction(&expectation, &self.known, &added, None)
+            {
+                Some(reason) => {
+                    Arc::make_mut(&mut self.findings).extend([broken(&name, &expectation, &reason)])
+                }
+                None => drop(self.holding.insert(name, expectation)),
+            }
+        }
+        Some(self)
+    }
+}
+
+/// The setup as far as findings depend on it. Servers, users and groups have little more than their names.
+fn outline(parts: &SetupParts, views: &Views) -> Result<Setup, SetupError> {
+    let mut setup = Setup::default();
+    for kind in KINDS {
+        (kind.export)(parts, &mut setup)?;
+    }
+    ModelsDraft::read(&parts.language_model)?.export_into(&mut setup);
+    for entry in views.registry.entries() {
+        let server = NewServer {
+            enabled: Some(entry.operation.enabled),
+            ..NewServer::default()
+        };
+        setup.servers.insert(entry.name.to_string(), server);
+    }
+    for user in views.policy.users() {
+        setup.users.insert(user.name.clone(), UserSetup::default());
+    }
+    for group in views.policy.groups() {
+        let outline = GroupSetup {
+            owns: group.delegation.owns.clone(),
+            ..GroupSetup::default()
+        };
+        setup.groups.insert(group.name.clone(), outline);
+    }
+    for rule in views.policy.rules() {
+        let name = rule
+            .definition
+            .name
+            .clone()
+            .unwrap_or_else(|| rule.id.to_string());
+        setup.rules.insert(name, rule.definition.clone());
+    }
+    setup.access = Some(views.policy.access_default().clone());
+    Ok(setup)
+}
+
+/// The key leaves out the reason, which names any one of the callers.
+fn broken(name: &str, expectation: &Expectation, reason: &str) -> (String, Finding) {
+    let key = format!("expectations.{name}");
+    let finding = Finding {
+        table: "expectations".to_owned(),
+        severity: severity(!expectation.allowed),
+        text: printable(&format!("{key}: does not hold: {reason}")),
+    };
+    (key, finding)
+}
+
+fn restricts(setup: &Setup, table: &str, name: &str) -> bool {
+    match table {
+        "rules" => setup.rules[name].effect != RuleEffect::Allow,
+        "expectations" => !setup.expectations[name].allowed,
+        other => matches!(other, "guards" | "limits"),
+    }
+}
+
+fn severity(restricts: bool) -> Severity {
+    if restricts {
+        Severity::Warning
+    } else {
+        Severity::Info
+    }
+}

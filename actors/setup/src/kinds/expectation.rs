@@ -1,0 +1,71 @@
+//! Expectations. Only files write them.
+
+use std::collections::BTreeMap;
+
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::error::Code;
+use troupe_protocol::setup::{Expectation, Setup};
+use troupe_store::{ReplicatedTree, Store};
+
+use super::{Context, Kind, ObjectError};
+use crate::SetupParts;
+
+const NAME_BYTES_MAX: usize = 400;
+
+pub(crate) struct Expectations;
+
+impl Expectations {
+    pub fn open(store: &Store) -> ReplicatedTree<Expectation> {
+        store.replicated("setup_expectations", 1)
+    }
+}
+
+impl Kind for Expectations {
+    type Definition = Expectation;
+    type Record = Expectation;
+
+    const TABLE: &'static str = "expectations";
+    const NOUN: &'static str = "expectation";
+    const COMMAND: &'static str = "apply";
+    const OBJECTS_MAX: usize = 10_000;
+    const NOT_FOUND: Code = Code::InvalidSetup;
+    const FULL: Code = Code::InvalidSetup;
+
+    fn tree(parts: &SetupParts) -> ReplicatedTree<Expectation> {
+        Self::open(&parts.store)
+    }
+
+    fn objects(setup: &Setup) -> &BTreeMap<String, Expectation> {
+        &setup.expectations
+    }
+
+    fn objects_mut(setup: &mut Setup) -> &mut BTreeMap<String, Expectation> {
+        &mut setup.expectations
+    }
+
+    fn definition(record: Expectation) -> Option<Expectation> {
+        Some(record)
+    }
+
+    fn record(
+        context: &Context<'_>,
+        name: &str,
+        wanted: &Expectation,
+        _: Option<Expectation>,
+    ) -> Result<Option<Expectation>, ObjectError> {
+        if !(1..=NAME_BYTES_MAX).contains(&name.len()) {
+            let text = format!("the name must have 1 to {NAME_BYTES_MAX} bytes");
+            let code = Code::InvalidSetup;
+            return Err(ObjectError::Refused { code, text });
+        }
+        // Older nodes would apply setups without checking it.
+        let is_stored = context.parts.registry.cluster_format() >= ClusterFormat::V4;
+        Ok(is_stored.then(|| wanted.clone()))
+    }
+
+    fn advice_if_full() -> String {
+        "remove expectations from the files, and apply with --prune".to_owned()
+    }
+
+    async fn refresh(_: &SetupParts) {}
+}

@@ -1,0 +1,141 @@
+//! Findings about the setup, for administrators: all of them in the status, and the new ones in the response to a change.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use axum::{
+    extract::{MatchedPath, Request, State},
+    middleware::Next,
+    response::Response,
+};
+use http::HeaderValue;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use troupe_edge::Caller;
+use troupe_protocol::{
+    access::{Principal, Role},
+    api::{WARNING_HEADER, Warning},
+    text::shortened,
+};
+use troupe_setup::{Finding, Findings};
+
+use crate::state::ApiState;
+
+const SHOWN_MAX: usize = 10;
+const TEXT_CHARS_MAX: usize = 300;
+/// Reverse proxies refuse responses with more than 4 KiB of headers.
+const HEADER_BYTES_MAX: usize = 2_000;
+/// A comma separates the values of a header.
+const ENCODED: &AsciiSet = &CONTROLS.add(b'%').add(b',');
+const VIRTUAL_SERVER_PATH: &str = "/api/v1/virtual/{name}";
+/// The routes that change objects of the setup. An apply reports its findings itself.
+const CHANGING_PATHS: [&str; 21] = [
+    "/api/v1/access/default",
+    "/api/v1/access/rules",
+    "/api/v1/access/rules/{id}",
+    "/api/v1/catalog-entries/{name}/install",
+    "/api/v1/groups",
+    "/api/v1/groups/{name}",
+    "/api/v1/guards/{name}",
+    "/api/v1/keys",
+    "/api/v1/keys/{id}",
+    "/api/v1/language-model",
+    "/api/v1/language-models/{name}",
+    "/api/v1/limits/{name}",
+    "/api/v1/servers",
+    "/api/v1/servers/import",
+    "/api/v1/servers/{name}",
+    "/api/v1/users",
+    "/api/v1/users/{name}",
+    "/api/v1/users/{name}/accounts",
+    "/api/v1/users/{name}/accounts/{account}",
+    "/v0.1/publish",
+    VIRTUAL_SERVER_PATH,
+];
+
+/// The current findings as warnings; none for other callers than administrators.
+pub(crate) async fn warnings(state: &ApiState, principal: &Principal) -> Vec<Warning> {
+    let warning = |severity, text| Warning {
+        code: "setup_finding".to_owned(),
+        severity,
+        text,
+        subject: String::new(),
+    };
+    let findings = current(state, principal).await.unwrap_or_default();
+    let (findings, mut warnings) = (by_severity(findings.values()), Vec::new());
+    for finding in findings.iter().take(SHOWN_MAX) {
+        warnings.push(warning(
+            finding.severity,
+            shortened(&finding.text, TEXT_CHARS_MAX),
+        ));
+    }
+    if let Some(next) = findings.get(SHOWN_MAX) {
+        let text = format!("further findings about the setup: {}", findings.len() - SHOWN_MAX);
+        warnings.push(warning(next.severity, text));
+    }
+    warnings
+}
+
+/// Middleware: adds the findings that a change has caused to its response.
+pub(crate) async fn name_new(State(state): State<ApiState>, request: Request, next: Next) -> Response {
+    let route = request.extensions().get::<MatchedPath>().map(MatchedPath::as_str);
+    let is_change = !request.method().is_safe() && route.is_some_and(|route| CHANGING_PATHS.contains(&route));
+    let is_virtual_server = route == Some(VIRTUAL_SERVER_PATH);
+    let Some(caller) = request
+        .extensions()
+        .get::<Caller>()
+        .filter(|_| is_change)
+        .cloned()
+    else {
+        return next.run(request).await;
+    };
+    let before = current(&state, &caller.principal).await;
+    let mut response = next.run(request).await;
+    if response.status().is_success()
+        && let Some(before) = before
+        && let Some(after) = current(&state, &caller.principal).await
+    {
+        let new = after.iter().filter(|(key, _)| !before.contains_key(*key));
+        let mut new = by_severity(new.map(|(_, finding)| finding));
+        // The body has the warnings about the items.
+        new.retain(|finding| !(is_virtual_server && finding.table == "virtual_servers"));
+        if !new.is_empty()
+            && let Ok(value) = HeaderValue::from_str(&header_of(&new))
+        {
+            response.headers_mut().insert(WARNING_HEADER, value);
+        }
+    }
+    response
+}
+
+async fn current(state: &ApiState, principal: &Principal) -> Option<Arc<Findings>> {
+    if !principal.may(Role::Admin) || principal.is_restricted {
+        return None;
+    }
+    let findings = state.setups.findings(state.router.all_tools()).await;
+    findings
+        .inspect_err(|error| tracing::warn!(%error, "cannot check the setup"))
+        .ok()
+}
+
+fn by_severity<'a>(findings: impl Iterator<Item = &'a Finding>) -> Vec<&'a Finding> {
+    let mut findings = Vec::from_iter(findings);
+    findings.sort_by_key(|finding| Reverse(finding.severity));
+    findings
+}
+
+fn header_of(findings: &[&Finding]) -> String {
+    let (mut values, mut bytes) = (Vec::new(), 0);
+    for finding in findings {
+        let value = utf8_percent_encode(&shortened(&finding.text, TEXT_CHARS_MAX), ENCODED).to_string();
+        bytes += value.len();
+        if bytes > HEADER_BYTES_MAX || values.len() == SHOWN_MAX {
+            let more = findings.len() - values.len();
+            values.push(format!(
+                "further findings about the setup: {more}; see `troupe status`"
+            ));
+            break;
+        }
+        values.push(value);
+    }
+    values.join(", ")
+}
