@@ -10,6 +10,7 @@ use troupe_store::RecordBatch;
 
 use crate::difference::{FINDINGS_SHOWN_MAX, Objects, between, listed, objects_of};
 use crate::draft::Draft;
+use crate::expectations::{State, Transition, storable};
 use crate::files::{Fault, printable};
 use crate::former::{Renamed, of_other_source, suspected_renames};
 use crate::names::Names;
@@ -43,7 +44,7 @@ impl Setups {
         let sources = std::mem::take(&mut renamed.sources);
         draft.registry.enabled_in_files = crate::progress::enabled_in_files(&sources);
         let objects = objects_of(&before);
-        let former_policy = draft.directory.policy();
+        let (former_policy, former_known) = (draft.directory.policy(), draft.known());
         let mut report = SetupReport::default();
         let left_over = left_over(order, &sources, &objects, &mut report);
         let pruned = if order.prune {
@@ -64,7 +65,7 @@ impl Setups {
         } = names;
         report.notes.extend(notes);
         if faults.is_empty() {
-            faults = draft.change(wanted, &pruned, by);
+            faults = draft.change(&storable(wanted, &sources, source), &pruned, by);
         }
         report.notes.append(&mut draft.registry.notes);
         report.notes.append(&mut draft.directory.notes);
@@ -78,12 +79,8 @@ impl Setups {
             .notes
             .extend(suspected_renames(&left_over, &objects, &objects_after));
         let tools = Tools::new(&order.tools, &before, &after);
-        let mut expectations = Vec::new();
         for (name, expectation) in &wanted.expectations {
-            match tools.resolved(name, expectation) {
-                Ok(resolved) => expectations.push(resolved),
-                Err(fault) => faults.push(fault),
-            }
+            faults.extend(tools.resolved(name, expectation).err());
         }
         if !faults.is_empty() {
             return Err(files.error(&faults));
@@ -96,23 +93,21 @@ impl Setups {
 
         let policy = draft.directory.policy();
         let known = draft.known();
-        let contradictions = policy.contradictions(&Vec::from_iter(&expectations), &known);
-        for (name, reason) in wanted.expectations.keys().zip(contradictions) {
-            if let Some(reason) = reason
-                && report.failed_expectations.len() < FINDINGS_SHOWN_MAX
-            {
-                let fault = Fault::at(&["expectations", name], format!("does not hold: {reason}"));
-                report.failed_expectations.push(files.in_words(&fault));
-            }
-        }
         if !report.changes.is_empty() {
-            report.access = rights::impact_of(&former_policy, &policy, known, &report.changes);
+            report.access = rights::impact_of(&former_policy, &policy, draft.known(), &report.changes);
             report.access_by_group = rights::by_group(&report.access, &policy);
             report.rights =
                 Vec::from_iter(rights::gained(&before, &after).iter().map(|line| printable(line)));
             let lost = self.belongings_lost(&draft, &former_policy);
             report.risks = risks_of(&before, &after, &report.access, &doubts, &lost);
         }
+        let former_tools = Tools::new(&order.tools, &before, &before);
+        let transition = Transition {
+            before: State::new(&before, &former_policy, &former_known, former_tools),
+            after: State::new(&after, &policy, &known, tools),
+            waiting: &draft.waiting,
+        };
+        transition.check(wanted, files, &sources, &mut report);
 
         let mut batch = draft.take_batch()?;
         let owned = sources_after(order, &draft, &sources, &objects, &objects_after);

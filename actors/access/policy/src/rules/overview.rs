@@ -36,6 +36,24 @@ impl Policy {
         users.chain(keys).collect()
     }
 
+    /// The names of all keys.
+    pub fn key_names(&self) -> impl Iterator<Item = &str> {
+        self.keys().map(|key| key.name.as_str())
+    }
+
+    /// The users and keys that a former policy lacks, if nothing else differs.
+    pub fn callers_added_since(&self, before: &Self) -> Option<Vec<Principal>> {
+        if !self.keeps_rights_of(before) || self.groups().count() != before.groups().count() {
+            return None;
+        }
+        let mut added = self.principals();
+        added.retain(|principal| {
+            let former = before.caller(principal);
+            former.key().is_none() && former.user().is_none()
+        });
+        Some(added)
+    }
+
     /// The policy with one more user for each of these callers, who matches no other caller.
     fn with_examples(&self, callers: &[RuleCaller]) -> (Self, Vec<Principal>) {
         let (mut records, mut principals) = (self.records(), Vec::new());
@@ -226,40 +244,48 @@ impl Policy {
         let ((policy, examples), principals) = (self.with_examples(&callers), self.principals());
         let check = |(expectation, example): (&&Expectation, &Principal)| {
             let is_one = matches!(expectation.caller, RuleCaller::User(_) | RuleCaller::Key(_));
-            let is_meant = |principal: &&Principal| {
-                let caller = policy.caller(principal);
-                // Keys and deactivation only take rights away.
-                let is_restricted =
-                    caller.key().is_some() || caller.user().is_some_and(|user| user.is_deactivated);
-                let is_counted = match &expectation.caller {
-                    RuleCaller::Key(_) => true,
-                    RuleCaller::User(_) => !expectation.allowed || caller.key().is_none(),
-                    _ => !expectation.allowed || !is_restricted,
-                };
-                is_counted && caller.is(&expectation.caller)
-            };
-            let ways = ways_of(expectation, known);
-            let mut meant = principals
-                .iter()
-                .filter(is_meant)
-                .chain((!is_one).then_some(example));
-            meant.find_map(|principal| {
-                let way = ways.iter().find(|way| way.is_open(&policy, principal));
-                let who = || match principal.name.starts_with('\0') {
-                    true => format!("a user who matches only {}", expectation.caller),
-                    false => caller_of(&policy, principal).to_string(),
-                };
-                match (way, expectation.allowed) {
-                    (None, true) => Some(format!("{} may not call it", who())),
-                    (Some(Way { via: None, .. }), false) => Some(format!("{} may call it", who())),
-                    (Some(Way { via: Some(via), .. }), false) => {
-                        Some(format!("{} may call it through {}", who(), via.name))
-                    }
-                    _ => None,
-                }
-            })
+            policy.contradiction(expectation, known, &principals, (!is_one).then_some(example))
         };
         expectations.iter().zip(&examples).map(check).collect()
+    }
+
+    /// The first of these callers who contradicts an expectation, in words.
+    pub fn contradiction(
+        &self,
+        expectation: &Expectation,
+        known: &Known,
+        principals: &[Principal],
+        example: Option<&Principal>,
+    ) -> Option<String> {
+        let is_meant = |principal: &&Principal| {
+            let caller = self.caller(principal);
+            // Keys and deactivation only take rights away.
+            let is_restricted =
+                caller.key().is_some() || caller.user().is_some_and(|user| user.is_deactivated);
+            let is_counted = match &expectation.caller {
+                RuleCaller::Key(_) => true,
+                RuleCaller::User(_) => !expectation.allowed || caller.key().is_none(),
+                _ => !expectation.allowed || !is_restricted,
+            };
+            is_counted && caller.is(&expectation.caller)
+        };
+        let ways = ways_of(expectation, known);
+        let mut meant = principals.iter().filter(is_meant).chain(example);
+        meant.find_map(|principal| {
+            let way = ways.iter().find(|way| way.is_open(self, principal));
+            let who = || match principal.name.starts_with('\0') {
+                true => format!("a user who matches only {}", expectation.caller),
+                false => caller_of(self, principal).to_string(),
+            };
+            match (way, expectation.allowed) {
+                (None, true) => Some(format!("{} may not call it", who())),
+                (Some(Way { via: None, .. }), false) => Some(format!("{} may call it", who())),
+                (Some(Way { via: Some(via), .. }), false) => {
+                    Some(format!("{} may call it through {}", who(), via.name))
+                }
+                _ => None,
+            }
+        })
     }
 }
 
