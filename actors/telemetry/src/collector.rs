@@ -232,6 +232,23 @@ impl Outlet {
         self.report(state, &reason);
     }
 
+    /// Sends a request once. The error is the reason, and the pause that the collector requests.
+    pub async fn send_once(
+        &self,
+        collector: &Collector,
+        request: &impl Message,
+    ) -> Result<(), (String, Option<Duration>)> {
+        let body = RequestBody::of(request, self.is_compressed).await;
+        match collector.send(&self.url, body).await {
+            Ok(accepted) if accepted.rejected_spans == 0 => Ok(()),
+            Ok(_) => Err((
+                "the collector (telemetry.endpoint) rejected records".to_owned(),
+                None,
+            )),
+            Err(error) => Err((error.to_string(), error.retry_after())),
+        }
+    }
+
     /// Logs a change: one line when exports begin to fail, one when telemetry is lost, and one when exports work again.
     fn report(&self, state: ExportState, reason: &str) {
         let before = {

@@ -14,6 +14,7 @@ use opentelemetry_proto::tonic::metrics::v1::{Metric, ResourceMetrics, ScopeMetr
 use opentelemetry_proto::tonic::resource::v1::Resource;
 use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
 use serde_json::json;
+use troupe_protocol::access::AuditEvent;
 use troupe_protocol::id::CorrelationId;
 use troupe_protocol::metric::MetricFamily;
 use troupe_runtime::trace::export::{FinishedSpan, SpanExporter};
@@ -54,6 +55,27 @@ impl TelemetryHandle {
     pub fn read_metrics_with(&self, source: MetricSource) {
         // A node has one.
         let _ = self.0.metric_source.set(source);
+    }
+
+    pub fn exports_logs(&self) -> bool {
+        self.0.logs.is_some()
+    }
+
+    /// Sends audit entries as log records, once.
+    ///
+    /// # Errors
+    /// The reason why the collector has not accepted all of them, and the pause that it requests.
+    pub async fn send_audit(&self, entries: &[AuditEvent]) -> Result<(), (String, Option<Duration>)> {
+        let Some(outlet) = &self.0.logs else {
+            return Err(("logs are not exported".to_owned(), None));
+        };
+        let batches = otlp::batches(entries.iter().map(logs::record_of_audit));
+        for batch in batches {
+            outlet
+                .send_once(&self.0.collector, &self.0.logs_request(batch))
+                .await?;
+        }
+        Ok(())
     }
 }
 

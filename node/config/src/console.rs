@@ -24,11 +24,14 @@ impl ConsoleConfig {
     /// # Errors
     /// When the name of its secret is invalid.
     pub fn webhook(&self) -> Result<Option<Webhook>, ConfigError> {
-        let secret = (!self.webhook_secret.is_empty()).then(|| self.webhook_secret.parse());
-        let wrong = "console.webhook_secret must be the name of a secret; see `troupe secret list`";
-        let secret = secret
-            .transpose()
-            .map_err(|_| ConfigError::Conflict(wrong.to_owned()))?;
-        Ok(self.webhook_url.get().map(|url| Webhook { url, secret }))
+        webhook("console", &self.webhook_url, &self.webhook_secret)
     }
+}
+
+/// The webhook in a section of the settings.
+pub(crate) fn webhook(section: &str, url: &HttpUrl, secret: &str) -> Result<Option<Webhook>, ConfigError> {
+    let secret = (!secret.is_empty()).then(|| secret.parse());
+    let wrong = format!("{section}.webhook_secret must be the name of a secret; see `troupe secret list`");
+    let secret = secret.transpose().map_err(|_| ConfigError::Conflict(wrong))?;
+    Ok(url.get().map(|url| Webhook { url, secret }))
 }

@@ -39,6 +39,7 @@ mod wording;
 use std::{collections::BTreeMap, net::SocketAddr};
 
 use serde::{Deserialize, Serialize};
+use troupe_monitoring::events::Webhook;
 use troupe_protocol::approval::{Approval, ApprovalRule};
 use troupe_protocol::cluster::NodeLabels;
 
@@ -525,6 +526,22 @@ pub struct AuditConfig {
     pub entries_max: Bounded<1_000, 10_000_000>,
     /// How long replicated entries are kept.
     pub age_ms_max: Bounded<{ 24 * HOUR_MS }, { 100 * 365 * 24 * HOUR_MS }>,
+    /// Where replicated entries are sent.
+    pub webhook_url: HttpUrl,
+    /// Name of the secret that signs these requests.
+    pub webhook_secret: String,
+    /// Whether replicated entries are sent to the collector of `[telemetry]`.
+    pub otlp: bool,
+}
+
+impl AuditConfig {
+    /// The webhook, if there is one.
+    ///
+    /// # Errors
+    /// When the name of its secret is invalid.
+    pub fn webhook(&self) -> Result<Option<Webhook>, ConfigError> {
+        console::webhook("audit", &self.webhook_url, &self.webhook_secret)
+    }
 }
 
 impl Default for AuditConfig {
@@ -532,6 +549,9 @@ impl Default for AuditConfig {
         Self {
             entries_max: const { Bounded::new(100_000) },
             age_ms_max: const { Bounded::new(400 * 24 * HOUR_MS) },
+            webhook_url: HttpUrl::default(),
+            webhook_secret: String::new(),
+            otlp: false,
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use troupe_config::TelemetryConfig;
+use troupe_config::{AuditConfig, ConfigError, TelemetryConfig};
 use troupe_edge_api::{ApiState, metrics};
+use troupe_monitoring::events::Receiver;
 use troupe_protocol::{cluster::NodeName, id::NodeId};
 use troupe_runtime::{ActorPath, ChildSpec, System};
 use troupe_telemetry::{NodeIdentity, TelemetryHandle};
@@ -32,6 +33,22 @@ pub fn child(
     let built =
         built.map_err(|error| StartError::Tree(format!("the telemetry export failed to start ({error})")))?;
     Ok(Some(built))
+}
+
+/// Where audit entries are delivered.
+pub fn audit_receivers(
+    config: &AuditConfig,
+    exporter: Option<&TelemetryHandle>,
+) -> Result<Vec<Receiver>, ConfigError> {
+    let mut receivers = Vec::from_iter(config.webhook()?.map(Receiver::Webhook));
+    if config.otlp {
+        let Some(exporter) = exporter.filter(|exporter| exporter.exports_logs()) else {
+            let wrong = "audit.otlp needs a collector for logs; set telemetry.endpoint, with \"logs\" in telemetry.signals";
+            return Err(ConfigError::Conflict(wrong.to_owned()));
+        };
+        receivers.push(Receiver::Collector(exporter.clone()));
+    }
+    Ok(receivers)
 }
 
 /// Exports what `/metrics` shows.

@@ -110,8 +110,10 @@ pub struct AuditPerson {
 
 /// The result of a check of the chain of replicated audit events.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct AuditVerification {
     /// Number of events in the chain.
+    #[cfg_attr(test, ts(type = "number"))]
     pub entries: u64,
     /// Digest of the newest record; `null` for an empty chain.
     pub head: Option<String>,

@@ -1,6 +1,7 @@
 //! Several nodes: joining, operation, monitoring, and every fault that a cluster must survive.
 
 mod audit;
+mod audit_delivery;
 mod capacity;
 mod departures;
 mod discovery;

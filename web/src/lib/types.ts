@@ -22,6 +22,7 @@ export type { ApprovalRequest } from "./wire/ApprovalRequest";
 export type { Attachment } from "./wire/Attachment";
 export type { Attention } from "./wire/Attention";
 export type { AuditEvent } from "./wire/AuditEvent";
+export type { AuditVerification } from "./wire/AuditVerification";
 export type { CallApproval } from "./wire/CallApproval";
 export type { CallApprovalDecision } from "./wire/CallApprovalDecision";
 export type { CallDurationHistogram } from "./wire/CallDurationHistogram";

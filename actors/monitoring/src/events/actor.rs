@@ -8,7 +8,6 @@ use serde_json::json;
 use tokio::sync::broadcast::error::RecvError;
 use troupe_connections::health::HealthHandle;
 use troupe_connections::upstream::UpstreamsHandle;
-use troupe_policy::audit::AuditHandle;
 use troupe_protocol::api::{Severity, Warning};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind};
@@ -40,7 +39,6 @@ pub struct EventSources {
     pub health: HealthHandle,
     pub upstreams: UpstreamsHandle,
     pub history: HistoryHandle,
-    pub audit: AuditHandle,
     /// The number of this start of the node.
     pub generation: Generation,
     /// The warnings that only this node can know.
@@ -133,9 +131,9 @@ impl EventsHandle {
         self.write(batch).await
     }
 
-    /// Adds the changes that people make at this node. The audit log has those that cannot be written.
-    async fn follow_changes(self, audit: AuditHandle) {
-        let mut audited = audit.subscribe();
+    /// Adds the changes that people make at this node, until the cluster has an audit chain. The audit log has those that cannot be written.
+    async fn follow_changes(self) {
+        let mut audited = self.audit.subscribe();
         loop {
             let first = match audited.recv().await {
                 Err(RecvError::Closed) => return,
@@ -328,7 +326,7 @@ impl Actor for Events {
     async fn started(&mut self, ctx: &Context<Self>) -> Result<(), ActorError> {
         self.events.mark_running(true).await;
         let (events, sources) = (|| self.events.clone(), &self.sources);
-        ctx.spawn("follow changes", events().follow_changes(sources.audit.clone()));
+        ctx.spawn("follow changes", events().follow_changes());
         ctx.spawn(
             "follow failovers",
             events().follow_failovers(sources.upstreams.clone()),
@@ -338,6 +336,12 @@ impl Actor for Events {
             "send to the webhook",
             events().send_to_webhook(self.vault.clone()),
         );
+        for index in 0..self.events.deliveries.len() {
+            ctx.spawn(
+                "deliver audit entries",
+                events().deliver(index, self.vault.clone()),
+            );
+        }
         let (mut epochs, mailbox) = (self.events.cluster.epochs(), ctx.mailbox().clone());
         ctx.spawn("follow members", async move {
             while mailbox.tell(Due::MembersChanged).is_ok() && epochs.changed().await.is_ok() {}

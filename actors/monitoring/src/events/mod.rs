@@ -1,17 +1,20 @@
 //! What happens in the cluster, in sentences.
 //!
 //! The leader compares the members and servers with their last announced states, and writes each difference together with the new state.
-//! So a change of the leader neither loses nor repeats an event. Each node adds its own warnings, and the changes that people make at it.
+//! So a change of the leader neither loses nor repeats an event. Each node adds its own warnings.
+//! Events about changes are not stored: they are made from the entries of the audit chain. Before format 4, each node stores those of its own.
 //!
 //! # Layout
 //! - here: the stored events; `actor`: looking for new ones
 //! - `sentences`: states and their events; pure
 //! - `failover`: what becomes of a failed node's work; `drill`: ending a node on purpose; `webhook`: sending events
+//! - `delivery`: sending the entries of the audit chain
 //!
 //! State: replicated (trees `events` and `event_states`), once all nodes have format 3.
 
 mod actor;
 mod crash;
+mod delivery;
 mod drill;
 mod failover;
 mod sentences;
@@ -21,6 +24,8 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use troupe_cluster::ClusterHandle;
+use troupe_policy::audit::AuditHandle;
+use troupe_protocol::access::AuditId;
 use troupe_protocol::api::{PAGE_ITEMS_DEFAULT, PAGE_ITEMS_MAX, Severity};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind, ClusterEventPage, ClusterEventQuery};
 use troupe_protocol::server::ServerName;
@@ -30,8 +35,11 @@ use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
 pub use actor::EventSources;
+pub use delivery::Receiver;
 pub use drill::DrillError;
 pub use webhook::Webhook;
+
+use delivery::Delivery;
 
 const EVENTS_MAX: usize = 10_000;
 const WRITTEN_AT_ONCE_MAX: usize = 200;
@@ -46,6 +54,11 @@ pub fn open_trees(store: &Store) -> (ReplicatedTree<ClusterEvent>, ReplicatedTre
     (store.replicated("events", 1), store.replicated("event_states", 1))
 }
 
+/// The position in the audit chain before the entries of this time.
+fn position_at(unix_ms: i64) -> AuditId {
+    AuditId::from_ulid(Ulid::from_parts(u64::try_from(unix_ms).unwrap_or(0), 0))
+}
+
 /// Lists events and starts drills. Cheap to clone.
 #[derive(Clone)]
 pub struct EventsHandle {
@@ -56,10 +69,21 @@ pub struct EventsHandle {
     webhook: Option<Webhook>,
     /// Why the webhook did not take the last event.
     webhook_failure: Arc<Mutex<Option<String>>>,
+    audit: AuditHandle,
+    deliveries: Arc<[Delivery]>,
+    /// The position in the audit chain at the start of the node.
+    started: AuditId,
 }
 
 impl EventsHandle {
-    pub fn new(store: &Store, cluster: ClusterHandle, webhook: Option<Webhook>) -> Self {
+    pub fn new(
+        store: &Store,
+        cluster: ClusterHandle,
+        webhook: Option<Webhook>,
+        audit: AuditHandle,
+        mut receivers: Vec<Receiver>,
+    ) -> Self {
+        receivers.extend(webhook.clone().map(Receiver::Events));
         let (events, states) = open_trees(store);
         let handle = Self {
             store: store.clone(),
@@ -68,6 +92,9 @@ impl EventsHandle {
             states,
             webhook,
             webhook_failure: Arc::default(),
+            audit,
+            deliveries: receivers.into_iter().map(Delivery::new).collect(),
+            started: position_at(jiff::Timestamp::now().as_millisecond()),
         };
         handle.serve_crash();
         handle
@@ -79,20 +106,42 @@ impl EventsHandle {
     /// When the store cannot read.
     pub fn list(&self, query: &ClusterEventQuery) -> Result<ClusterEventPage, StoreError> {
         let limit = query.limit.unwrap_or(PAGE_ITEMS_DEFAULT).clamp(1, PAGE_ITEMS_MAX) as usize;
-        let mut page = ClusterEventPage::default();
+        let mut items = self.changes(query, limit)?;
+        let items_max = items.len() + limit;
         for record in self.events.scan_prefix("").rev() {
             let (_, event) = record?;
-            match query.matches(&event) {
-                _ if query.since.is_some_and(|since| event.at < since) => break,
-                true if page.items.len() == limit => {
-                    page.next_cursor = page.items.last().map(|last| last.id.clone());
-                    break;
-                }
-                true => page.items.push(event),
-                false => {}
+            if items.len() > items_max || query.since.is_some_and(|since| event.at < since) {
+                break;
+            }
+            if query.matches(&event) {
+                items.push(event);
             }
         }
-        Ok(page)
+        items.sort_by(|one, other| other.id.cmp(&one.id));
+        let next_cursor = (items.len() > limit).then(|| items[limit - 1].id.clone());
+        items.truncate(limit);
+        Ok(ClusterEventPage { items, next_cursor })
+    }
+
+    /// The newest matching events of the audit chain: more than `limit`, if there are more.
+    fn changes(&self, query: &ClusterEventQuery, limit: usize) -> Result<Vec<ClusterEvent>, StoreError> {
+        let mut changes = Vec::new();
+        let is_wanted = query.kind.is_none_or(|kind| kind == ClusterEventKind::Change);
+        let Some(chain) = self.audit.chain().filter(|_| is_wanted) else {
+            return Ok(changes);
+        };
+        let from = position_at(query.since.map_or(0, |since| since.unix_ms()));
+        for entries in chain.after(from).rev().take(EVENTS_MAX) {
+            for event in sentences::of_record(&entries?) {
+                if query.matches(&event) && query.since.is_none_or(|since| event.at >= since) {
+                    changes.push(event);
+                }
+            }
+            if changes.len() > limit {
+                break;
+            }
+        }
+        Ok(changes)
     }
 
     /// Makes an event about a server part of a batch.
@@ -161,6 +210,6 @@ impl EventsHandle {
             }
             self.write(batch).await?;
         }
-        Ok(())
+        self.forget_receivers().await
     }
 }

@@ -9,6 +9,9 @@ use troupe_protocol::time::Timestamp;
 
 pub type Announcement = (Severity, String);
 
+/// A record of the audit chain with more changes gives one event for all.
+const RECORD_EVENTS_MAX: usize = 50;
+
 /// The audited actions that can explain a change in the calls. Operators read these, so `{}` stands only for subjects that they know.
 const CHANGES: [(&str, &str); 28] = [
     ("server.register", "added the server {}"),
@@ -70,12 +73,25 @@ pub fn of_change(action: &AuditEvent) -> Option<ClusterEvent> {
         .filter(|_| change.contains("{}"))
         .unwrap_or_default();
     let text = format!("{} {}.", action.principal, change.replace("{}", subject));
-    Some(event(
+    let mut change = event(
         action.at,
         ClusterEventKind::Change,
         subject,
         (Severity::Info, text),
-    ))
+    );
+    change.id = action.id.to_string();
+    Some(change)
+}
+
+/// The events for the entries of one record of the audit chain, oldest first.
+pub fn of_record(entries: &[AuditEvent]) -> Vec<ClusterEvent> {
+    let mut events: Vec<ClusterEvent> = entries.iter().filter_map(of_change).collect();
+    if events.len() > RECORD_EVENTS_MAX {
+        events[0].text = format!("{} made {} changes.", entries[0].principal, events.len());
+        events[0].subject.clear();
+        events.truncate(1);
+    }
+    events
 }
 
 /// The state of a member with the number of its start, as it is stored. A member that joins or starts counts as down at first, which

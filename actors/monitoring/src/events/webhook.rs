@@ -2,7 +2,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use serde_json::json;
+use serde_json::{Value, json};
 use troupe_outbound::http_client::in_words;
 use troupe_policy::guards::webhook_request;
 use troupe_protocol::access::SecretName;
@@ -15,7 +15,7 @@ use url::Url;
 
 use super::{EventsHandle, UNSENT};
 
-const BACKOFF: Backoff = Backoff {
+pub(super) const BACKOFF: Backoff = Backoff {
     first: Duration::from_secs(1),
     max: Duration::from_secs(60),
 };
@@ -23,7 +23,10 @@ const SENT_WITHIN: Duration = Duration::from_secs(10);
 /// An older event gets one more attempt, so that it does not hold back the others for ever.
 const REPEATED_FOR_MS: i64 = 3_600_000;
 
-/// Where events are sent. The address may be a secret, and is never shown.
+/// Why a receiver did not take a request, and the pause that it requests.
+pub(super) type Failure = (String, Option<Duration>);
+
+/// Where events or audit entries are sent. The address may be a secret, and is never shown.
 #[derive(Clone)]
 pub struct Webhook {
     pub url: Url,
@@ -60,16 +63,11 @@ impl EventsHandle {
             };
             if id != last_sent
                 && let Ok(Some(event)) = self.events.get(&id)
+                && let Err((_, requested)) = self.send_event(webhook, &vault, &event).await
             {
-                let (failure, requested) = send(webhook, &vault, &event).await.err().unzip();
-                *self.webhook_failure.lock() = failure;
-                if let Some(requested) = requested
-                    && jiff::Timestamp::now().as_millisecond() - event.at.unix_ms() < REPEATED_FOR_MS
-                {
-                    tokio::time::sleep(BACKOFF.pause_at_least(requested, retries, fastrand::f64())).await;
-                    retries += 1;
-                    continue;
-                }
+                tokio::time::sleep(BACKOFF.pause_at_least(requested, retries, fastrand::f64())).await;
+                retries += 1;
+                continue;
             }
             (retries, last_sent) = (0, id);
             if self.states.remove(&key).await.is_err() {
@@ -77,27 +75,40 @@ impl EventsHandle {
             }
         }
     }
+
+    /// Fails if the request is to be repeated.
+    pub(super) async fn send_event(
+        &self,
+        webhook: &Webhook,
+        vault: &VaultHandle,
+        event: &ClusterEvent,
+    ) -> Result<(), Failure> {
+        // Chat programs show `text`, and would read these characters as mentions and links.
+        let text = event
+            .text
+            .replace('&', "&amp;")
+            .replace('<', "&lt;")
+            .replace('>', "&gt;");
+        let body = json!({ "type": format!("event.{}", event.kind), "timestamp": event.at, "text": text, "data": event });
+        let sent = post(webhook, vault, &event.id, &body).await;
+        *self.webhook_failure.lock() = sent.clone().err().map(|(reason, _)| reason);
+        let is_recent = jiff::Timestamp::now().as_millisecond() - event.at.unix_ms() < REPEATED_FOR_MS;
+        if is_recent { sent } else { Ok(()) }
+    }
 }
 
-/// The error is the reason, and the pause that the webhook requests.
-async fn send(
+pub(super) async fn post(
     webhook: &Webhook,
     vault: &VaultHandle,
-    event: &ClusterEvent,
-) -> Result<(), (String, Option<Duration>)> {
-    // Chat programs show `text`, and would read these characters as mentions and links.
-    let text = event
-        .text
-        .replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;");
-    let body = json!({ "type": format!("event.{}", event.kind), "timestamp": event.at, "text": text, "data": event });
+    id: &str,
+    body: &Value,
+) -> Result<(), Failure> {
     let (url, secret, deadline) = (
         webhook.url.clone(),
         webhook.secret.as_ref(),
         Deadline::within(SENT_WITHIN),
     );
-    let request = webhook_request(url, secret, vault, &event.id, body.to_string(), deadline).await;
+    let request = webhook_request(url, secret, vault, id, body.to_string(), deadline).await;
     let sent = request.map_err(|reason| (reason, None))?.send().await;
     let response = sent.map_err(|error| (in_words(&error), None))?;
     match response.status() {

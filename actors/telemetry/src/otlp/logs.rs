@@ -3,9 +3,22 @@
 use opentelemetry_proto::tonic::common::v1::AnyValue;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
 use opentelemetry_proto::tonic::logs::v1::{LogRecord, SeverityNumber};
+use troupe_protocol::access::AuditEvent;
 
 use super::text;
 use crate::log_layer::LogEvent;
+
+/// The log record of an audit entry. Its body is the entry as JSON.
+pub fn record_of_audit(entry: &AuditEvent) -> LogRecord {
+    record_of(LogEvent {
+        at_unix_ns: u64::try_from(entry.at.as_jiff().as_nanosecond()).unwrap_or_default(),
+        level: tracing::Level::INFO,
+        target: "troupe_audit".into(),
+        message: serde_json::json!(entry).to_string(),
+        fields: vec![("log.record.uid", entry.id.to_string())],
+        trace: None,
+    })
+}
 
 /// The log record of an event.
 pub fn record_of(event: LogEvent) -> LogRecord {

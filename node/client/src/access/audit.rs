@@ -3,12 +3,12 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use troupe_protocol::access::{AuditPage, AuditVerification};
+use troupe_protocol::access::{AuditEvent, AuditPage, AuditVerification};
 use troupe_protocol::setup::FieldChange;
 use troupe_protocol::time::Timestamp;
 
 use crate::client::Client;
-use crate::cluster::call::{moment, warn_of_missing};
+use crate::cluster::call::{EXPORT_PAGE, export, moment, warn_of_missing};
 use crate::error::CliError;
 use crate::output::{Output, Table, in_one_line, or_dash};
 
@@ -17,6 +17,15 @@ use crate::output::{Output, Table, in_one_line, or_dash};
 pub struct AuditArgs {
     #[command(subcommand)]
     command: Option<AuditCommand>,
+    #[command(flatten)]
+    filters: Filters,
+    /// Maximum number of events, newest first.
+    #[arg(long, default_value_t = 50)]
+    limit: u32,
+}
+
+#[derive(Debug, Args)]
+struct Filters {
     /// Show only actions of this user or key.
     #[arg(long)]
     principal: Option<String>,
@@ -35,13 +44,28 @@ pub struct AuditArgs {
     /// Show only actions before this time, in the format of --since.
     #[arg(long, value_name = "TIME", value_parser = moment)]
     until: Option<Timestamp>,
-    /// Maximum number of events, newest first.
-    #[arg(long, default_value_t = 50)]
-    limit: u32,
+}
+
+impl Filters {
+    fn parameters(self, limit: u32) -> Vec<(&'static str, String)> {
+        let mut query = vec![("limit", limit.to_string())];
+        query.extend(self.principal.map(|principal| ("principal", principal)));
+        query.extend(self.action.map(|action| ("action", action)));
+        query.extend(self.subject.map(|subject| ("subject", subject)));
+        query.extend(self.person.map(|person| ("person", person)));
+        query.extend(self.since.map(|since| ("since", since.to_string())));
+        query.extend(self.until.map(|until| ("until", until.to_string())));
+        query
+    }
 }
 
 #[derive(Debug, Subcommand)]
 enum AuditCommand {
+    /// Print all matching entries as JSON lines, newest first. The exit code is 1 if a node did not respond.
+    Export {
+        #[command(flatten)]
+        filters: Filters,
+    },
     /// Check that no replicated entry was altered or removed. The exit code is 1 if one was.
     Verify {
         /// Also check that the head that an earlier check printed is still in the chain.
@@ -51,16 +75,16 @@ enum AuditCommand {
 }
 
 pub async fn run(client: &Client, args: AuditArgs, output: Output) -> Result<ExitCode, CliError> {
-    if let Some(AuditCommand::Verify { contains }) = args.command {
-        return verify(client, contains, output).await;
+    match args.command {
+        Some(AuditCommand::Verify { contains }) => return verify(client, contains, output).await,
+        Some(AuditCommand::Export { filters }) => {
+            let query = filters.parameters(EXPORT_PAGE);
+            let is_complete = export::<AuditEvent>(client, "audit", "entries", query).await?;
+            return Ok(ExitCode::from(u8::from(!is_complete)));
+        }
+        None => {}
     }
-    let mut query = vec![("limit", args.limit.to_string())];
-    query.extend(args.principal.map(|principal| ("principal", principal)));
-    query.extend(args.action.map(|action| ("action", action)));
-    query.extend(args.subject.map(|subject| ("subject", subject)));
-    query.extend(args.person.map(|person| ("person", person)));
-    query.extend(args.since.map(|since| ("since", since.to_string())));
-    query.extend(args.until.map(|until| ("until", until.to_string())));
+    let query = args.filters.parameters(args.limit);
     let page = client.get(&["audit"], &query).await?;
     let unanswered = serde_json::from_value(page["unanswered"].clone()).unwrap_or_default();
     output.show(page, in_words)?;

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use troupe_protocol::{
     call_record::{CallRecord, CallRecordOutcome, CallRecordPage},
     id::NodeId,
@@ -18,7 +18,7 @@ use crate::tool_name;
 use crate::unknown_names::{self, SearchedNames};
 
 /// Records that an export reads at once.
-const EXPORT_PAGE: u32 = 500;
+pub(crate) const EXPORT_PAGE: u32 = 500;
 
 #[derive(Debug, Subcommand)]
 pub enum CallCommand {
@@ -120,7 +120,9 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
                 unknown_names::warn_of_search(client, &names, output).await;
             }
         }
-        CallCommand::Export { wanted } => export(client, wanted).await?,
+        CallCommand::Export { wanted } => {
+            export::<CallRecord>(client, "call-records", "calls", parameters(wanted, EXPORT_PAGE)).await?;
+        }
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -145,27 +147,41 @@ pub(crate) async fn warn_of_missing(
     ));
 }
 
-async fn export(client: &Client, wanted: Wanted) -> Result<(), CliError> {
+#[derive(Deserialize)]
+struct ExportedPage<T> {
+    items: Vec<T>,
+    next_cursor: Option<String>,
+    #[serde(default)]
+    unanswered: Vec<NodeId>,
+}
+
+/// Prints all pages of a list as JSON lines, and returns whether the output is complete.
+pub(crate) async fn export<T: Serialize + DeserializeOwned>(
+    client: &Client,
+    route: &str,
+    what: &str,
+    mut query: Vec<(&'static str, String)>,
+) -> Result<bool, CliError> {
     let lines = Output { json: true };
-    let mut query = parameters(wanted, EXPORT_PAGE);
     let mut unanswered = Vec::new();
     loop {
-        let page = client.get(&["call-records"], &query).await?;
-        let page: CallRecordPage =
+        let page = client.get(&[route], &query).await?;
+        let page: ExportedPage<T> =
             serde_json::from_value(page).map_err(|error| CliError::unknown_format(&error))?;
         for record in &page.items {
             if lines.line(record, |_| String::new()).is_err() {
-                return Ok(()); // the reader has closed the pipe
+                return Ok(false); // the reader has closed the pipe
             }
         }
         unanswered.extend(page.unanswered);
         let Some(cursor) = page.next_cursor else {
+            let is_complete = unanswered.is_empty();
             // The lines have no place for the warning.
-            warn_of_missing(client, "calls", unanswered, Output { json: false }).await;
-            return Ok(());
+            warn_of_missing(client, what, unanswered, Output { json: false }).await;
+            return Ok(is_complete);
         };
         query.retain(|(name, _)| *name != "cursor");
-        query.push(("cursor", cursor.to_string()));
+        query.push(("cursor", cursor));
     }
 }
 

@@ -279,7 +279,6 @@ fn events_child(state: &ApiState, path: ActorPath, generation: Generation) -> Ch
         health: state.health.clone(),
         upstreams: state.upstreams.clone(),
         history: state.history.clone(),
-        audit: state.audit_log.clone(),
         generation,
         own_warnings: Arc::new(move || own_warnings(&node, &node.system.directory().reports())),
     };

@@ -65,7 +65,8 @@ pub async fn build(
     // First, so that it stops last and exports the data of the others.
     children.in_order.extend(telemetry_child);
     let records = records::build(&config, ground, &mut children).await?;
-    let servers = servers::build(&config, ground, &records, &mut children)?;
+    let receivers = telemetry::audit_receivers(&config.audit, exporter.as_ref())?;
+    let servers = servers::build(&config, ground, &records, receivers, &mut children)?;
     let assistant = assistant::build(&config, ground, &records, &servers.upstreams, &mut children)?;
     let catalogs_child = servers.catalogs.child(system, top.child("catalogs"));
     let (backups, backups_child) = backups(&config, ground, &records, &servers, &assistant)?;

@@ -6,7 +6,7 @@ use troupe_adapters::openapi::Documents;
 use troupe_catalog::{CatalogParts, Catalogs};
 use troupe_config::Config;
 use troupe_connections::upstream::{PackageLocks, ServerSource, UpstreamsHandle};
-use troupe_monitoring::events::EventsHandle;
+use troupe_monitoring::events::{EventsHandle, Receiver};
 use troupe_placement::{PlacementHandle, PlacementParts};
 use troupe_policy::{approvals::ApprovalsHandle, guards::GuardsHandle};
 use troupe_protocol::server::ServerName;
@@ -29,6 +29,7 @@ pub(super) fn build(
     config: &Config,
     ground: &ServiceDependencies<'_>,
     records: &Records,
+    audit_receivers: Vec<Receiver>,
     children: &mut Children,
 ) -> Result<Servers, StartError> {
     let ServiceDependencies {
@@ -67,7 +68,13 @@ pub(super) fn build(
         registry: registry.clone(),
         upstreams: upstreams.clone(),
     });
-    let events = EventsHandle::new(store, cluster.clone(), config.console.webhook()?);
+    let events = EventsHandle::new(
+        store,
+        cluster.clone(),
+        config.console.webhook()?,
+        records.audit_log.clone(),
+        audit_receivers,
+    );
     let placement = PlacementHandle::new(PlacementParts {
         store: ground.store.clone(),
         cluster: cluster.clone(),

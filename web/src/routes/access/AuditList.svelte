@@ -6,7 +6,7 @@
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { toasts } from "$lib/toasts.svelte";
-  import type { AuditEvent, Page } from "$lib/types";
+  import type { AuditEvent, AuditVerification, Page } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
@@ -16,24 +16,38 @@
   const PAGE_SIZE = 100;
   const SEARCH_PAUSE_MS = 250;
   const audit = new Resource<Page<AuditEvent>>();
+  const check = new Resource<AuditVerification>();
   let subject = $state("");
+  let person = $state("");
+  let since = $state("");
+  let until = $state("");
+  const filter = $derived({ subject: subject.trim(), person: person.trim(), since: instant(since), until: instant(until) });
+  const isFiltered = $derived(Object.values(filter).some((value) => value !== ""));
   let loadingMore = $state(false);
 
   $effect(() => {
-    const asked = subject.trim();
-    const timer = setTimeout(() => read(asked), asked ? SEARCH_PAUSE_MS : 0);
+    const asked = filter;
+    const timer = setTimeout(() => read(asked), isFiltered ? SEARCH_PAUSE_MS : 0);
     return () => clearTimeout(timer);
   });
 
-  function read(asked: string) {
-    void audit.load((signal) => get<Page<AuditEvent>>("/audit", { subject: asked, limit: PAGE_SIZE }, { signal }));
+  function instant(local: string): string {
+    const date = new Date(local);
+    return Number.isNaN(date.getTime()) ? "" : date.toISOString();
+  }
+  function verify() {
+    check.data = undefined;
+    void check.load((signal) => get<AuditVerification>("/audit/verify", undefined, { signal }));
+  }
+  function read(asked: typeof filter) {
+    void audit.load((signal) => get<Page<AuditEvent>>("/audit", { ...asked, limit: PAGE_SIZE }, { signal }));
   }
   async function more() {
     const current = audit.data;
     if (!current?.next_cursor || loadingMore) return;
     loadingMore = true;
     try {
-      const next = await get<Page<AuditEvent>>("/audit", { subject: subject.trim(), limit: PAGE_SIZE, cursor: current.next_cursor });
+      const next = await get<Page<AuditEvent>>("/audit", { ...filter, limit: PAGE_SIZE, cursor: current.next_cursor });
       if (audit.data === current) audit.data = { ...next, items: [...current.items, ...next.items] };
     } catch (error) {
       toasts.failed("Could not load older entries", error);
@@ -47,18 +61,33 @@
   <div class="panel-head">
     <h2>Audit log</h2>
     <p class="text-muted text-xs">All changes and sign-ins, newest first.</p>
-    <Search bind:value={subject} label="Filter by target" class="ml-auto w-64" />
+    <button type="button" class="btn btn-small ml-auto" onclick={verify}>Verify the log</button>
+  </div>
+  <div role="status" class="text-xs">
+    {#if check.error}
+      <div class="p-4"><Problem error={check.error} again={verify} /></div>
+    {:else if check.data?.fault}
+      <p class="text-bad px-4 pt-3">The check failed: {check.data.fault}</p>
+    {:else if check.data}
+      <p class="px-4 pt-3">The audit log is intact. Entries: {check.data.entries}. Head: <span class="font-mono break-all">{check.data.head ?? "none"}</span></p>
+    {/if}
+  </div>
+  <div class="flex flex-wrap items-center gap-3 px-4 py-3">
+    <Search bind:value={subject} label="Filter by target" class="w-56" />
+    <Search bind:value={person} label="Name of the affected user" class="w-56" />
+    <label class="flex items-center gap-2 text-xs">From <input type="datetime-local" class="field" bind:value={since} /></label>
+    <label class="flex items-center gap-2 text-xs">Until <input type="datetime-local" class="field" bind:value={until} /></label>
   </div>
   {#if audit.error}
-    <div class="p-4"><Problem error={audit.error} again={() => read(subject.trim())} /></div>
+    <div class="p-4"><Problem error={audit.error} again={() => read(filter)} /></div>
   {:else if !audit.data}
     <Loading />
   {:else if audit.data.items.length === 0}
-    <Empty title={subject.trim() === "" ? "No entries yet" : "No matching entries"} icon={ScrollText} />
+    <Empty title={isFiltered ? "No matching entries" : "No entries yet"} icon={ScrollText} />
   {:else}
     <div class="scroll-x" {@attach scrollable("Audit log")}>
       <table class="table">
-        <thead><tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Action</th><th scope="col">Target</th><th scope="col">Outcome</th><th scope="col">Details</th></tr></thead>
+        <thead><tr><th scope="col">Time</th><th scope="col">User</th><th scope="col">Action</th><th scope="col">Target</th><th scope="col">Affected user</th><th scope="col">Outcome</th><th scope="col">Details</th></tr></thead>
         <tbody>
           {#each audit.data.items as event (event.id)}
             <tr>
@@ -66,8 +95,12 @@
               <td class="whitespace-nowrap">{event.principal} <span class="text-muted text-xs">{event.role}</span></td>
               <td class="font-mono text-xs whitespace-nowrap">{event.action}</td>
               <td class="font-mono text-xs break-all">{event.subject}</td>
+              <td class="whitespace-nowrap">{event.person?.name ?? ""}</td>
               <td><StatusBadge status={event.outcome} /></td>
               <td class="text-muted text-xs">
+                {#each event.changes ?? [] as change, index (index)}
+                  <div class="font-mono break-all">{change.field}: {change.from ?? "–"} → {change.to ?? "–"}</div>
+                {/each}
                 {event.detail ?? ""}
                 {#if event.correlation_id}<a class="link" href="/console/traces/{event.correlation_id}" use:link>View trace</a>{/if}
               </td>

@@ -8,7 +8,7 @@ use troupe_protocol::access::{AuditEvent, AuditId};
 use troupe_protocol::cluster::ClusterFormat;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::{Addition, WRITE_WITHIN};
-use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, WriteError};
+use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, WriteError};
 use ulid::Ulid;
 
 use super::record::{ChainHead, ChainRecord, Entry, Link, RECORD_ENTRIES_MAX, id_after, json_of};
@@ -61,17 +61,15 @@ impl Chain {
         Ok(self.heads.get(HEAD_KEY)?.unwrap_or_default())
     }
 
-    /// The entries after this one, or all, oldest first. A restore adds entries at their original positions. Reads from the disk.
+    /// The entries of each record that begins after this position, oldest record first. A restore adds records at their original
+    /// positions. Reads from the disk.
     pub fn after(
         &self,
-        position: Option<AuditId>,
-    ) -> impl Iterator<Item = Result<AuditEvent, StoreError>> + use<> {
-        // The position may lie inside a record.
-        let first = position.map_or(0, |id| id.as_ulid().0.saturating_sub(RECORD_ENTRIES_MAX as u128));
-        let from = Bound::Included(Ulid(first).to_string());
+        position: AuditId,
+    ) -> impl DoubleEndedIterator<Item = Result<Vec<AuditEvent>, StoreError>> + use<> {
+        let from = Bound::Excluded(position.to_string());
         let records = self.records.scan_range(from, Bound::Unbounded);
-        let events = records.flat_map(events_of);
-        events.filter(move |event| !event.as_ref().is_ok_and(|event| Some(event.id) <= position))
+        records.map(|record| record.map(|(_, record)| record.into_events().collect()))
     }
 
     /// The entries before this one, or all, newest first. Reads from the disk.
@@ -87,11 +85,6 @@ impl Chain {
                 .as_ref()
                 .is_ok_and(|event| cursor.is_some_and(|id| event.id >= id))
         })
-    }
-
-    /// Reports when the chain has changed, at whichever node. Read new entries with [`after`](Self::after).
-    pub fn follow(&self) -> TreeFeed {
-        self.heads.follow()
     }
 
     /// A batch that appends entries. `common` has what they share.

@@ -6,7 +6,7 @@ use troupe_store::replicated::{Addition, Replacement, WriteHook};
 use troupe_store::{RecordChange, WriteError};
 
 use super::act::Act;
-use super::kinds::{entry_of, kind_of};
+use super::kinds::{entries_of, kind_of};
 use super::record::Entry;
 use super::tallies::OWN_ENTRIES_PER_DAY_MAX;
 use super::{AuditHandle, NewAuditEvent};
@@ -36,9 +36,8 @@ impl WriteHook for AuditHandle {
             None => NewAuditEvent::new(&Principal::node(), "", ""),
         };
         let mut entries = Vec::new();
-        for replacement in replacements {
-            let entry = entry_of(replacement, |id| self.name_of(id));
-            entries.extend(entry.map(|entry| as_requested(entry, &request.action)));
+        for entry in entries_of(replacements, |id| self.name_of(id)) {
+            entries.push(as_requested(entry, &request.action));
         }
         let Some(chain) = self.chain().filter(|_| !entries.is_empty()) else {
             return Ok(Addition::default());
@@ -70,24 +69,17 @@ impl WriteHook for AuditHandle {
         let mut common = self.completed(request);
         common.action.clear();
         common.subject.clear();
-        let named = entries
-            .iter()
-            .map(|entry| (entry.action.clone(), entry.subject.clone()));
-        let named: Vec<(String, String)> = named.collect();
+        let actions: Vec<String> = entries.iter().map(|entry| entry.action.clone()).collect();
         let batch = chain.appending(&common, entries)?;
         let log = self.clone();
         let written = move || {
             if let Some(spender) = spender {
                 log.shared.tallies.spend(spender);
             }
-            for (action, subject) in named {
-                if let Some(act) = &act {
+            if let Some(act) = act {
+                for action in actions {
                     act.note(&action);
                 }
-                let mut event = common.clone();
-                event.action = action;
-                event.subject = subject;
-                log.announce(event);
             }
         };
         Ok(Addition {

@@ -1,5 +1,7 @@
 //! The audited records, and the entry for a change of one. Pure.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use troupe_protocol::access::{AccessRule, AuditPerson, UserId};
@@ -23,12 +25,15 @@ type Kind = (&'static str, &'static str, &'static str, [&'static str; 3]);
 /// Points to nothing.
 const NO_FIELDS: &str = "/-";
 const ACCOUNTS: &str = "secret/mine/of/";
+const SERVERS: &str = "server/";
+const VERSIONS: &str = "version/";
 
 /// The first match counts.
 #[rustfmt::skip]
 const KINDS: &[Kind] = &[
     ("access_default", "", "", ["access.default"; 3]),
     ("access_rules", "", "", ["access.add", "access.add", "access.remove"]),
+    ("barred_accounts", "", NO_FIELDS, ["account.bar", "account.bar", "account.admit"]),
     ("catalogs", "", "/source", ["catalog.add", "catalog.add", "catalog.remove"]),
     ("groups", "", "", ["group.put", "group.put", "group.remove"]),
     ("guards", "", "/definition", ["guard.set", "guard.set", "guard.remove"]),
@@ -36,7 +41,9 @@ const KINDS: &[Kind] = &[
     ("language_model", "", "", ["language_model.add", "language_model.add", "language_model.remove"]),
     ("language_model_settings", "", "", ["language_model.change"; 3]),
     ("limits", "", "/definition", ["limit.set", "limit.set", "limit.remove"]),
-    ("registry", "server/", "/server/operation", ["server.register", "server.change", "server.remove"]),
+    ("registry", SERVERS, "/server/operation", ["server.register", "server.change", "server.remove"]),
+    ("registry", VERSIONS, "/version/manifest", ["server.change"; 3]),
+    ("setup_expectations", "", "/definition", ["expectation.set", "expectation.set", "expectation.remove"]),
     ("users", "", "", ["user.create", "user.change", "user.remove"]),
     ("vault", ACCOUNTS, NO_FIELDS, ["account.connect", "account.connect", "account.disconnect"]),
     ("vault", "secret/", NO_FIELDS, ["secret.put", "secret.put", "secret.remove"]),
@@ -46,7 +53,7 @@ const KINDS: &[Kind] = &[
 /// Fields that no entry shows: bookkeeping, measurements, and what is derived from a key's secret.
 #[rustfmt::skip]
 const LEFT_OUT: &[&str] = &[
-    "id", "created_at", "created_by", "updated_at", "updated_by", "revision", "restarted_at",
+    "id", "created_at", "created_by", "updated_at", "updated_by", "revision", "restarted_at", "former_names",
     "load_ms", "reply_ms", "context_tokens",
     "hash", "hint", "old_secret",
 ];
@@ -66,22 +73,98 @@ pub(super) fn kind_of(change: &RecordChange) -> Option<&'static Kind> {
         .find(|(tree, prefix, ..)| change.tree == *tree && change.key.starts_with(prefix))
 }
 
-/// The entry for a change, unless no audited field changes. `name_of` returns the names of users.
-pub(super) fn entry_of(
-    replacement: &Replacement,
+/// The entries for the changes of one write, which are in the order of their keys. `name_of` returns the names of users.
+pub(super) fn entries_of(
+    replacements: &[Replacement],
+    name_of: impl Fn(UserId) -> Option<String>,
+) -> Vec<Entry> {
+    let renames = renames(replacements);
+    let formers: BTreeSet<&str> = renames.values().map(|former| former.key.as_str()).collect();
+    let mut entries: Vec<Entry> = Vec::new();
+    for replacement in replacements {
+        let key = replacement.new.key.as_str();
+        let entry = match renames.get(key) {
+            None if formers.contains(key) => None,
+            None => entry_of(&replacement.former, &replacement.new, &name_of),
+            Some(_) if key.starts_with(ACCOUNTS) => None,
+            Some(former) => entry_of(former, &replacement.new, &name_of),
+        };
+        let Some(entry) = entry else { continue };
+        // A server is several records, and has one entry.
+        if key.starts_with(VERSIONS)
+            && let Some(of_server) = entries
+                .iter_mut()
+                .find(|other| other.action.starts_with("server.") && other.subject == entry.subject)
+        {
+            of_server.changes.extend(entry.changes);
+        } else {
+            entries.push(entry);
+        }
+    }
+    entries
+}
+
+/// The former records of renamed servers and of their personal accounts, by their new keys.
+fn renames(replacements: &[Replacement]) -> BTreeMap<&str, &RecordChange> {
+    let mut removed = BTreeMap::new();
+    let mut added = Vec::new();
+    for Replacement { former, new } in replacements {
+        if former.record.is_none() && new.record.is_some() {
+            added.push(new);
+        } else if former.record.is_some() && new.record.is_none() {
+            removed.insert(former.key.as_str(), former);
+        }
+    }
+    let mut former_names = BTreeMap::new();
+    let mut renames = BTreeMap::new();
+    // Servers come before the vault.
+    for new in added {
+        let mut former_key = None;
+        if let Some(name) = new.key.strip_prefix(SERVERS)
+            && let Ok(Some(record)) = new.value::<Value>()
+            && let Some(former_name) = record["server"]["operation"]["former_names"][0].as_str()
+        {
+            former_key = Some(format!("{SERVERS}{former_name}"));
+            former_names.insert(name, former_name.to_owned());
+        } else if let Some(account) = new.key.strip_prefix(ACCOUNTS)
+            && let [owner, server, rest] = account.splitn(3, '/').collect::<Vec<_>>()[..]
+            && let Some(former_name) = former_names.get(server)
+        {
+            former_key = Some(format!("{ACCOUNTS}{owner}/{former_name}/{rest}"));
+        }
+        if let Some(former) = former_key.and_then(|key| removed.remove(key.as_str())) {
+            renames.insert(new.key.as_str(), former);
+        }
+    }
+    renames
+}
+
+/// The entry for a change, unless no audited field changes.
+fn entry_of(
+    former: &RecordChange,
+    new: &RecordChange,
     name_of: impl Fn(UserId) -> Option<String>,
 ) -> Option<Entry> {
-    let &(tree, prefix, pointer, [add, change, remove]) = kind_of(&replacement.new)?;
-    if replacement.former == replacement.new {
+    let &(tree, prefix, pointer, [add, change, remove]) = kind_of(new)?;
+    if former == new {
         return None;
     }
-    let name = replacement.new.key.strip_prefix(prefix)?;
+    let name = new.key.strip_prefix(prefix)?;
+    let former_name = former.key.strip_prefix(prefix)?;
     // An unreadable record exists, without fields.
-    let former = replacement.former.value::<Value>().unwrap_or(Some(Value::Null));
-    let new = replacement.new.value::<Value>().unwrap_or(Some(Value::Null));
+    let former = former.value::<Value>().unwrap_or(Some(Value::Null));
+    let new = new.value::<Value>().unwrap_or(Some(Value::Null));
     let mut changes = changes_of(former.as_ref(), new.as_ref(), pointer);
+    if former_name != name {
+        let [from, to] = [former_name, name].map(|name| Some(Value::from(name).to_string()));
+        changes.insert(0, ("name".to_owned(), from, to));
+    }
+    if prefix == VERSIONS {
+        changes.retain(|(field, ..)| field == "title" || field == "description");
+    }
     let (usual, record) = match (&former, &new) {
         (None, None) => return None,
+        (None, _) | (_, None) if prefix == VERSIONS => return None,
         (None, Some(new)) => (add, new),
         (Some(former), None) => (remove, former),
         (Some(former), Some(new)) => {
@@ -105,7 +188,7 @@ pub(super) fn entry_of(
     });
     let action = named.map_or(usual, |(.., action)| *action);
     let person = match tree {
-        "users" => name.parse().ok(),
+        "users" | "barred_accounts" => name.parse().ok(),
         "keys" => record["user"].as_str().and_then(|id| id.parse().ok()),
         _ if prefix == ACCOUNTS => owner_of_account(name),
         _ => None,
@@ -178,6 +261,7 @@ fn subject_of(action: &str, key: &str, record: &Value) -> String {
             AccessRule::deserialize(record).map_or_else(|_| key.to_owned(), |rule| rule.definition.in_words())
         }
         "account.connect" | "account.disconnect" => key.split('/').nth(1).unwrap_or(key).to_owned(),
+        "server.change" => key.split('/').next().unwrap_or(key).to_owned(),
         _ => name.to_owned(),
     }
 }

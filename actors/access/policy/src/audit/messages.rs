@@ -228,7 +228,7 @@ impl AuditHandle {
         self.shared.chain.get().filter(|chain| chain.is_in_use())
     }
 
-    /// This node's events from now on, without former and new values, and without their final IDs.
+    /// This node's events from now on, without their final IDs, until the cluster has a chain.
     pub fn subscribe(&self) -> broadcast::Receiver<AuditEvent> {
         self.recorded.subscribe()
     }
@@ -241,7 +241,9 @@ impl AuditHandle {
             false => AuditMessage::Record,
         };
         let event = self.completed(event);
-        self.announce(event.clone());
+        if self.chain().is_none() {
+            let _ = self.recorded.send(event.clone()); // fails without a subscriber
+        }
         if let Err(error) = self.mailbox.tell(message(Box::new(event))) {
             self.counters.lose(1, &error.to_string());
         }
@@ -272,7 +274,6 @@ impl AuditHandle {
         if let Some(act) = Act::current() {
             act.note(&event.action);
         }
-        self.announce(event);
         Ok(())
     }
 
@@ -314,10 +315,6 @@ impl AuditHandle {
             });
         }
         event
-    }
-
-    pub(super) fn announce(&self, event: AuditEvent) {
-        let _ = self.recorded.send(event); // fails without a subscriber
     }
 
     pub(super) fn name_of(&self, user: UserId) -> Option<String> {

@@ -186,7 +186,6 @@ impl Audit {
         for (caller, count) in self.log.shared.tallies.end_period() {
             let event = NewAuditEvent::new(&caller, REFUSAL, counted(count as usize, "request"));
             let event = self.log.completed(event.refused("in 10 minutes at one node"));
-            self.log.announce(event.clone());
             self.append(event, ctx);
         }
         if let Some(chain) = self.log.chain().cloned() {
