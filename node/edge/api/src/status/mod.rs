@@ -98,6 +98,7 @@ pub fn own_warnings(state: &ApiState, reports: &[ActorReport]) -> Vec<Warning> {
     warnings.extend(setup::other_files_warning(state));
     warnings.extend(state.language_model.warnings());
     warnings.extend(state.events.webhook_warning());
+    warnings.extend(state.events.delivery_warnings());
     match &state.certificates {
         Some(certificates) => warnings.extend(certificates.warnings(jiff::Timestamp::now())),
         None => warnings.extend(state.config.edge.is_unencrypted().then(unencrypted_warning)),
