@@ -9,6 +9,7 @@ mod large;
 mod names;
 mod owner_rules;
 mod owners;
+mod properties;
 mod round_trip;
 mod strict;
 mod withdrawals;
