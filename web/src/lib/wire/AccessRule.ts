@@ -24,6 +24,10 @@ created_at: string,
  */
 created_by: string, 
 /**
+ * Whether an owner of the servers wrote the definition, and not an administrator.
+ */
+is_of_owner?: boolean, 
+/**
  * Unique name of the rule. A new rule replaces the rule that has this name or ID.
  */
 name?: string, 

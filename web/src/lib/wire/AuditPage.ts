@@ -19,6 +19,10 @@ next_cursor?: string,
  */
 total: number, 
 /**
+ * How many of these events are replicated.
+ */
+replicated: number, 
+/**
  * Nodes that did not respond. Their events are missing.
  */
 unanswered?: Array<string>, };

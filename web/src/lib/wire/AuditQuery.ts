@@ -18,6 +18,10 @@ action?: string,
  */
 subject?: string, 
 /**
+ * Only events that affect the user with this name or ID.
+ */
+person?: string, 
+/**
  * Only this outcome.
  */
 outcome?: AuditOutcome, 

@@ -45,6 +45,14 @@ hint: string,
  */
 user?: string, 
 /**
+ * Whether the key is refused because the user on whom it depends is deactivated.
+ */
+is_user_deactivated?: boolean, 
+/**
+ * For a key without a user: the user with an account on whose role the key depends.
+ */
+sponsor?: string, 
+/**
  * Restrictions of the key.
  */
 scope?: KeyScope, 

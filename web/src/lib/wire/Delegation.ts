@@ -11,4 +11,8 @@ owns?: Array<string>,
 /**
  * Whether the members are auditors, who read the audit log, the call records and the access rules.
  */
-audits?: boolean, };
+audits?: boolean, 
+/**
+ * Whether the members are planners, who export the setup and make dry runs of setup files.
+ */
+plans?: boolean, };

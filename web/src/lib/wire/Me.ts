@@ -14,6 +14,10 @@ name: string,
  */
 role: Role, 
 /**
+ * Name of the user behind the key or account, if known.
+ */
+user?: string, 
+/**
  * ID of the node.
  */
 node_id: string, 
@@ -36,4 +40,8 @@ owns?: Array<string>,
 /**
  * Whether the members are auditors, who read the audit log, the call records and the access rules.
  */
-audits?: boolean, };
+audits?: boolean, 
+/**
+ * Whether the members are planners, who export the setup and make dry runs of setup files.
+ */
+plans?: boolean, };

@@ -20,4 +20,8 @@ owns?: Array<string>,
 /**
  * Whether the members are auditors. Default: the current value of an existing group.
  */
-audits?: boolean, };
+audits?: boolean, 
+/**
+ * Whether the members are planners. Default: the current value of an existing group.
+ */
+plans?: boolean, };

@@ -97,6 +97,14 @@ replicas?: number,
  */
 stays_with_files?: boolean, 
 /**
+ * Name of the server's folder in `servers/` on each node. A rename keeps it. Default: the server's name.
+ */
+folder?: string, 
+/**
+ * Names that the server had before, the latest first.
+ */
+former_names?: Array<string>, 
+/**
  * Entry of a catalogue from which the server was installed. Only administrators see it.
  */
 origin?: Origin, 

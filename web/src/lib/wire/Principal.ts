@@ -44,4 +44,8 @@ client?: ClientFit,
 /**
  * For a key without a user: the key whose conversations, documents and personal accounts it shares.
  */
-acts_for?: string, };
+acts_for?: string, 
+/**
+ * Whether the key has restrictions. It then reaches only the conversations and documents that it has created.
+ */
+is_restricted?: boolean, };

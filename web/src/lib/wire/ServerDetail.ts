@@ -40,6 +40,10 @@ placement?: ServerPlacement,
  */
 sharing_note?: string, 
 /**
+ * In the response to a change: the number of personal accounts that were given for the former origin or program.
+ */
+accounts_disconnected?: number, 
+/**
  * Registry metadata of the latest version.
  */
 official: OfficialMeta, 
