@@ -2,9 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use utoipa::ToSchema;
 
-use crate::setup::FieldChange;
+/// A change of one field.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct FieldChange {
+    /// Path of the field, such as `env.TZ`.
+    pub field: String,
+    /// Former value in JSON, shortened; `null` if the field is new.
+    pub from: Option<String>,
+    /// New value in JSON, shortened; `null` if the field is removed.
+    pub to: Option<String>,
+}
 
 /// The fields that differ. `shown` writes the value of a field, without credentials and shortened.
 pub fn field_changes(

@@ -10,6 +10,7 @@ use crate::access::{
     AccessDefault, AccessImpact, AccountSubject, NewAccessRule, Role, RuleCaller, SecretName, UserId,
     UserKind,
 };
+use crate::difference::FieldChange;
 use crate::guard::GuardDefinition;
 use crate::language_model::{ModelApi, ModelPrices};
 use crate::limits::LimitDefinition;
@@ -437,18 +438,6 @@ pub enum SetupAction {
     Change,
     /// The object is pruned.
     Remove,
-}
-
-/// A change of one field.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
-pub struct FieldChange {
-    /// Path of the field, such as `env.TZ`.
-    pub field: String,
-    /// Former value in JSON, shortened; `null` if the field is new.
-    pub from: Option<String>,
-    /// New value in JSON, shortened; `null` if the field is removed.
-    pub to: Option<String>,
 }
 
 /// The source that manages an object.

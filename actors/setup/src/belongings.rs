@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use troupe_policy::Policy;
 use troupe_protocol::access::User;
-use troupe_protocol::setup::{FieldChange, SetupReport};
+use troupe_protocol::difference::FieldChange;
+use troupe_protocol::setup::SetupReport;
 use troupe_protocol::text::quoted;
 use troupe_registry::{RegistryDraft, SetAside};
 use troupe_store::WriteError;
@@ -150,7 +151,7 @@ impl Setups {
             });
         }
         if belongings.user.is_some() {
-            words.push("the former ID, with which chats and documents stay".to_owned());
+            words.push("the access to chats and documents".to_owned());
         }
         words
     }

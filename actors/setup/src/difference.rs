@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
-use troupe_protocol::difference::field_changes;
-use troupe_protocol::setup::{FieldChange, Setup, SetupAction, SetupChange, SetupReport};
+use troupe_protocol::difference::{FieldChange, field_changes};
+use troupe_protocol::setup::{Setup, SetupAction, SetupChange, SetupReport};
 use troupe_protocol::text::shortened;
 use troupe_secrets::sensitive::without_credentials;
 

@@ -196,6 +196,7 @@ impl Draft {
             let context = Context {
                 parts: &self.parts,
                 by,
+                rewrites: false,
                 is_only_virtual: &is_only_virtual,
             };
             let mut pruned = names_in(pruned, kind.name);

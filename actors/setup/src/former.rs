@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use troupe_protocol::access::NewAccessRule;
 use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::difference::FieldChange;
 use troupe_protocol::pattern::matches;
-use troupe_protocol::setup::{FieldChange, Setup, SetupReport};
+use troupe_protocol::setup::{Setup, SetupReport};
 use troupe_protocol::time::Timestamp;
 
 use crate::difference::{FINDINGS_SHOWN_MAX, Objects, add_field, listed, objects_of};

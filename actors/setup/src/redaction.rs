@@ -31,8 +31,8 @@ pub(super) fn restored(wanted: &Setup, stored: &Setup) -> Result<Setup, Vec<Faul
             faults.push(Fault {
                 path: path.to_vec(),
                 text: format!(
-                    "has {MASKED_CREDENTIAL}, but this cluster stores no such value; write ${{secret:NAME}} or the \
-                     value in its place"
+                    "has {MASKED_CREDENTIAL}, which keeps a stored value only while the rest of the field is unchanged; \
+                     write ${{secret:NAME}} or the value in its place"
                 ),
             });
         }

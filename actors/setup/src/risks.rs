@@ -7,9 +7,11 @@ use troupe_protocol::access::{AccessImpact, NewAccessRule, Role, RuleCaller, Rul
 use troupe_protocol::guard::GuardDefinition;
 use troupe_protocol::limits::LimitDefinition;
 use troupe_protocol::pattern::matches;
-use troupe_protocol::server::{NewServer, names_credential};
+use troupe_protocol::server::{ClearText, NewServer, names_credential};
 use troupe_protocol::setup::RiskKind::{self, Destroys, Opens, Stops, Unprotects};
 use troupe_protocol::setup::{Setup, SetupRisk};
+use troupe_registry::origin_of;
+use troupe_secrets::sensitive::without_credentials;
 
 use crate::Id;
 use crate::files::Fault;
@@ -289,6 +291,11 @@ impl Risks<'_> {
             if target_of(former) != target_of(server) && has_credentials(server) {
                 self.add(Unprotects, "servers", name, MOVED);
             }
+            let entered = account_values(former);
+            if let Some(value) = account_values(server).difference(&entered).next() {
+                let text = format!("works only for users who enter the personal value {value}");
+                self.add(Stops, "servers", name, &text);
+            }
         }
     }
 
@@ -393,17 +400,26 @@ fn target_of(server: &NewServer) -> Option<String> {
     }
 }
 
-/// The origin of a URL; any other text as it is.
-pub(super) fn origin_of(text: &str) -> String {
-    match url::Url::parse(text).map(|url| url.origin()) {
-        Ok(origin) if origin.is_tuple() => origin.ascii_serialization(),
-        _ => text.to_owned(),
-    }
+/// The names of the values that each user enters for a personal account.
+fn account_values(server: &NewServer) -> BTreeSet<String> {
+    let values = server
+        .headers
+        .values()
+        .chain(server.env.values())
+        .map(ClearText::expose);
+    let texts = values.chain(server.url.iter().chain(&server.args).map(String::as_str));
+    let secrets = texts.filter_map(|text| SecretTemplate::new(text).ok());
+    let secrets = secrets.flat_map(|template| template.secrets());
+    secrets
+        .filter_map(|secret| secret.account_value().map(str::to_owned))
+        .collect()
 }
 
 fn has_credentials(server: &NewServer) -> bool {
     let mut texts = server.url.iter().chain(&server.args);
+    let written = json!({ "url": server.url, "args": server.args });
     server.accounts.is_some()
+        || without_credentials("", &written) != written
         || server.token_audience.is_some()
         || !server.headers.is_empty()
         || server

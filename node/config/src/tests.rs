@@ -66,7 +66,7 @@ fn an_unknown_setting_is_refused_with_its_place_and_what_is_allowed() {
     );
     let message = wrong("[audit]\ncolour = 5\n");
     assert!(
-        message.ends_with("unknown setting `colour` in [audit]; allowed: entries_max, age_ms_max"),
+        message.ends_with("unknown setting `colour` in [audit]; allowed: entries_max, age_ms_max, webhook_url, webhook_secret, otlp"),
         "{message}"
     );
 }

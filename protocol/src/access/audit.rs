@@ -8,8 +8,8 @@ use ulid::Ulid;
 use utoipa::{IntoParams, ToSchema};
 
 use super::{Role, UserId};
+use crate::difference::FieldChange;
 use crate::id::{CorrelationId, InvalidId, NodeId, travels_as_string, ulid_id};
-use crate::setup::FieldChange;
 use crate::time::Timestamp;
 
 ulid_id!(

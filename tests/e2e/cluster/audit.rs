@@ -1,8 +1,8 @@
 //! The replicated audit log.
 
 use futures::future::join_all;
-use serde_json::json;
-use troupe_tests::Cluster;
+use serde_json::{Value, json};
+use troupe_tests::{Cluster, Node};
 
 #[tokio::test]
 async fn concurrent_changes_form_one_chain_that_outlives_a_node() {
@@ -44,4 +44,32 @@ async fn concurrent_changes_form_one_chain_that_outlives_a_node() {
     assert!(shown.stdout.contains(r#"role: "user" -> "admin""#), "{shown:?}");
     assert!(shown.stderr.contains("no response from"), "{shown:?}");
     assert!(node.cli(&["audit", "verify"]).await.ok().contains("intact"));
+}
+
+#[tokio::test]
+async fn a_restore_records_what_it_gives_back_and_a_rename_keeps_the_history() {
+    let node = Node::start().await;
+    let path = |name: &str| node.scratch().join(name).display().to_string();
+    node.cli(&["user", "add", "ada"]).await.ok();
+    node.cli(&["key", "add", "laptop", "--user", "ada"]).await.ok();
+    node.cli(&["backup", &path("backup")]).await.ok();
+    node.cli(&["key", "revoke", "laptop"]).await.ok();
+    node.cli(&["user", "deactivate", "ada"]).await.ok();
+    node.cli(&["restore", &path("backup"), "--replace-everything"])
+        .await
+        .ok();
+    std::fs::write(path("users.toml"), "[users.grace]\n[former.users]\ngrace = 'ada'").unwrap();
+    node.cli(&["apply", &path("users.toml")]).await.ok();
+
+    let page = node.api.get("/api/v1/audit?person=grace").await.ok();
+    let entries = page["items"].as_array().unwrap();
+    let is_restored = |entry: &&Value| entry["detail"].to_string().contains("by a restore");
+    let restored: Vec<_> = entries
+        .iter()
+        .filter(is_restored)
+        .map(|entry| &entry["action"])
+        .collect();
+    assert_eq!(restored, ["user.activate", "key.create"], "{page}");
+    assert_eq!(entries.last().unwrap()["action"], "user.create", "{page}");
+    node.cli(&["audit", "verify"]).await.ok();
 }

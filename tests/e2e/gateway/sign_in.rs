@@ -98,7 +98,7 @@ impl Company {
 
     async fn user(&self, name: &str) -> Value {
         let users = self.node.api.get(&format!("/api/v1/users?search={name}")).await;
-        users.ok()["items"][0].take()
+        users.ok()["items"].get(0).cloned().unwrap_or_default()
     }
 
     async fn advises_the_setting(&self) -> bool {

@@ -96,7 +96,7 @@ fn only_the_upgrade_page_names_releases() {
         let prose: String = page.split("```").step_by(2).collect();
         let words = prose.split_whitespace();
         let words: Vec<&str> = words
-            .map(|word| word.trim_matches(['.', ',', ';', ':', '(', ')']))
+            .map(|word| word.trim_matches(['.', ',', ';', ':', '(', ')', '*']))
             .collect();
         let named = words.windows(4).find(is_release);
         assert_eq!(

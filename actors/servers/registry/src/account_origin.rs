@@ -38,7 +38,8 @@ pub fn account_origin(transport: Option<&Transport>) -> String {
     Documents::digest(&words.join("\0"))
 }
 
-fn origin_of(text: &str) -> String {
+/// The origin of a URL; any other text as it is.
+pub fn origin_of(text: &str) -> String {
     // A secret in the place of the host makes it no URL.
     let Ok(url) = Url::parse(text) else {
         return text.to_owned();
@@ -46,8 +47,10 @@ fn origin_of(text: &str) -> String {
     let Some(host) = url.host_str() else {
         return text.to_owned();
     };
-    let port = url.port_or_known_default().unwrap_or_default();
-    format!("{}://{host}:{port}", url.scheme())
+    match url.port() {
+        Some(port) => format!("{}://{host}:{port}", url.scheme()),
+        None => format!("{}://{host}", url.scheme()),
+    }
 }
 
 /// The origin of the URL in `URL` or `NAME=URL`.

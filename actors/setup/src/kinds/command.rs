@@ -36,7 +36,7 @@ impl Setups {
         by: &str,
     ) -> Result<Prepared<K>, ObjectError> {
         let parts = &*self.parts;
-        // On a node that lags behind, a changed object could seem unchanged.
+        // On a node that lags behind, a new user or group could seem to be missing.
         parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
         K::check_callers(parts, wanted)?;
         let is_only_virtual = |server: &str| {
@@ -45,6 +45,7 @@ impl Setups {
         let context = Context {
             parts,
             by,
+            rewrites: true,
             is_only_virtual: &is_only_virtual,
         };
         let mut batch = RecordBatch::default();

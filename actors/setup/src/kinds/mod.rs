@@ -97,6 +97,8 @@ pub trait Kind: 'static {
 pub struct Context<'a> {
     pub(crate) parts: &'a SetupParts,
     pub(crate) by: &'a str,
+    /// A command writes an unchanged object again, which makes a virtual server forget the links that it has handed out.
+    pub(crate) rewrites: bool,
     /// Whether a virtual server has this name, and no server.
     pub(crate) is_only_virtual: &'a dyn Fn(&str) -> bool,
 }
@@ -141,7 +143,7 @@ fn put<K: Kind>(
 ) -> Result<Option<K::Record>, ObjectError> {
     let tree = K::tree(context.parts);
     let known = tree.get(name)?;
-    let record = K::record(context, name, wanted, known.clone())?;
+    let record = K::record(context, name, wanted, known.clone().filter(|_| !context.rewrites))?;
     if record != known {
         match &record {
             Some(record) => tree.put_into(batch, name, record)?,

@@ -11,7 +11,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use troupe_assistant::documents;
 use troupe_cluster::log::{BackupHeader, ImageWriter, OWN_TREES, Restored, Spared};
 use troupe_identity::access::{RenamedKey, keys_of_other_nodes, rename_duplicates};
-use troupe_policy::audit::{CHAIN_TREE, HEAD_TREE};
+use troupe_policy::audit::{AuditedRecords, CHAIN_TREE, HEAD_TREE};
 use troupe_protocol::access::{Principal, SecretName};
 use troupe_protocol::cluster::{ClusterFormat, NodeName};
 use troupe_protocol::time::Timestamp;
@@ -124,6 +124,7 @@ impl Backups {
             rewriting.finish()
         });
         let (records, documents_without_files) = rewritten.await?;
+        let audited = self.audited_records().await?;
         // First of all: no server of another cluster may get a secret that has the same name here.
         let removed = match is_own {
             true => Vec::new(),
@@ -133,7 +134,12 @@ impl Backups {
         self.restore_homes(&examined).await?;
         let mut records = self.log.restore(records, spared, deadline).await?;
         let joined = examined.census.audit_head.clone();
-        let recorded = self.audit_log.record_restore(&request.by, joined, deadline).await;
+        let replaced = audited.replaced_in(&self.audited_records().await?);
+        let made_at = examined.header.origin.made_at;
+        let recorded = self
+            .audit_log
+            .record_restore(&request.by, made_at, joined, &replaced, deadline)
+            .await;
         let restored: HashSet<&str> = match with_secrets {
             true => examined.census.secrets.iter().map(SecretName::as_str).collect(),
             false => HashSet::new(),
@@ -154,7 +160,7 @@ impl Backups {
             false => examined.census.secrets,
         };
         Ok(RestoreSummary {
-            made_at: examined.header.origin.made_at,
+            made_at,
             records,
             with_secrets,
             secrets_to_set,
@@ -163,6 +169,11 @@ impl Backups {
             keys_renamed,
             keys_of_other_nodes: keys_of_other_nodes(&self.store, &members)?,
         })
+    }
+
+    async fn audited_records(&self) -> Result<AuditedRecords, BackupError> {
+        let store = self.store.clone();
+        in_background(move || Ok(AuditedRecords::read(&store)?)).await
     }
 
     /// A node of an earlier release could not read the records.

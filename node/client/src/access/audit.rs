@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use troupe_protocol::access::{AuditEvent, AuditPage, AuditVerification};
-use troupe_protocol::setup::FieldChange;
+use troupe_protocol::difference::FieldChange;
 use troupe_protocol::time::Timestamp;
 
 use crate::client::Client;

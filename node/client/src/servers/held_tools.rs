@@ -13,6 +13,14 @@ pub async fn note(client: &Client, server: Option<&str>, output: Output) {
     if output.json {
         return;
     }
+    // The refusal would be an entry of the audit log.
+    if !client
+        .get(&["me"], &[])
+        .await
+        .is_ok_and(|me| me["role"] == "admin")
+    {
+        return;
+    }
     let limit = ("limit", PAGE_ITEMS_MAX.to_string());
     let Ok(changes) = client.get(&["tools", "changes"], &[limit]).await else {
         return;

@@ -11,8 +11,9 @@ use clap::Args;
 use troupe_machine::read_setup_files;
 use troupe_protocol::{
     access::AccessImpact,
+    difference::FieldChange,
     error::Code,
-    setup::{ApplySetup, ExportedSetup, FieldChange, Setup, SetupAction, SetupReport},
+    setup::{ApplySetup, ExportedSetup, Setup, SetupAction, SetupReport},
     text::escaped,
 };
 

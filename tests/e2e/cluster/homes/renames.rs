@@ -61,8 +61,8 @@ async fn a_renamed_server_keeps_its_files_and_rights_through_a_kill_and_a_revert
     let homes = tempfile::tempdir().unwrap();
     let mut cluster = ClusterOptions::default().start_with_homes(3, homes.path()).await;
     apply(&cluster.nodes[0], "servers", &server("memory"), &[]).await;
-    apply(&cluster.nodes[0], "people", PEOPLE, &[]).await;
     assert!(!has_note(&cluster.nodes[0].api, "memory").await);
+    apply(&cluster.nodes[0], "people", PEOPLE, &[]).await;
     let holder = cluster.node_of("memory").await;
     let witness = (holder + 1) % 3;
     let ada = key_of(&cluster.nodes[witness], "ada", &["memory"]).await;

@@ -72,7 +72,7 @@ async fn a_restricted_key_has_its_own_chats_and_the_documents_of_its_tools() {
     );
     let upload = reader.request(Method::POST, "/api/v1/documents?name=own.txt");
     Answer::of(upload.body("A note.")).await.ok();
-    let listed = names(&reader, "/api/v1/documents").await;
+    let listed = reader.get("/api/v1/documents").await.ok().to_string();
     assert!(listed.contains("own.txt") && !listed.contains(MARK), "{listed}");
 
     let client = mcp::connect(&node.url("/mcp"), Some(&key), Era::Modern).await;

@@ -101,7 +101,7 @@ async fn credentials_are_masked_and_an_export_still_applies() {
     let exported = exported.ok();
     assert_has(&apply(&node, &exported, &[]).await.ok(), &["no changes"]);
     let moved = apply(&node, &exported.replace(":9/", ":10/"), &[]).await.failed();
-    assert_has(&moved, &["stores no such value"]);
+    assert_has(&moved, &["the rest of the field is unchanged"]);
     let mistyped = apply(&node, "[servers.a]\nargs = 'planted'", &[]).await.failed();
     let replaced = apply(&node, &text.replace("planted", "${secret:key}"), &[])
         .await
@@ -122,6 +122,20 @@ async fn plans_name_groups_and_errors_have_their_own_lines() {
     let wrong = "[limits.a]\nat_once = 1\n[rules.b]\nuntil = 1";
     assert_has(
         &apply(&node, wrong, &[]).await.failed(),
-        &["`calls_at_once`", "expires_at", "\ncompany.toml:"],
+        &["`calls_at_once`", "expires_at", "`calls_at_once`\n"],
     );
+}
+
+#[tokio::test]
+async fn a_credential_that_moves_and_a_misspelt_personal_value_are_risks() {
+    let node = Node::start().await;
+    let text = "[servers.search]\nurl = 'http://127.0.0.1:9/mcp?key=planted'\n\
+        [servers.notes]\nurl = 'http://127.0.0.1:9/mcp'\nheaders.X-Key = '${secret:mine/token}'";
+    apply(&node, text, &[]).await.ok();
+    for (edited, option) in [
+        (text.replacen(":9/", ":10/", 1), "--accept unprotects:search"),
+        (text.replace("token", "tokn"), "--accept stops:notes"),
+    ] {
+        assert_has(&apply(&node, &edited, &["--strict"]).await.failed(), &[option]);
+    }
 }

@@ -145,7 +145,7 @@ impl Machine {
     pub async fn perform(&mut self, step: &Step<'_>) -> Result<(), String> {
         match step {
             Step::File { name, text } => {
-                fs::write(self.work().join(name), self.here(text)).unwrap();
+                fs::write(self.work().join(name), self.here(text) + "\n").unwrap();
                 Ok(())
             }
             Step::Terminal(text) => self.open_terminal(text).await,

@@ -22,6 +22,7 @@ export const PAGE_OF_ROUTE: Record<string, string> = {
   "/access/matrix": "rules",
   "/access/limits": "limits",
   "/access/guards": "guards",
+  "/access/audit": "audit",
   "/access/calls": "console",
   "/access": "users",
   "/console/nodes": "cluster",

@@ -135,6 +135,25 @@ impl Chain {
         .await
     }
 
+    /// Appends the entries of changes that are written already.
+    pub(super) async fn append_entries(
+        &self,
+        common: &AuditEvent,
+        entries: Vec<Entry>,
+        deadline: Deadline,
+    ) -> Result<(), WriteError> {
+        if entries.is_empty() {
+            return Ok(());
+        }
+        let appending = move |_: &RecordBatch| {
+            let batch = self.appending(common, entries.clone())?;
+            Ok(Addition { batch, written: None })
+        };
+        self.store
+            .write_in_turn(RecordBatch::default(), deadline, appending)
+            .await
+    }
+
     /// On the leader: removes records beyond the maximum age, and moves the anchor past them.
     pub(super) async fn remove_old(&self) -> Result<(), WriteError> {
         let now_ms = u64::try_from(jiff::Timestamp::now().as_millisecond()).unwrap_or(0);

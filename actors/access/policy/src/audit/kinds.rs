@@ -67,6 +67,11 @@ const NAMED_CHANGES: [(&str, &str, &str, &str); 5] = [
     ("key.change", "secret", PRIVATE, "key.rotate"),
 ];
 
+/// The tree and the prefix of each kind.
+pub(super) fn places() -> impl Iterator<Item = (&'static str, &'static str)> {
+    KINDS.iter().map(|(tree, prefix, ..)| (*tree, *prefix))
+}
+
 pub(super) fn kind_of(change: &RecordChange) -> Option<&'static Kind> {
     KINDS
         .iter()
@@ -78,6 +83,8 @@ pub(super) fn entries_of(
     replacements: &[Replacement],
     name_of: impl Fn(UserId) -> Option<String>,
 ) -> Vec<Entry> {
+    // The write may add a user together with the user's accounts.
+    let name_of = |id: UserId| name_of(id).or_else(|| written_name(replacements, id));
     let renames = renames(replacements);
     let formers: BTreeSet<&str> = renames.values().map(|former| former.key.as_str()).collect();
     let mut entries: Vec<Entry> = Vec::new();
@@ -85,9 +92,9 @@ pub(super) fn entries_of(
         let key = replacement.new.key.as_str();
         let entry = match renames.get(key) {
             None if formers.contains(key) => None,
-            None => entry_of(&replacement.former, &replacement.new, &name_of),
+            None => entry_of(&replacement.former, &replacement.new, name_of),
             Some(_) if key.starts_with(ACCOUNTS) => None,
-            Some(former) => entry_of(former, &replacement.new, &name_of),
+            Some(former) => entry_of(former, &replacement.new, name_of),
         };
         let Some(entry) = entry else { continue };
         // A server is several records, and has one entry.
@@ -96,12 +103,22 @@ pub(super) fn entries_of(
                 .iter_mut()
                 .find(|other| other.action.starts_with("server.") && other.subject == entry.subject)
         {
-            of_server.changes.extend(entry.changes);
+            // A rename writes all versions again.
+            if !of_server.changes.iter().any(|(field, ..)| field == "name") {
+                of_server.changes.extend(entry.changes);
+            }
         } else {
             entries.push(entry);
         }
     }
     entries
+}
+
+fn written_name(replacements: &[Replacement], user: UserId) -> Option<String> {
+    let key = user.to_string();
+    let mut records = replacements.iter().map(|replacement| &replacement.new);
+    let record = records.find(|record| record.tree == "users" && record.key == key)?;
+    Some(record.value::<Value>().ok()??["name"].as_str()?.to_owned())
 }
 
 /// The former records of renamed servers and of their personal accounts, by their new keys.
@@ -160,11 +177,12 @@ fn entry_of(
         changes.insert(0, ("name".to_owned(), from, to));
     }
     if prefix == VERSIONS {
-        changes.retain(|(field, ..)| field == "title" || field == "description");
+        // A change of these fields usually adds a version, which has no former values.
+        changes.retain(|(field, ..)| ["description", "title", "version"].contains(&field.as_str()));
     }
     let (usual, record) = match (&former, &new) {
         (None, None) => return None,
-        (None, _) | (_, None) if prefix == VERSIONS => return None,
+        (_, None) if prefix == VERSIONS => return None,
         (None, Some(new)) => (add, new),
         (Some(former), None) => (remove, former),
         (Some(former), Some(new)) => {

@@ -256,27 +256,6 @@ impl AuditHandle {
         }
     }
 
-    /// Records a restore that has added the records of the chain with this head.
-    ///
-    /// # Errors
-    /// When the cluster does not take the entry.
-    pub async fn record_restore(
-        &self,
-        by: &Principal,
-        joined: Option<ChainHead>,
-        deadline: Deadline,
-    ) -> Result<(), WriteError> {
-        let Some(chain) = self.chain() else {
-            return Ok(());
-        };
-        let event = self.completed(NewAuditEvent::new(by, "cluster.restore", ""));
-        chain.append(&event, joined, deadline).await?;
-        if let Some(act) = Act::current() {
-            act.note(&event.action);
-        }
-        Ok(())
-    }
-
     /// Whether an event is for the chain. It then counts against the allowance of its principal.
     fn joins_chain(&self, event: &NewAuditEvent) -> bool {
         let noun = noun_of(&event.action);
@@ -322,6 +301,12 @@ impl AuditHandle {
         policy.user(user).map(|user| user.name.clone())
     }
 
+    fn id_of(&self, name: &str) -> Option<UserId> {
+        let policy = self.policy.get()?.load();
+        let user = policy.users().find(|user| user.name == name);
+        user.map(|user| user.id)
+    }
+
     /// Lists the chain and this node's local events, newest first. The latest events may be missing until a [`flush`](Self::flush).
     ///
     /// # Errors
@@ -330,11 +315,12 @@ impl AuditHandle {
         let (tree, total) = (self.tree.clone(), self.counters.kept.load(Ordering::Relaxed));
         let keys = query.principal.as_deref().map(|user| self.keys_of(user));
         let keys = keys.unwrap_or_default();
+        let person = query.person.as_deref().and_then(|name| self.id_of(name));
         let chain = self.chain().cloned();
         if chain.is_none() && query.person.is_some() {
             return Err(AuditError::EarlierRelease { what: "`person`" });
         }
-        look_up(move || query::list(&tree, chain.as_ref(), &query, &keys, total)).await
+        look_up(move || query::list(&tree, chain.as_ref(), &query, &keys, person, total)).await
     }
 
     /// Checks this node's copy of the chain, and that a record has the digest `contains`.

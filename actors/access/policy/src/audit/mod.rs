@@ -13,7 +13,7 @@
 //! others [adopt](AuditHandle::adopt) its events. The chain is in the replicated trees `audit_chain` and `audit_head`.
 //!
 //! # Layout
-//! - `act`: who causes a write; `kinds`: the entry for a changed record; `hook`: the entries of a write
+//! - `act`: who causes a write; `kinds`: the entry for a changed record; `hook`: the entries of a write; `restore`: those of a restore
 //! - `record`, `chain`, `verify`: the chain's format, its changes, its check; `tallies`: bounds for callers
 //! - `messages`, `state`: the handle, and the events that wait; `query`: reading both parts
 
@@ -37,6 +37,7 @@ mod kinds;
 mod messages;
 mod query;
 mod record;
+mod restore;
 mod state;
 mod tallies;
 mod verify;
@@ -49,6 +50,7 @@ pub use chain::{CHAIN_TREE, Chain, HEAD_TREE};
 pub use error::AuditError;
 pub use messages::{AuditHandle, AuditMessage, NewAuditEvent};
 pub use record::ChainHead;
+pub use restore::AuditedRecords;
 
 use messages::{Counters, REFUSAL};
 use state::AuditState;

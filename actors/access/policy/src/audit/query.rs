@@ -1,6 +1,6 @@
 //! Finding audit events: a walk back from the newest, or from where the last page ended.
 
-use troupe_protocol::access::{AuditEvent, AuditId, AuditPage, AuditQuery};
+use troupe_protocol::access::{AuditEvent, AuditId, AuditPage, AuditQuery, UserId};
 use troupe_store::{StoreError, TypedTree};
 
 use super::AuditError;
@@ -13,12 +13,14 @@ const SCANNED_EVENTS_MAX: usize = 20_000;
 /// Ids are given a moment after the event: how much later at most, for knowing when a walk back has passed `since`.
 const TAKEN_IN_WITHIN_MS: i64 = 60_000;
 
-/// A page of events. `keys` are those of the user with the name in the query. Reads from the disk.
+/// A page of events. `keys` are those of the query's principal, and `person` is the user who has the name of its person today. Reads
+/// from the disk.
 pub(super) fn list(
     tree: &TypedTree<AuditEvent>,
     chain: Option<&Chain>,
     query: &AuditQuery,
     keys: &[String],
+    person: Option<UserId>,
     total: u64,
 ) -> Result<AuditPage, AuditError> {
     let limit = query.limit.unwrap_or(LIMIT_DEFAULT);
@@ -58,7 +60,7 @@ pub(super) fn list(
             break;
         }
         last_read = Some(event.id);
-        if matches(query, keys, &event) {
+        if matches(query, keys, person, &event) {
             page.items.push(event);
         }
     }
@@ -95,7 +97,7 @@ fn newest_first(
     })
 }
 
-fn matches(query: &AuditQuery, keys: &[String], event: &AuditEvent) -> bool {
+fn matches(query: &AuditQuery, keys: &[String], person: Option<UserId>, event: &AuditEvent) -> bool {
     let principal_matches = |wanted: &String| {
         event.principal == *wanted
             || match &event.user {
@@ -109,8 +111,9 @@ fn matches(query: &AuditQuery, keys: &[String], event: &AuditEvent) -> bool {
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.') || wanted.ends_with('.'))
     };
     let person_matches = |wanted: &String| {
-        let person = event.person.as_ref();
-        person.is_some_and(|person| person.name == *wanted || person.id.to_string() == *wanted)
+        event.person.as_ref().is_some_and(|affected| {
+            Some(affected.id) == person || affected.name == *wanted || affected.id.to_string() == *wanted
+        })
     };
     query.principal.as_ref().is_none_or(principal_matches)
         && query.person.as_ref().is_none_or(person_matches)
@@ -151,7 +154,7 @@ mod tests {
             (by("desk", Some("ada")), false),
             (by("phone", None), false),
         ] {
-            assert_eq!(matches(&query, &keys, &event), is_found, "{event:?}");
+            assert_eq!(matches(&query, &keys, None, &event), is_found, "{event:?}");
         }
     }
 }

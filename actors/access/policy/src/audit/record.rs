@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use troupe_protocol::access::{AuditEvent, AuditId, AuditPerson};
-use troupe_protocol::setup::FieldChange;
+use troupe_protocol::difference::FieldChange;
 use ulid::Ulid;
 
 /// A record has the IDs from its own on, one for each entry.

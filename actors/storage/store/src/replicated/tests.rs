@@ -30,8 +30,7 @@ async fn without_a_log_a_write_is_there_after_a_restart() {
         let numbers = store.replicated::<u64>("numbers", 1);
         numbers.put("a", &1).await.unwrap();
         numbers.put("b", &2).await.unwrap();
-        assert!(numbers.remove_existing("a").await.unwrap());
-        assert!(!numbers.remove_existing("a").await.unwrap());
+        numbers.remove("a").await.unwrap();
     }
     let store = Store::open(folder.path()).unwrap();
     let numbers = store.replicated::<u64>("numbers", 1);

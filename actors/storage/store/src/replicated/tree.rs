@@ -191,22 +191,6 @@ where
             .await
     }
 
-    /// Removes a record; says whether there was one, written at whichever node.
-    ///
-    /// # Errors
-    /// When the write is not taken.
-    pub async fn remove_existing(&self, key: &str) -> Result<bool, WriteError> {
-        if !self.contains(key)? {
-            // Another node may have written it a moment ago.
-            self.linearize(Deadline::within(WRITE_WITHIN)).await?;
-            if !self.contains(key)? {
-                return Ok(false);
-            }
-        }
-        self.remove(key).await?;
-        Ok(true)
-    }
-
     /// Applies changes in order, all or none.
     ///
     /// # Errors

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use fastrand::Rng;
 use serde_json::{Value, json};
 use troupe_tests::upstream::HttpUpstream;
-use troupe_tests::{Api, Node};
+use troupe_tests::{Api, Node, eventually};
 
+use super::super::PATIENCE;
 use super::access::{Access, Call, KEYS, OUTSIDER, Permission, is_gain_declared, key_names};
 use super::edits::{EDITS, Edit, Edited, SECRET, company};
 use super::{INVALID_SETUP, apply, export, items_of, objects_of, seeded, text_of};
@@ -82,9 +83,13 @@ impl Company {
 
     /// Applies an edit, and reverts it. `before` is the access under the original file.
     async fn try_edit(&mut self, edit: Edit, edited: &Edited, before: &Access, rng: &mut Rng) -> Outcome {
-        for (server, _) in objects_of(&before.setup["servers"]) {
-            self.node.wait_tools(server).await;
-        }
+        // The rules hide the tools from the administrator, so only their number shows. The server `troupe` counts too.
+        let servers = objects_of(&before.setup["servers"]).into_iter().count() + 1;
+        eventually("the tools of all servers in the index", PATIENCE, async || {
+            let index = self.node.api.get("/api/v1/status").await.ok()["index"].take();
+            (index["servers"] == servers && index["servers_unread"] == 0).then_some(())
+        })
+        .await;
         let state = self.state().await;
         let prune = rng.u8(..4) > 0;
         let dry_run = json!({ "prune": prune, "strict": true, "dry_run": true });

@@ -48,11 +48,13 @@ async fn list_changes_by_others(
     caller: Caller,
     ApiQuery(ChangesQuery { cursor }): ApiQuery<ChangesQuery>,
 ) -> ApiResult<Json<Page<ChangeByOther>>> {
-    let Some(person) = user_of(&state, Some(caller.principal.identity())) else {
+    // By ID, because an earlier user may have had the same name.
+    let policy = state.access.policy().load_full();
+    let Some(person) = policy.caller(&caller.principal).user().map(|user| user.id) else {
         return Ok(Json(Page::whole(Vec::new())));
     };
     let query = AuditQuery {
-        person: Some(person.clone()),
+        person: Some(person.to_string()),
         outcome: Some(AuditOutcome::Succeeded),
         limit: Some(PAGE_ITEMS_MAX),
         cursor,
@@ -62,7 +64,7 @@ async fn list_changes_by_others(
     let by_others = found
         .items
         .into_iter()
-        .filter(|event| event.user.as_ref() != Some(&person));
+        .filter(|event| event.user_id != Some(person));
     let changes = by_others.map(|event| ChangeByOther {
         at: event.at,
         actor: event.user.unwrap_or(event.principal),

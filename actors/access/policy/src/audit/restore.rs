@@ -1,0 +1,82 @@
+//! The entries of a restore. It replaces records in many writes that pass no hook, so they are compared before and after it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use troupe_protocol::access::Principal;
+use troupe_protocol::time::Timestamp;
+use troupe_runtime::Deadline;
+use troupe_store::replicated::Replacement;
+use troupe_store::{RecordBatch, RecordChange, Store, StoreError, WriteError};
+
+use super::act::Act;
+use super::kinds::{entries_of, places};
+use super::record::ChainHead;
+use super::{AuditHandle, NewAuditEvent};
+
+/// All audited records at one moment, by tree and key.
+pub struct AuditedRecords(BTreeMap<(String, String), RecordChange>);
+
+impl AuditedRecords {
+    /// Blocks.
+    ///
+    /// # Errors
+    /// When the store cannot read them.
+    pub fn read(store: &Store) -> Result<Self, StoreError> {
+        let mut all = RecordBatch::default();
+        for (tree, prefix) in places() {
+            for record in store.loose_records(tree, prefix)? {
+                record.put_into(&mut all);
+            }
+        }
+        let by_key = |change: RecordChange| ((change.tree.clone(), change.key.clone()), change);
+        Ok(Self(all.changes.into_iter().map(by_key).collect()))
+    }
+
+    /// The records that differ in a later state.
+    pub fn replaced_in(&self, later: &Self) -> Vec<Replacement> {
+        let places: BTreeSet<_> = self.0.keys().chain(later.0.keys()).collect();
+        let replacements = places.into_iter().map(|place| Replacement {
+            former: self.at(place),
+            new: later.at(place),
+        });
+        replacements
+            .filter(|record| record.former != record.new)
+            .collect()
+    }
+
+    fn at(&self, place: &(String, String)) -> RecordChange {
+        self.0.get(place).cloned().unwrap_or_else(|| RecordChange {
+            tree: place.0.clone(),
+            key: place.1.clone(),
+            record: None,
+        })
+    }
+}
+
+impl AuditHandle {
+    /// Records a restore, and each of its changes. `joined` is the head of the backup's chain, whose records it has added.
+    ///
+    /// # Errors
+    /// When the cluster does not take the entries.
+    pub async fn record_restore(
+        &self,
+        by: &Principal,
+        made_at: Timestamp,
+        joined: Option<ChainHead>,
+        replaced: &[Replacement],
+        deadline: Deadline,
+    ) -> Result<(), WriteError> {
+        let Some(chain) = self.chain() else {
+            return Ok(());
+        };
+        let restore = NewAuditEvent::new(by, "cluster.restore", "");
+        let mut event = self.completed(restore.detail(format!("by a restore of the backup of {made_at}")));
+        chain.append(&event, joined, deadline).await?;
+        if let Some(act) = Act::current() {
+            act.note(&event.action);
+        }
+        event.action.clear();
+        let entries = entries_of(replaced, |id| self.name_of(id));
+        chain.append_entries(&event, entries, deadline).await
+    }
+}

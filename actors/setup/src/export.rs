@@ -1,0 +1,64 @@
+//! The setup of the cluster as one file.
+
+use troupe_protocol::cluster::ClusterFormat;
+use troupe_protocol::server::recipe::BUILTIN_CATALOG;
+use troupe_protocol::setup::{CatalogSetup, ExportedSetup, Setup};
+use troupe_runtime::Deadline;
+use troupe_store::replicated::WRITE_WITHIN;
+
+use crate::{SetupError, Setups, blocking, difference, files, names, redaction};
+
+impl Setups {
+    /// # Errors
+    /// When no majority is reachable, or the store cannot read.
+    pub async fn export(&self) -> Result<ExportedSetup, SetupError> {
+        self.parts.store.linearize(Deadline::within(WRITE_WITHIN)).await?;
+        let (draft, this) = (self.draft().await?, self.clone());
+        blocking(move || {
+            let (mut setup, mut notes) = (draft.export(), Vec::new());
+            for ((_, name), _) in this
+                .stored_sources()?
+                .iter()
+                .filter(|(_, record)| record.waits_for_secrets)
+            {
+                setup
+                    .servers
+                    .entry(name.clone())
+                    .and_modify(|server| server.enabled = None);
+            }
+            setup.access.take_if(|access| !access.closed);
+            setup
+                .assistant
+                .take_if(|assistant| *assistant == Default::default());
+            let catalogs = this.parts.catalogs.export();
+            // A new cluster would keep its own. Release 0.3 cannot read the field.
+            if !catalogs.contains_key(BUILTIN_CATALOG)
+                && this.parts.registry.cluster_format() >= ClusterFormat::V4
+            {
+                setup
+                    .catalogs
+                    .insert(BUILTIN_CATALOG.to_owned(), CatalogSetup::of_builtin(false));
+            }
+            for (name, _) in catalogs.iter().filter(|(_, catalog)| catalog.is_none()) {
+                notes.push(format!(
+                    "the catalogue {name} is left out, because it was added as a file"
+                ));
+            }
+            let objects = difference::objects_of(&setup);
+            let mut names = names::Names::new(objects.keys(), draft.directory.key_names());
+            names.check(&setup, &Setup::default());
+            for fault in &names.faults {
+                notes.push(format!(
+                    "{}: {}. Another cluster would refuse the file",
+                    fault.path.join("."),
+                    fault.text
+                ));
+            }
+            Ok(ExportedSetup {
+                text: files::text_of(redaction::masked(&setup, &mut notes))?,
+                notes,
+            })
+        })
+        .await
+    }
+}
