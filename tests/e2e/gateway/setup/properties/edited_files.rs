@@ -84,7 +84,7 @@ impl Company {
     /// Applies an edit, and reverts it. `before` is the access under the original file.
     async fn try_edit(&mut self, edit: Edit, edited: &Edited, before: &Access, rng: &mut Rng) -> Outcome {
         // The rules hide the tools from the administrator, so only their number shows. The server `troupe` counts too.
-        let servers = objects_of(&before.setup["servers"]).into_iter().count() + 1;
+        let servers = objects_of(&before.setup["servers"]).count() + 1;
         eventually("the tools of all servers in the index", PATIENCE, async || {
             let index = self.node.api.get("/api/v1/status").await.ok()["index"].take();
             (index["servers"] == servers && index["servers_unread"] == 0).then_some(())
