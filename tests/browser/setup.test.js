@@ -92,8 +92,11 @@ describe("setup", () => {
     assertNoComplaints(page);
   });
 
-  test("an auditor reads rules and records", async () => {
+  test("an auditor reads users, rules and records", async () => {
     const page = await pageOf("ian");
+    await page.getByRole("row", { name: /ian/ }).waitFor();
+    assert.equal(await page.getByRole("button", { name: /^(Edit|Remove|Add)/ }).count(), 0);
+    await page.getByRole("link", { name: "Access rules" }).click();
     await page.getByRole("row", { name: /no-hurry/ }).waitFor();
     assert.equal(await page.getByRole("button", { name: /^(Edit|Remove|Add rule)/ }).count(), 0);
     await page.getByRole("link", { name: "Call records" }).click();

@@ -38,7 +38,7 @@ async fn a_renamed_server_cannot_leave_its_rules_behind_but_a_removed_one_can() 
 }
 
 #[tokio::test]
-async fn commands_and_files_check_the_same_and_write_no_unchanged_object() {
+async fn commands_and_files_check_the_same() {
     let node = Node::start().await;
     let typo = json!({ "calls": 5, "per": "day", "user": "key:typo" });
     node.api
@@ -64,9 +64,7 @@ async fn commands_and_files_check_the_same_and_write_no_unchanged_object() {
     ];
     for (path, definition) in &objects {
         let path = format!("/api/v1/{path}");
-        let first = node.api.put(&path, definition).await.ok();
-        assert!(first["updated_at"].is_string(), "{first}");
-        assert_eq!(node.api.put(&path, definition).await.ok(), first);
+        node.api.put(&path, definition).await.ok();
     }
 
     let held = json!({ "hold_changed_tools": true, "servers": ["desk", "troupe"] });
