@@ -15,12 +15,11 @@ use troupe_protocol::access::{
 use troupe_protocol::text::shortened;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::{Deadline, Mailbox, Reply, trace};
-use troupe_store::{Store, StoreError, TypedTree, WriteError};
+use troupe_store::{Store, StoreError, TypedTree};
 use ulid::Ulid;
 
 use super::act::{Act, noun_of};
 use super::chain::Chain;
-use super::record::ChainHead;
 use super::tallies::Tallies;
 use super::{AuditError, query};
 use crate::PolicyHandle;
