@@ -88,11 +88,12 @@ async fn a_restore_keeps_the_entries_of_both_clusters() {
         .unwrap();
     let backup = response.into_body().collect().await.unwrap().to_bytes();
     old.post("/api/v1/users", r#"{"name":"cleo"}"#).await;
-    for bed in [&old, &new] {
+    // In the other cluster, the restore itself creates ada, and has an entry for that.
+    for (bed, creations) in [(&old, 2), (&new, 3)] {
         let request = bed.request(Method::POST, "/api/v1/cluster/restore?confirm=replace-everything");
         let restored = bed.send(request.body(Body::from(backup.clone())).unwrap()).await;
         assert_eq!(restored.status, StatusCode::OK, "{}", restored.text);
-        assert_eq!(events(bed, "action=user.create").await.len(), 2);
+        assert_eq!(events(bed, "action=user.create").await.len(), creations);
         assert_eq!(events(bed, "action=cluster.restore").await.len(), 1);
         let checked = bed.get("/api/v1/audit/verify").await.json();
         assert_eq!(checked["fault"], Value::Null);
