@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 use troupe_tests::node::free_address;
 use troupe_tests::parts::CommandLine;
 use troupe_tests::{Node, NodeOptions, binary, eventually, files, parts};
@@ -22,7 +22,8 @@ use super::blocks::{Ending, Run, Step, missing_line};
 
 const BLOCK_RUNS_WITHIN: Duration = Duration::from_secs(120);
 const SERVICE_LISTENS_WITHIN: Duration = Duration::from_secs(60);
-const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(200);
+/// What a node prints once it is ready.
+const IS_UP: &str = "is up at";
 const DEFAULT_ADDRESS: &str = "127.0.0.1:7500";
 /// The value of a secret that a command asks for.
 const TYPED: &str = "a value\n";
@@ -149,16 +150,15 @@ impl Machine {
                 Ok(())
             }
             Step::Terminal(text) => self.open_terminal(text).await,
-            Step::Run(run) => {
-                let until = Instant::now() + BLOCK_RUNS_WITHIN;
-                loop {
-                    let outcome = self.run(run).await;
-                    if outcome.is_ok() || run.ending != Ending::SucceedsInTime || Instant::now() > until {
-                        return outcome.map_err(|fault| format!("\n{}\n{fault}", run.text));
-                    }
-                    sleep(LOOK_AGAIN_AFTER).await;
-                }
+            Step::Run(run) if run.ending == Ending::SucceedsInTime => {
+                let look = async || self.run(run).await.inspect_err(|fault| eprintln!("{fault}")).ok();
+                eventually(run.text, BLOCK_RUNS_WITHIN, look).await;
+                Ok(())
             }
+            Step::Run(run) => self
+                .run(run)
+                .await
+                .map_err(|fault| format!("\n{}\n{fault}", run.text)),
         }
     }
 
@@ -205,18 +205,17 @@ impl Machine {
             .env("TROUPE_EDGE_LISTEN", self.here(DEFAULT_ADDRESS))
             .env("TROUPE_CLUSTER_LISTEN", free_address().to_string());
         let mut process = command.spawn().unwrap();
-        let until = Instant::now() + BLOCK_RUNS_WITHIN;
-        loop {
+        let printed = eventually(text, BLOCK_RUNS_WITHIN, async || {
+            let has_ended = process.try_wait().unwrap().is_some();
             let printed = fs::read_to_string(&screen).unwrap();
-            if printed.contains("is up at") {
-                self.processes.push(process);
-                return Ok(());
-            }
-            if process.try_wait().unwrap().is_some() || Instant::now() > until {
-                return Err(format!("\n{text}\nstarts no node:\n{printed}"));
-            }
-            sleep(LOOK_AGAIN_AFTER).await;
+            (has_ended || printed.contains(IS_UP)).then_some(printed)
+        })
+        .await;
+        self.processes.push(process);
+        if !printed.contains(IS_UP) {
+            return Err(format!("\n{text}\nstarts no node:\n{printed}"));
         }
+        Ok(())
     }
 
     async fn run(&self, run: &Run<'_>) -> Result<(), String> {
