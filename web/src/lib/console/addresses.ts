@@ -35,3 +35,16 @@ export function actorOf(id: string): { actor: string; node: string | undefined }
   const [, actor = id, node] = id.match(/^(.*)@([0-9A-Z]{26})$/) ?? [];
   return { actor, node };
 }
+
+/** The page of a user, or of a key or account as calls name it. */
+export function clientHref(name: string): string {
+  return `#/access/clients/${encodeURIComponent(name)}`;
+}
+
+export function callHref(id: string): string {
+  return `#/console/calls/${id}`;
+}
+
+export function callsHref(conditions: Query): string {
+  return withQuery("#/console/calls", conditions);
+}
