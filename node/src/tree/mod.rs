@@ -186,7 +186,7 @@ impl Node {
         cluster::hand_over(&self.state.cluster, drain_within).await;
         // While other nodes can still fetch files from this one.
         let kept = self.state.guards.kept();
-        kept.wait_for_copies(Deadline::within(LONG_CALLS_WITHIN)).await;
+        kept.wait_for_ends(Deadline::within(LONG_CALLS_WITHIN)).await;
         let deadline = Instant::now() + self.state.config.node.shutdown_timeout_ms.millis();
         self.state.stopping.cancel();
         // Forwarded requests of other nodes count as running requests.

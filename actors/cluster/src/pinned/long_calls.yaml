@@ -9,3 +9,5 @@ answer:
       - f64
       - optional f64
       - optional text
+file_to_copy: text
+is_copied: bool

@@ -1,33 +1,60 @@
 //! The content of kept results: a second node has a copy, so that it can be read when the node that made the call has stopped.
 //!
-//! The record names the node for the copy. That node fetches the content as soon as it sees the record. Each node removes its file
-//! when the record expires. Before one of the two nodes leaves the cluster, another node takes its place in the record.
+//! The runner of a long call has the copy made before it writes the end. Otherwise the record names the node for the copy, which
+//! fetches the content as soon as it sees the record. Each node removes its file when the record expires; a file that no record names
+//! is swept after an hour. Before one of the two nodes leaves the cluster, another node takes its place in the record.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
+use troupe_cluster::dispatcher::{decode, encode};
+use troupe_cluster::{EntityContext, ObserveTopic, ServiceError};
 use troupe_protocol::cluster::{MemberState, Membership};
 use troupe_protocol::id::NodeId;
 use troupe_runtime::Deadline;
 use troupe_store::{BlobId, RecordBatch, ReplicatedTree, TreeChange, WriteError};
 
-use super::record::{KeptResult, Stage, after};
+use super::record::KeptResult;
 use super::{KeptContext, KeptError, KeptHandle, now};
 
+/// Asks another node to copy a file of this one. The answer says whether it has stored the file.
+const TOPIC: ObserveTopic = ObserveTopic::new("kept_copy");
+/// How many nodes are asked, one after the other, and the timeout for each. The caller of a long call waits meanwhile.
+const ASKED_NODES_MAX: usize = 3;
+const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 /// Results that a node copies at the same time: each is in memory meanwhile.
 pub(super) const COPIES_AT_ONCE_MAX: usize = 2;
 const COPIED_WITHIN: Duration = Duration::from_secs(60);
 /// Pause before a failed copy is repeated. Each further pause is twice as long, up to the maximum.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);
-const CHECK_COPY_EVERY: Duration = Duration::from_millis(50);
 
-/// The node for the copy of a result of `own`: any other that is up.
-pub(super) fn node_for_copy(membership: &Membership, own: NodeId) -> Option<NodeId> {
+/// The nodes for the copy of a result of `own`: the others that are up, in random order.
+pub(super) fn nodes_for_copy(membership: &Membership, own: NodeId) -> Vec<NodeId> {
     let others = membership.eligible().map(|member| member.id);
-    let others: Vec<NodeId> = others.filter(|id| *id != own).collect();
-    fastrand::choice(others)
+    let mut others: Vec<NodeId> = others.filter(|id| *id != own).collect();
+    fastrand::shuffle(&mut others);
+    others
+}
+
+/// Makes the copies for which other nodes ask.
+pub(super) fn serve(context: &Arc<KeptContext>) {
+    // The cluster holds the answer, and the context holds the cluster.
+    let weak = Arc::downgrade(context);
+    let answer =
+        move |question: Bytes, asked: EntityContext| -> BoxFuture<'static, Result<Bytes, ServiceError>> {
+            let (context, from, within) = (weak.upgrade(), asked.from, asked.deadline.remaining());
+            Box::pin(async move {
+                let context = context.ok_or_else(ServiceError::stopping)?;
+                let blob: BlobId = decode(&question)?;
+                let is_copied = context.copy_from(&[from], &blob, within).await;
+                encode(&is_copied)
+            })
+        };
+    context.cluster.observe(TOPIC, Arc::new(answer));
 }
 
 /// The changed records whose copy belongs on `own`.
@@ -87,27 +114,26 @@ impl KeptHandle {
         }
         Ok(missing)
     }
-
-    /// Waits until the second nodes have the undelivered results that have just ended on this node, at most until the deadline.
-    pub async fn wait_for_copies(&self, deadline: Deadline) {
-        let context = &self.context;
-        let Some(fetch) = context.fetch.get() else { return };
-        let records: Vec<KeptResult> = context.index.scan("unread/").filter_map(Result::ok).collect();
-        for kept in records {
-            let stage = kept.call.map(|call| call.stage);
-            let is_new = matches!(stage, Some(Stage::Ended { at, .. }) if after(at, COPIED_WITHIN) > now());
-            let is_due = is_new && kept.node == context.cluster.node_id();
-            let (true, Some(copy), Ok(blob)) = (is_due, kept.copy, kept.blob.parse::<BlobId>()) else {
-                continue;
-            };
-            while !deadline.is_over() && matches!(fetch(copy, blob.clone(), deadline).await, Ok(None)) {
-                tokio::time::sleep(CHECK_COPY_EVERY).await;
-            }
-        }
-    }
 }
 
 impl KeptContext {
+    /// Has another node copy a file of this node now. Returns the node that has stored it.
+    pub(super) async fn have_copied(&self, blob: &BlobId) -> Option<NodeId> {
+        let nodes = nodes_for_copy(&self.cluster.membership(), self.cluster.node_id());
+        for node in nodes.into_iter().take(ASKED_NODES_MAX) {
+            let deadline = Deadline::within(self.cluster.with_stall(ANSWERED_WITHIN));
+            match self
+                .cluster
+                .ask_node::<_, bool>(node, TOPIC, blob, deadline)
+                .await
+            {
+                Ok(true) => return Some(node),
+                answer => tracing::debug!(%node, ?answer, "another node has not copied a kept result"),
+            }
+        }
+        None
+    }
+
     /// Makes this node one of the two that have a result, if it is needed. Returns `false` if the content cannot be fetched.
     async fn take_over(&self, id: &str, staying: &BTreeSet<NodeId>) -> Result<bool, WriteError> {
         let tree = &self.records;
@@ -159,21 +185,27 @@ impl KeptContext {
         let Ok(blob) = kept.blob.parse::<BlobId>() else {
             return true;
         };
+        let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
+        self.copy_from(&nodes, &blob, COPIED_WITHIN).await
+    }
+
+    /// Returns whether this node has the file afterwards.
+    async fn copy_from(&self, nodes: &[NodeId], blob: &BlobId, within: Duration) -> bool {
         let blobs = self.store.blobs();
-        if blobs.contains(&blob).await {
+        if blobs.contains(blob).await {
             return true;
         }
         let Ok(_permit) = self.copying.acquire().await else {
-            return true;
+            return false;
         };
-        let Some(content) = self.file_of(kept, Deadline::within(COPIED_WITHIN)).await else {
+        let Some(content) = self.fetch_from(nodes, blob, Deadline::within(within)).await else {
             return false;
         };
         let stored = blobs.put(content).await;
         if let Err(error) = &stored {
             tracing::warn!(%error, "cannot store the copy of a kept result");
         }
-        stored.is_ok()
+        stored.is_ok_and(|stored| stored == *blob)
     }
 
     /// The file of a kept result: from this node, or from one that has it.
@@ -182,9 +214,13 @@ impl KeptContext {
         if let Ok(Some(content)) = self.store.blobs().get(&blob).await {
             return Some(content);
         }
-        let fetch = self.fetch.get()?;
         let nodes = nodes_with(kept, &self.cluster.membership(), self.cluster.node_id());
-        for node in nodes {
+        self.fetch_from(&nodes, &blob, deadline).await
+    }
+
+    async fn fetch_from(&self, nodes: &[NodeId], blob: &BlobId, deadline: Deadline) -> Option<Bytes> {
+        let fetch = self.fetch.get()?;
+        for &node in nodes {
             match fetch(node, blob.clone(), deadline).await {
                 Ok(Some(content)) => return Some(content),
                 Ok(None) => {}
@@ -243,8 +279,8 @@ mod tests {
     #[test]
     fn a_copy_is_on_another_node_that_is_up() {
         let alone = ClusterHandle::alone(node(1)).membership();
-        assert_eq!(node_for_copy(&alone, node(1)), None);
-        assert_eq!(node_for_copy(&alone, node(2)), Some(node(1)));
+        assert!(nodes_for_copy(&alone, node(1)).is_empty());
+        assert_eq!(nodes_for_copy(&alone, node(2)), [node(1)]);
     }
 
     #[test]

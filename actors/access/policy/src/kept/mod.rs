@@ -164,6 +164,7 @@ pub fn actor(
         fetch: OnceLock::new(),
         on_orphan: OnceLock::new(),
     });
+    copies::serve(&context);
     let child = upkeep::child(system, path, Arc::clone(&context));
     Ok((KeptHandle { context }, child))
 }
@@ -312,11 +313,10 @@ impl KeptContext {
     }
 
     /// Applies a transition to the latest record of a call. Returns the changed call, or `None` if the transition does not apply.
-    /// `file` is the call's result on this node, and its size.
     async fn change(
         &self,
         id: LongCallId,
-        file: Option<&(BlobId, u64)>,
+        file: Option<&outcome::OutcomeFile>,
         transition: impl Fn(&mut KeptCall) -> bool,
     ) -> Result<Option<KeptCall>, WriteError> {
         let (key, mut is_linearized) = (id.to_string(), false);
@@ -326,11 +326,11 @@ impl KeptContext {
                 && transition(call)
             {
                 value.expires_at = call.expires_at;
-                if let Some((blob, bytes)) = file {
-                    value.node = self.cluster.node_id();
-                    value.copy = copies::node_for_copy(&self.cluster.membership(), value.node);
-                    value.blob = blob.to_string();
-                    value.bytes = Some(*bytes);
+                if let Some(file) = file {
+                    value.node = file.node;
+                    value.copy = file.copy;
+                    value.blob = file.blob.to_string();
+                    value.bytes = Some(file.bytes);
                 }
                 let mut batch = RecordBatch::default();
                 self.records.guard_into(&mut batch, &key, Some(version));

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Code;
+use troupe_protocol::id::NodeId;
 use troupe_protocol::jsonrpc::{RawReply, edit};
 use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::mcp::Era;
@@ -31,6 +32,14 @@ enum Stored {
     Result(Era, Box<RawValue>),
     Error(Era, Box<RawValue>),
     Failure(Era, UpstreamError),
+}
+
+/// The file of an outcome, as its record names it.
+pub(super) struct OutcomeFile {
+    pub blob: BlobId,
+    pub bytes: u64,
+    pub node: NodeId,
+    pub copy: Option<NodeId>,
 }
 
 impl Outcome {
@@ -88,7 +97,7 @@ impl KeptHandle {
         let identity = context.policy.load().caller(request.principal).identity();
         let record = KeptResult {
             node,
-            copy: copies::node_for_copy(&context.cluster.membership(), node),
+            copy: copies::nodes_for_copy(&context.cluster.membership(), node).pop(),
             blob: blob.to_string(),
             bytes: Some(bytes),
             identity,
@@ -118,8 +127,8 @@ impl KeptContext {
         Ok((blob, content.len() as u64))
     }
 
-    /// Writes the file of an outcome. Without a file, the call still ends, and its result is lost.
-    pub(super) async fn store_outcome(&self, id: LongCallId, outcome: &Outcome) -> Option<(BlobId, u64)> {
+    /// Writes the file of an outcome, and has it copied. Without a file, the call still ends, and its result is lost.
+    pub(super) async fn store_outcome(&self, id: LongCallId, outcome: &Outcome) -> Option<OutcomeFile> {
         let stored = match outcome.reply.clone() {
             Ok(RawReply::Result(result)) => Stored::Result(outcome.era, result),
             Ok(RawReply::Error(error)) => Stored::Error(outcome.era, error),
@@ -130,7 +139,16 @@ impl KeptContext {
         if let Err(error) = &file {
             tracing::warn!(call = %id, %error, "cannot store the result of a long call");
         }
-        file.ok()
+        let ((blob, bytes), node) = (file.ok()?, self.cluster.node_id());
+        // If no node takes the copy now, one of them keeps trying after the end.
+        let later = || copies::nodes_for_copy(&self.cluster.membership(), node).pop();
+        let copy = self.have_copied(&blob).await.or_else(later);
+        Some(OutcomeFile {
+            blob,
+            bytes,
+            node,
+            copy,
+        })
     }
 
     /// The outcome of a call that has no file.

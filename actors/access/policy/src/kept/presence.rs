@@ -32,6 +32,8 @@ pub(super) struct Here {
     pub callers: Vec<Caller>,
     /// The calls that this node runs, with their last progress.
     pub runs: HashMap<LongCallId, Option<CallProgress>>,
+    /// The runs whose end is being stored.
+    pub ending: HashSet<LongCallId>,
     /// Deliveries that are not written yet.
     pub delivered: HashSet<LongCallId>,
 }

@@ -7,11 +7,13 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use troupe_protocol::call_approval::ApprovalId;
 use troupe_protocol::long_call::{CallProgress, LongCallId};
+use troupe_runtime::Deadline;
 
 use super::record::{KeptCall, Stage};
 use super::{KeptError, KeptHandle, Outcome, now};
 
 const RETRY_AFTER: Duration = Duration::from_secs(1);
+const CHECK_ENDS_EVERY: Duration = Duration::from_millis(10);
 const PROGRESS_CHARS_MAX: usize = 200;
 
 /// This node's claim of a long call. If it is dropped before the end, a call that was sent has an unknown outcome, and any other needs
@@ -42,6 +44,13 @@ impl KeptHandle {
         let node = self.context.cluster.node_id();
         let claimed = self.context.change(id, None, |call| call.claim(node)).await?;
         claimed.map(|_| run).ok_or(KeptError::Taken(id))
+    }
+
+    /// Waits until this node has stored the outcomes that it has received, at most until the deadline.
+    pub async fn wait_for_ends(&self, deadline: Deadline) {
+        while !deadline.is_over() && !self.context.here.lock().ending.is_empty() {
+            tokio::time::sleep(CHECK_ENDS_EVERY).await;
+        }
     }
 
     /// What was given to [`Run::wait_for_approval`].
@@ -112,15 +121,17 @@ impl Run {
     }
 
     /// Stores the outcome, unless the call was cancelled, was given up or has another runner. Retries until the cluster takes the write.
+    ///
+    /// The file is copied first: if this node fails, the outcome is either unknown or on another node.
     pub async fn end(&self, outcome: &Outcome) {
         let context = &self.kept.context;
+        context.here.lock().ending.insert(self.id);
         let node = context.cluster.node_id();
         let known = self.kept.get(self.id, None).await;
         let is_given_up = !context.here.lock().runs.contains_key(&self.id);
         if is_given_up || known.is_ok_and(|call| !call.is_run_by(node)) {
             return;
         }
-        let file = context.store_outcome(self.id, outcome).await;
         let state = outcome.state();
         let end = |call: &mut KeptCall| {
             let applies = call.is_run_by(node);
@@ -129,9 +140,17 @@ impl Run {
             }
             applies
         };
-        while let Err(error) = context.change(self.id, file.as_ref(), end).await {
+        loop {
+            // Again for each attempt: without a majority the copy may have failed, and files without a record are swept.
+            let file = context.store_outcome(self.id, outcome).await;
+            let Err(error) = context.change(self.id, file.as_ref(), end).await else {
+                return;
+            };
             tracing::debug!(call = %self.id, %error, "cannot store the end of a long call yet");
             tokio::time::sleep(RETRY_AFTER).await;
+            while context.linearize().await.is_err() {
+                tokio::time::sleep(RETRY_AFTER).await;
+            }
         }
     }
 }
@@ -140,6 +159,7 @@ impl Drop for Run {
     fn drop(&mut self) {
         let context = &self.kept.context;
         context.here.lock().runs.remove(&self.id);
+        context.here.lock().ending.remove(&self.id);
         let record = context.records.get(&self.id.to_string()).ok().flatten();
         if record
             .and_then(|record| record.call)

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::value::RawValue;
 use tempfile::TempDir;
 use troupe_cluster::pinned::Pinned;
-use troupe_cluster::testkit::alone;
+use troupe_cluster::testkit::{Net, alone};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::access::{KeyId, Role};
 use troupe_protocol::call_approval::ApprovalId;
@@ -33,6 +33,10 @@ struct Bed {
 
 impl Bed {
     async fn new(kept_for: Duration) -> Self {
+        Self::on(alone(), kept_for).await
+    }
+
+    async fn on(cluster: ClusterHandle, kept_for: Duration) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let system = System::new(SystemConfig::default());
@@ -43,7 +47,7 @@ impl Bed {
             kept_for,
         };
         let (path, policy) = (ActorPath::new("node/kept_results"), PolicyHandle::default());
-        let (kept, upkeep) = actor(&system, path, &store, alone(), vault, policy, settings).unwrap();
+        let (kept, upkeep) = actor(&system, path, &store, cluster, vault, policy, settings).unwrap();
         Self {
             kept,
             system,
@@ -105,6 +109,8 @@ fn messages_are_pinned() {
     Pinned::new("long_calls")
         .with::<Vec<LongCallId>>("inquiry")
         .with::<Vec<Presence>>("answer")
+        .with::<String>("file_to_copy")
+        .with::<bool>("is_copied")
         .check();
 }
 
@@ -245,6 +251,39 @@ async fn the_record_of_an_ended_call_starts_the_copy() {
     // The next search of all records is a minute away.
     let fetching = tokio::time::timeout(Duration::from_secs(30), is_fetched.notified());
     fetching.await.unwrap();
+}
+
+#[tokio::test]
+async fn a_result_is_on_a_second_node_before_its_call_ends() {
+    let (net, mut beds) = (Net::new(4, 4), Vec::new());
+    for number in 0..4 {
+        beds.push(Bed::on(net.node(number), DAY).await);
+    }
+    // Node 1 is dead, and node 2 cannot fetch files.
+    net.kill(1);
+    let (runner, second) = (&beds[0].kept.context, &beds[3].kept.context);
+    let of_runner = Arc::clone(runner);
+    beds[3].kept.fetch_with(Arc::new(move |_, blob, _| {
+        let runner = Arc::clone(&of_runner);
+        Box::pin(async move {
+            assert_eq!(runner.index.count("unfinished/").unwrap(), 1);
+            assert_eq!(runner.here.lock().ending.len(), 1, "a stop waits for the copy");
+            Ok(runner.store.blobs().get(&blob).await.unwrap())
+        })
+    }));
+    // The nodes are asked in random order.
+    for arguments in ["1", "2", "3", "4", "5", "6"] {
+        let key = beds[0].ended(arguments, 1).await.to_string();
+        let record = runner.records.get(&key).unwrap().unwrap();
+        assert_eq!(record.copy, Some(second.cluster.node_id()));
+        let blob: BlobId = record.blob.parse().unwrap();
+        assert!(second.store.blobs().contains(&blob).await);
+    }
+
+    net.kill(3);
+    let id = beds[0].ended("7", 1).await;
+    assert!(beds[0].reply(id).await.is_ok());
+    assert!(runner.here.lock().ending.is_empty());
 }
 
 fn node(number: usize) -> NodeId {
