@@ -13,7 +13,7 @@ use serde_json::json;
 use sha2::{Digest, Sha256};
 use troupe_outbound::UpstreamError;
 use troupe_protocol::error::Coded;
-use troupe_protocol::long_call::LongCallId;
+use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::time::Timestamp;
 use troupe_store::{RecordBatch, WriteError};
 use ulid::Ulid;
@@ -83,6 +83,23 @@ impl KeptHandle {
             },
             code: error.code(),
         })
+    }
+
+    /// Cancels a call that its caller could not give to a runner, so that an equal call is a new one. Returns `false`, and changes
+    /// nothing, if the call has got a runner meanwhile.
+    ///
+    /// # Errors
+    /// When the write is not taken.
+    pub async fn withdraw(&self, id: LongCallId) -> Result<bool, KeptError> {
+        let withdraw = |call: &mut KeptCall| {
+            let applies = call.needs_runner() && call.approval().is_none();
+            if applies {
+                call.end(LongCallState::Cancelled, now(), self.context.settings.kept_for);
+                call.deliver(now());
+            }
+            applies
+        };
+        Ok(self.context.change(id, None, withdraw).await?.is_some())
     }
 
     /// Notes that a caller receives the outcome of an ended call, so that an equal call is a new one. Call it with no `await` before

@@ -182,6 +182,20 @@ async fn a_cancelled_call_is_not_sent() {
 }
 
 #[tokio::test]
+async fn only_a_call_without_a_runner_is_withdrawn() {
+    let bed = Bed::new(DAY).await;
+    let run = bed.claimed("1").await;
+    run.start().await.unwrap();
+    assert!(!bed.kept.withdraw(run.id()).await.unwrap());
+    assert_eq!(bed.begin(1, "1").await.unwrap().id(), run.id());
+
+    let unclaimed = bed.begin(1, "2").await.unwrap().id();
+    assert!(bed.kept.withdraw(unclaimed).await.unwrap());
+    assert!(bed.kept.claim(unclaimed).await.is_err());
+    assert!(bed.begin(1, "2").await.unwrap().is_original());
+}
+
+#[tokio::test]
 async fn a_file_stays_until_its_record_expires() {
     for (kept_for, stays) in [(DAY, true), (Duration::ZERO, false)] {
         let bed = Bed::new(kept_for).await;

@@ -181,9 +181,8 @@ impl Caller<'_> {
             match dispatch(self.pool, &order, self.params, self.options).await {
                 Ok(end) => (runner_end, has_dispatched) = (end, true),
                 Err(error) if is_to_start(&self.kept.get(id, None).await?) => {
-                    // After the cancellation, it is certain whether a runner has sent the call.
-                    let cancelled = self.kept.cancel(id, Some(self.request.principal)).await?;
-                    if matches!(cancelled.stage, Stage::Ended { was_sent: false, .. }) {
+                    // Another caller may have given the call to a runner, which this node does not know yet.
+                    if self.kept.withdraw(id).await? {
                         order.record_unsent(self.pool, self.params, error.code());
                         return Err(error);
                     }
