@@ -35,24 +35,6 @@ pub async fn list(client: &Client) -> Result<Page<CallInFlight>, CliError> {
     Ok(all)
 }
 
-/// The calls of callers that a stop of this node would interrupt.
-pub async fn at_node(client: &Client, id: &str) -> Result<Page<CallInFlight>, CliError> {
-    let here = client.get(&["calls"], &[("node", id.to_owned())]).await?;
-    let mut here: Page<CallInFlight> =
-        serde_json::from_value(here).map_err(|error| CliError::unknown_format(&error))?;
-    // Troupe's own requests have no caller.
-    here.items
-        .retain(|call| call.principal.is_some() && call.long_call.is_none());
-    // The list of all nodes reads long calls from their records, so it has them while their server moves, too.
-    for call in page(client, &["calls"]).await?.items {
-        let is_here = call.node.is_some_and(|node| node.to_string() == id);
-        if is_here && call.state == Some(LongCallState::Running) {
-            here.items.push(call);
-        }
-    }
-    Ok(here)
-}
-
 pub fn list_in_words(page: &Page<CallInFlight>) -> String {
     let mut table = Table::new(&["id", "caller", "call", "state", "duration", "progress"]);
     for call in &page.items {

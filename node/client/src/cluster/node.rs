@@ -11,9 +11,10 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use troupe_protocol::{
-    api::Invitation,
+    api::{Invitation, Page},
     cluster::{ClusterStatus, LinkState, LinkStatus, MemberStatus, Role, is_local_only},
     id::NodeId,
+    upstream::CallInFlight,
 };
 
 use super::event;
@@ -288,9 +289,7 @@ fn join_instructions(status: &Value) -> &'static str {
 
 /// The API requires a confirmation; the command itself is one.
 async fn command_member(client: &Client, which: &Which, verb: &str, output: Output) -> Result<(), CliError> {
-    let Member {
-        id, name, is_down, ..
-    } = Member::find(client, &which.node).await?;
+    let Member { name, is_down, .. } = Member::find(client, &which.node).await?;
     let path = ["cluster", "members", &which.node, verb];
     let status = match verb {
         "drain" => drain(client, &which.node, &name).await?,
@@ -298,7 +297,7 @@ async fn command_member(client: &Client, which: &Which, verb: &str, output: Outp
     };
     output.note(&match (verb, is_down) {
         ("drain", true) => format!("{name} is down, so no work was moved"),
-        ("drain", false) => drained_in_words(client, &id, &name).await,
+        ("drain", false) => drained_in_words(client, &name).await,
         _ if verb.ends_with('e') => format!("{verb}d {name}"),
         _ => format!("{verb}ed {name}"),
     });
@@ -306,10 +305,13 @@ async fn command_member(client: &Client, which: &Which, verb: &str, output: Outp
 }
 
 /// Whether a drained node can be stopped. Calls finish on the node where they began.
-async fn drained_in_words(client: &Client, id: &str, name: &str) -> String {
-    let Ok(page) = running_calls::at_node(client, id).await else {
+async fn drained_in_words(client: &Client, name: &str) -> String {
+    let page = client.get(&["calls"], &[("node", name.to_owned())]).await;
+    let Ok(Ok(mut page)) = page.map(serde_json::from_value::<Page<CallInFlight>>) else {
         return format!("drained {name}. Before you stop it, check its calls: troupe call list --running");
     };
+    // Troupe's own requests have no caller.
+    page.items.retain(|call| call.principal.is_some());
     if page.items.is_empty() {
         return format!(
             "drained {name}. Its work, audit log and call records are on other nodes; the machine can be switched off"
@@ -324,7 +326,6 @@ async fn drained_in_words(client: &Client, id: &str, name: &str) -> String {
 
 /// A node as the cluster status describes it.
 struct Member {
-    id: String,
     name: String,
     /// Whether this node responds to the request.
     is_self: bool,
@@ -343,7 +344,6 @@ impl Member {
             .find(|member| member["id"] == node || member["name"] == node)
             .unwrap_or(&Value::Null);
         Ok(Self {
-            id: member["id"].as_str().unwrap_or(node).to_owned(),
             name: member["name"].as_str().unwrap_or(node).to_owned(),
             is_self: member["is_self"] == true,
             is_down: member["state"] == "down",
@@ -543,7 +543,6 @@ mod tests {
     #[test]
     fn removals_that_lose_something_or_were_not_confirmed_have_a_warning() {
         let member = |is_self, is_down| Member {
-            id: String::new(),
             name: "beta".to_owned(),
             is_self,
             is_down,

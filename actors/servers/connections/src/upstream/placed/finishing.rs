@@ -22,7 +22,7 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
 type Servers = Arc<Mutex<Vec<Arc<PooledServer>>>>;
 
-/// Connections to servers that have moved to another node, with calls that still run. Each ends after its last call, at the
+/// Connections to servers that move or have moved to another node, with calls that still run. Each ends after its last call, at the
 /// latest when the call times out.
 #[derive(Default)]
 pub(in crate::upstream) struct FinishingServers {
@@ -32,10 +32,18 @@ pub(in crate::upstream) struct FinishingServers {
 }
 
 impl FinishingServers {
-    /// Lets the running calls of a server finish, and then ends its process.
-    pub(super) fn add(&self, connection_pool: &UpstreamConnectionPool, pooled_server: &Arc<PooledServer>) {
+    /// Lists servers whose hand-over begins. Call it before they leave the pool, so that their calls are always in some table.
+    pub(super) fn add(&self, pooled_servers: &[Arc<PooledServer>]) {
+        self.servers.lock().extend_from_slice(pooled_servers);
+    }
+
+    pub(super) fn remove(&self, pooled_server: &Arc<PooledServer>) {
+        remove_from(&self.servers, pooled_server);
+    }
+
+    /// Lets the running calls of a listed server finish, and then ends its process.
+    pub(super) fn finish(&self, connection_pool: &UpstreamConnectionPool, pooled_server: &Arc<PooledServer>) {
         pooled_server.finish_calls();
-        self.servers.lock().push(Arc::clone(pooled_server));
         let finishing = Finishing {
             servers: Arc::clone(&self.servers),
             pooled_server: Arc::clone(pooled_server),
@@ -52,11 +60,13 @@ impl FinishingServers {
         self.servers.lock().clone()
     }
 
-    /// Takes a connection back, because its server has returned to this node.
+    /// Takes a connection back, because its server has returned to this node. One that is still being handed over may be about to end.
     pub fn take_back(&self, name: &ServerName, connection_key: &ConnectionKey) -> Option<Arc<PooledServer>> {
         let mut servers = self.servers.lock();
         let mut all = servers.iter();
-        let at = all.position(|server| server.name == *name && server.connection_key == *connection_key)?;
+        let at = all.position(|server| {
+            server.is_finishing() && server.name == *name && server.connection_key == *connection_key
+        })?;
         let returned = servers.swap_remove(at);
         returned.return_here();
         Some(returned)
@@ -77,14 +87,8 @@ impl Finishing {
         while self.pooled_server.calls.len() > 0 && self.may_go_on() {
             tokio::time::sleep(CHECK_EVERY).await;
         }
-        let has_left = {
-            let mut servers = self.servers.lock();
-            let before = servers.len();
-            servers.retain(|server| !Arc::ptr_eq(server, &self.pooled_server));
-            servers.len() < before
-        };
         // Otherwise the server has returned to this node.
-        if has_left {
+        if self.pooled_server.is_finishing() && remove_from(&self.servers, &self.pooled_server) {
             end(&self.cluster, &self.supervisor, &self.pooled_server).await;
         }
     }
@@ -95,6 +99,14 @@ impl Finishing {
             && self.pooled_server.connection().is_some()
             && registered.is_some_and(|server| server.enabled)
     }
+}
+
+/// Returns whether the server was listed.
+fn remove_from(servers: &Servers, pooled_server: &Arc<PooledServer>) -> bool {
+    let mut servers = servers.lock();
+    let before = servers.len();
+    servers.retain(|server| !Arc::ptr_eq(server, pooled_server));
+    servers.len() < before
 }
 
 /// Whether running calls may finish on this node. Without a lease, or while it is suspended, a process ends at once.

@@ -390,6 +390,7 @@ async fn release_foreign(connection_pool: &OpaqueArc<UpstreamConnectionPool>, ow
     if foreign.is_empty() {
         return;
     }
+    connection_pool.finishing.add(&foreign);
     connection_pool.remove(&foreign);
     join_all(
         foreign
@@ -412,9 +413,10 @@ async fn release(connection_pool: &UpstreamConnectionPool, pooled_server: &Arc<P
     }
     let has_calls = pooled_server.connection().is_some() && pooled_server.calls.len() > 0;
     if has_calls && may_finish(cluster, pooled_server) {
-        connection_pool.finishing.add(connection_pool, pooled_server);
+        connection_pool.finishing.finish(connection_pool, pooled_server);
     } else {
         end(cluster, &connection_pool.supervisor, pooled_server).await;
+        connection_pool.finishing.remove(pooled_server);
     }
 }
 

@@ -207,6 +207,9 @@ async fn a_moving_server_finishes_its_calls_and_continues_on_the_new_owner() {
         while !pooled_server.is_moving() {
             tokio::task::yield_now().await;
         }
+        let listed = nodes.beds[0].upstreams.calls();
+        let is_listed = listed.iter().any(|call| call.name.as_deref() == Some("wait"));
+        assert!(is_listed, "a drain would miss the call: {listed:?}");
         std::fs::write(nodes.beds[0].log_path().with_extension("go"), "").unwrap();
         in_flight.await.unwrap()
     });
