@@ -1,4 +1,4 @@
-//! The loss of the node through which a call came, and of the node that runs it.
+//! The loss of the node through which a call came, and of the node that runs it or its disk.
 
 use troupe_tests::{cli, wire};
 
@@ -86,4 +86,22 @@ async fn without_its_runner_a_running_call_is_unknown_and_an_ended_one_has_its_r
         assert_eq!(record["code"], "T3021", "{record}");
     }
     assert_eq!(office.ledger.booked("ended"), 1);
+}
+
+#[tokio::test]
+async fn a_result_that_its_runner_cannot_store_is_on_another_node() {
+    let Some(office) = Office::start().await else {
+        return;
+    };
+    let ada = office.person("ada").await;
+    // Every file is written in this folder first.
+    let unfinished = office.cluster.nodes[office.runner]
+        .data()
+        .join("blobs/unfinished");
+    std::fs::remove_dir_all(unfinished).unwrap();
+    office.ledger.release("full");
+    assert_booked(
+        &ada.call(office.runner, BOOK_PATIENTLY, &held("full")).await,
+        "full",
+    );
 }

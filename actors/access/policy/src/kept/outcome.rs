@@ -11,7 +11,7 @@ use troupe_protocol::long_call::{LongCallId, LongCallState};
 use troupe_protocol::mcp::Era;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
-use troupe_store::{BlobId, RecordBatch, StoreError, WriteError};
+use troupe_store::{BlobId, RecordBatch, WriteError};
 use ulid::Ulid;
 
 use super::record::{KeptCall, KeptResult, READABLE_FOR, Stage, after};
@@ -93,13 +93,13 @@ impl KeptHandle {
     ) -> Result<(String, Timestamp), WriteError> {
         let context = &self.context;
         let (id, node) = (Ulid::generate().to_string(), context.cluster.node_id());
-        let (blob, bytes) = context.store_file(&id, result.get()).await?;
+        let blob = context.store.blobs().put(file_with(&id, result.get())).await?;
         let identity = context.policy.load().caller(request.principal).identity();
         let record = KeptResult {
             node,
             copy: copies::nodes_for_copy(&context.cluster.membership(), node).pop(),
             blob: blob.to_string(),
-            bytes: Some(bytes),
+            bytes: Some(result.get().len() as u64),
             identity,
             server: request.server.clone(),
             tool: tool.to_owned(),
@@ -108,6 +108,13 @@ impl KeptHandle {
         };
         context.put(RecordBatch::default(), &id, &record).await?;
         Ok((id, record.expires_at))
+    }
+
+    /// A file that this node could not store, while it asks other nodes to copy it.
+    pub fn unstored_file(&self, blob: &BlobId) -> Option<Bytes> {
+        let here = self.context.here.lock();
+        let (_, file) = here.ending.values().flatten().find(|(id, _)| id == blob)?;
+        Some(file.clone())
     }
 
     /// The content of a result, from this node or from one that has it.
@@ -119,15 +126,7 @@ impl KeptHandle {
 }
 
 impl KeptContext {
-    /// Returns the file and its size.
-    async fn store_file(&self, id: &str, content: &str) -> Result<(BlobId, u64), StoreError> {
-        // The ID makes the file unique: the same content may be stored for another caller.
-        let file = Bytes::from(format!("{id}\n{content}"));
-        let blob = self.store.blobs().put(file).await?;
-        Ok((blob, content.len() as u64))
-    }
-
-    /// Writes the file of an outcome, and has it copied. Without a file, the call still ends, and its result is lost.
+    /// Writes the file of an outcome, and has it copied. If no node stores it, the call still ends, and its result is lost.
     pub(super) async fn store_outcome(&self, id: LongCallId, outcome: &Outcome) -> Option<OutcomeFile> {
         let stored = match outcome.reply.clone() {
             Ok(RawReply::Result(result)) => Stored::Result(outcome.era, result),
@@ -135,14 +134,23 @@ impl KeptContext {
             Err(error) => Stored::Failure(outcome.era, error),
         };
         let content = serde_json::to_string(&stored).ok()?;
-        let file = self.store_file(&id.to_string(), &content).await;
-        if let Err(error) = &file {
-            tracing::warn!(call = %id, %error, "cannot store the result of a long call");
-        }
-        let ((blob, bytes), node) = (file.ok()?, self.cluster.node_id());
-        // If no node takes the copy now, one of them keeps trying after the end.
-        let later = || copies::nodes_for_copy(&self.cluster.membership(), node).pop();
-        let copy = self.have_copied(&blob).await.or_else(later);
+        let (file, bytes) = (file_with(&id.to_string(), &content), content.len() as u64);
+        let own = self.cluster.node_id();
+        let (blob, node, copy) = match self.store.blobs().put(file.clone()).await {
+            Ok(blob) => {
+                // If no node takes the copy now, one of them keeps trying after the end.
+                let later = || copies::nodes_for_copy(&self.cluster.membership(), own).pop();
+                let copy = self.have_copied(&blob).await.or_else(later);
+                (blob, own, copy)
+            }
+            Err(error) => {
+                tracing::warn!(call = %id, %error, "cannot store the result of a long call on this node");
+                let blob = BlobId::of(&file);
+                self.here.lock().ending.insert(id, Some((blob.clone(), file)));
+                let node = self.have_copied(&blob).await?;
+                (blob, node, Some(own))
+            }
+        };
         Some(OutcomeFile {
             blob,
             bytes,
@@ -173,4 +181,9 @@ impl KeptContext {
         let reason = format!("the call of {tool} at server {server} {end}. {effect}");
         UpstreamError::LongCall { reason, code }
     }
+}
+
+/// The ID makes the file unique: the same content may be stored for another caller.
+fn file_with(id: &str, content: &str) -> Bytes {
+    Bytes::from(format!("{id}\n{content}"))
 }

@@ -11,6 +11,7 @@ use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic};
 use troupe_protocol::long_call::{CallProgress, LongCallId};
 use troupe_runtime::Deadline;
+use troupe_store::BlobId;
 
 use super::KeptContext;
 use super::record::Presence;
@@ -32,8 +33,8 @@ pub(super) struct Here {
     pub callers: Vec<Caller>,
     /// The calls that this node runs, with their last progress.
     pub runs: HashMap<LongCallId, Option<CallProgress>>,
-    /// The runs whose end is being stored.
-    pub ending: HashSet<LongCallId>,
+    /// The runs whose end is being stored, with their file if this node's disk has refused it.
+    pub ending: HashMap<LongCallId, Option<(BlobId, Bytes)>>,
     /// Deliveries that are not written yet.
     pub delivered: HashSet<LongCallId>,
 }

@@ -125,7 +125,7 @@ impl Run {
     /// The file is copied first: if this node fails, the outcome is either unknown or on another node.
     pub async fn end(&self, outcome: &Outcome) {
         let context = &self.kept.context;
-        context.here.lock().ending.insert(self.id);
+        context.here.lock().ending.insert(self.id, None);
         let node = context.cluster.node_id();
         let known = self.kept.get(self.id, None).await;
         let is_given_up = !context.here.lock().runs.contains_key(&self.id);

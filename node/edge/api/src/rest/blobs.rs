@@ -50,7 +50,11 @@ async fn give_blob(
     }
     let missing = || ApiError::new(Code::NotFound, format!("this node does not have the file {id}"));
     let blob: BlobId = id.parse().map_err(|_| missing())?;
-    let body = match state.documents.blob(&blob).await? {
+    let content = match state.guards.kept().unstored_file(&blob) {
+        Some(content) => Some(content),
+        None => state.documents.blob(&blob).await?,
+    };
+    let body = match content {
         Some(content) => Body::from(content),
         None => {
             let file = state.catalogs.file(&blob).await.ok_or_else(missing)?;
