@@ -64,7 +64,7 @@ impl KeptHandle {
     /// [needs a runner](KeptCall::needs_runner), also one that it has joined, and checks the principal's rights.
     ///
     /// # Errors
-    /// [`UpstreamError::Held`] at a limit or without a majority: this request has sent nothing.
+    /// At a limit or without a majority. This request has sent nothing, but without a majority an equal one may have.
     pub async fn begin(
         &self,
         request: &CallContext<'_>,
@@ -72,16 +72,22 @@ impl KeptHandle {
         id: Option<LongCallId>,
     ) -> Result<Waiter, UpstreamError> {
         let begun = self.context.begin(request, server_registered_at, id).await;
-        begun.map_err(|error| UpstreamError::Held {
-            server: request.server.clone(),
-            what: request.subject(),
-            reason: match &error {
+        begun.map_err(|error| {
+            let (server, what, code) = (request.server.clone(), request.subject(), error.code());
+            let reason = match &error {
                 KeptError::Write(WriteError::OutcomeUnknown) => {
                     "the cluster did not store the call in time; retry later".to_owned()
                 }
                 other => other.to_string(),
-            },
-            code: error.code(),
+            };
+            if !matches!(error, KeptError::Write(_) | KeptError::Store(_)) {
+                return UpstreamError::Held { server, what, reason, code };
+            }
+            let reason = format!(
+                "this request for {what} was not sent to server {server}: {reason}. An earlier call with the same \
+                 arguments may still be running, or may have taken effect"
+            );
+            UpstreamError::LongCall { reason, code }
         })
     }
 

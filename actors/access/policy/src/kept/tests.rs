@@ -15,6 +15,7 @@ use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
 use troupe_runtime::{SystemConfig, testkit};
 use troupe_secrets::vault::{self, KeySource, VaultKey};
+use troupe_store::replicated::testkit::{join, part};
 use ulid::Ulid;
 
 use super::presence::{Caller, Here};
@@ -144,6 +145,20 @@ async fn calls_that_both_wait_stay_two_and_are_limited() {
     let refusal = bed.begin(1, r#"{"a":1}"#).await.unwrap_err();
     assert_eq!(refusal.code(), Code::TooManyLongCalls);
     assert_eq!(bed.kept.list(Some(&principal(1))).await.unwrap().len(), 2);
+}
+
+#[tokio::test]
+async fn without_a_majority_no_error_says_that_the_tool_was_not_called() {
+    let bed = Bed::new(DAY).await;
+    let stores = [bed.kept.context.store.clone()];
+    join(&stores).refuse(Some(|| WriteError::NoQuorum {
+        reason: "no leader".to_owned(),
+    }));
+    let error = bed.begin(1, "{}").await.unwrap_err();
+    part(&stores);
+    assert_eq!(error.code(), Code::NoQuorum);
+    assert!(!error.is_certainly_not_executed());
+    assert!(error.to_string().contains("may still be running"), "{error}");
 }
 
 #[tokio::test]
