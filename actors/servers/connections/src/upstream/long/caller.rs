@@ -136,7 +136,16 @@ impl Caller<'_> {
             let call = self.kept.get(id, None).await?;
             let is_refused = matches!(call.stage, Stage::Ended { was_sent: false, .. });
             if !call.has_ended() || (self.options.answers_at_once && !is_refused) {
-                let shown = self.kept.show(&call).await;
+                let mut shown = self.kept.show(&call).await;
+                if shown.progress.is_some() {
+                    // The caller may have lost the right to the tool while it waited.
+                    let decided = self
+                        .upstream
+                        .decide_again(&self.request, Deadline::within(READ_WITHIN));
+                    if decided.await.is_err() {
+                        shown.progress = None;
+                    }
+                }
                 // Clients do not fetch the result of a failed task, so every repeat would get the same task.
                 if is_earlier && call.state() != LongCallState::Succeeded {
                     self.kept.deliver(id);

@@ -95,13 +95,15 @@ impl UpstreamsHandle {
         if let Ok(ended) = tokio::time::timeout_at(wait.instant(), kept.wait(id, KeptCall::has_ended)).await {
             call = ended?;
         }
-        // The access rules of a removed server are gone, and those of a new one with its name do not count.
-        let is_removed =
-            self.connection_pool.servers.registered_at(&call.server) != call.server_registered_at;
+        let is_removed = self.is_of_removed_server(&call);
         if !is_removed {
             self.check_reader(&call, principal).await?;
         }
-        let shown = kept.show(&call).await;
+        let shown = if is_removed {
+            call.shown()
+        } else {
+            kept.show(&call).await
+        };
         if !call.has_ended() {
             return Ok((shown, None));
         }
@@ -117,15 +119,27 @@ impl UpstreamsHandle {
         Ok((shown, Some(outcome)))
     }
 
-    /// The long calls that have not ended or whose outcome is not delivered: of this principal, or of all callers.
+    /// The long calls that have not ended or whose outcome is not delivered: of this principal, or of all callers. A principal sees
+    /// the progress only of tools that it may still call.
     ///
     /// # Errors
     /// If the store cannot read them.
     pub async fn long_calls(&self, of: Option<&Principal>) -> Result<Vec<LongCall>, UpstreamError> {
-        match self.gate().kept() {
-            Some(kept) => Ok(kept.list(of).await?),
-            None => Ok(Vec::new()),
+        let Some(kept) = self.gate().kept() else {
+            return Ok(Vec::new());
+        };
+        let mut calls = kept.list(of).await?;
+        for shown in &mut calls {
+            if let Some(principal) = of
+                && shown.progress.is_some()
+            {
+                let call = kept.get(shown.id, of).await?;
+                if self.is_of_removed_server(&call) || self.check_reader(&call, principal).await.is_err() {
+                    shown.progress = None;
+                }
+            }
         }
+        Ok(calls)
     }
 
     /// Cancels a long call, unless it has ended, and withdraws its request for approval. `None` stands for an operator.
@@ -150,6 +164,11 @@ impl UpstreamsHandle {
 
     fn kept_for(&self, id: LongCallId) -> Result<&KeptHandle, UpstreamError> {
         self.gate().kept().ok_or_else(|| KeptError::NotFound(id).into())
+    }
+
+    /// The access rules of a removed server are gone, and those of a new one with its name do not count.
+    fn is_of_removed_server(&self, call: &KeptCall) -> bool {
+        self.connection_pool.servers.registered_at(&call.server) != call.server_registered_at
     }
 
     /// Checks that the principal may still call the tool.

@@ -8,12 +8,12 @@ use troupe_outbound::{StillRunning, UpstreamError};
 use troupe_policy::approvals::{ApprovalsHandle, Approver};
 use troupe_policy::audit::{self, AuditSettings};
 use troupe_policy::kept::{self, KeptSettings};
-use troupe_policy::{Policy, PolicyHandle, PolicyRecords, guards};
+use troupe_policy::{CallContext, CallSource, Policy, PolicyHandle, PolicyRecords, guards};
 use troupe_protocol::access::{AccessRule, NewAccessRule, Principal, Role, RuleCaller, RuleEffect, RuleId};
 use troupe_protocol::call_approval::{ApprovalId, CallApprovalDecision};
 use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
-use troupe_protocol::long_call::{LongCallId, LongCallState};
+use troupe_protocol::long_call::{CallProgress, LongCallId, LongCallState};
 use troupe_protocol::mcp::method;
 use troupe_protocol::time::Timestamp;
 use troupe_runtime::{ActorPath, Deadline};
@@ -202,6 +202,39 @@ async fn only_a_caller_with_the_right_reads_a_result() {
     assert_eq!(denied.unwrap_err().code(), Code::AccessDenied);
     assert_eq!(long.call("token").await.unwrap_err().code(), Code::AccessDenied);
     assert_eq!(long.calls_at_server(), 1);
+}
+
+#[tokio::test]
+async fn only_a_caller_with_the_right_sees_progress() {
+    let (long, ada, server) = (LongBed::new().await, admin("ada"), name("shell"));
+    let (upstreams, params) = (&long.bed.upstreams, raw(json!({ "name": "wait" })));
+    // A run without a request, which the new rule would end.
+    let request = CallContext::new(
+        &CallSource::Mcp,
+        &ada,
+        &server,
+        method::TOOLS_CALL,
+        params.as_deref(),
+    );
+    let kept = upstreams.gate().kept().unwrap();
+    let id = kept.begin(&request, None, None).await.unwrap().id();
+    let run = kept.claim(id).await.unwrap();
+    run.progress(CallProgress {
+        progress: 1.0,
+        total: None,
+        message: Some("reading salaries".to_owned()),
+    });
+    assert!(
+        upstreams.long_calls(Some(&ada)).await.unwrap()[0]
+            .progress
+            .is_some()
+    );
+    long.set_rule(RuleEffect::Deny);
+    assert!(
+        upstreams.long_calls(Some(&ada)).await.unwrap()[0]
+            .progress
+            .is_none()
+    );
 }
 
 #[tokio::test]
