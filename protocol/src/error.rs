@@ -508,6 +508,9 @@ codes! {
         "The server has files that Troupe cannot carry, or no other node can run it.",
         "`troupe server show NAME` gives the reason. `troupe server move NAME NODE --leave-files` moves the server without \
          these files.";
+    NodeRunsLongCalls = 8016, 409, "node runs long calls",
+        "The node was not removed, because that would interrupt the long calls that still run on it.",
+        "Repeat the command when the calls have ended, or list them with `troupe call list --running` and cancel them.";
 
     SoundUnreadable = 9001, 422, "audio unreadable",
         "The file is damaged, or its audio format is not supported.",

@@ -26,6 +26,7 @@ async fn a_drain_names_running_calls_and_a_stop_makes_them_unknown() {
     let removed = node.cli(&["node", "remove", &name, "--yes"]).await;
     assert_ne!(removed.code, Some(0));
     assert!(removed.stderr.contains("2 long calls"), "{}", removed.stderr);
+    assert!(removed.stderr.contains("T8016"), "{}", removed.stderr);
 
     office.ledger.release("ended");
     ada.wait_state(office.runner, &ended, "succeeded").await;

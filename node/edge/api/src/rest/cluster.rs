@@ -146,7 +146,7 @@ struct RemoveQuery {
 }
 
 /// Removes a member permanently. A member that is up is drained first, as with `drain`, and stays a member if its
-/// history cannot be copied, servers cannot leave it, or long calls run on it (T3020). The other nodes reject its
+/// history cannot be copied, servers cannot leave it, or long calls run on it (T8016). The other nodes reject its
 /// connections, and it can only join again with an empty data folder. Remove only machines that you trust or that are
 /// destroyed, because a removed machine still has the cluster's keys. If a machine was stolen, create a new cluster.
 #[utoipa::path(
@@ -214,7 +214,7 @@ async fn check_no_long_calls(state: &ApiState, member: &Member) -> ApiResult<()>
         counted(calls.len(), "long call"),
         oldest.id
     );
-    Err(ApiError::new(Code::StillRunning, detail))
+    Err(ApiError::new(Code::NodeRunsLongCalls, detail))
 }
 
 /// Completes when this node knows that it has been removed. The replicated log no longer confirms the removal to a removed node.
