@@ -151,14 +151,19 @@ pub async fn run(client: &Client, mut command: CallCommand, output: Output) -> R
                 output.note("to list running calls, use `troupe call list --running`");
             }
             let answer = answer?;
+            let mut shows_records = true;
             if shows_running
                 && let Ok(page) = running_calls::list(client).await
                 && !page.items.is_empty()
             {
                 output.show(json!(page), |page| running_calls::list_in_words(&page))?;
+                // "no calls" would contradict this table.
+                shows_records = answer["items"] != json!([]);
             }
             let page = CallRecordPage::deserialize(&answer).unwrap_or_default();
-            output.show(answer, in_words)?;
+            if shows_records {
+                output.show(answer, in_words)?;
+            }
             warn_of_missing(client, "calls", page.unanswered, output).await;
             if page.items.is_empty() {
                 unknown_names::warn_of_search(client, &names, output).await;
