@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 use crate::id::travels_as_string;
 
@@ -24,6 +25,13 @@ impl Timestamp {
     /// Milliseconds since 1970-01-01T00:00:00Z.
     pub fn unix_ms(self) -> i64 {
         self.0.as_millisecond()
+    }
+
+    /// The time `duration` later, in whole milliseconds and limited to the supported range.
+    #[must_use]
+    pub fn plus(self, duration: Duration) -> Self {
+        let duration_ms = i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+        Self::from_unix_ms(self.unix_ms().saturating_add(duration_ms))
     }
 
     /// The time as a value of the library jiff.
@@ -61,3 +69,15 @@ impl FromStr for Timestamp {
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 travels_as_string!(Timestamp);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_later_time_stays_in_the_supported_range() {
+        let time = Timestamp::from_unix_ms(5);
+        assert_eq!(time.plus(Duration::from_secs(2)).unix_ms(), 2_005);
+        assert_eq!(time.plus(Duration::MAX), Timestamp::from_unix_ms(i64::MAX));
+    }
+}

@@ -28,7 +28,6 @@ use std::sync::Arc;
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::call_approval::{ApprovalId, CallApproval, CallApprovalDecision};
 use troupe_protocol::server::ServerName;
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::Deadline;
 use troupe_store::replicated::WRITE_WITHIN;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError, TreeFeed, Versioned, WriteError};
@@ -39,7 +38,7 @@ pub use waiting::{Grant, Question, wait_deadline};
 
 use crate::audit::{AuditHandle, NewAuditEvent};
 use crate::guards::GuardsHandle;
-use crate::{Policy, PolicyHandle};
+use crate::{Policy, PolicyHandle, now};
 use record::{ApprovalRecord, Voter};
 
 const TREE: &str = "approvals";
@@ -240,10 +239,6 @@ fn seen_by(policy: &Policy, viewer: Approver<'_>, record: &ApprovalRecord) -> Op
         },
         ..record.shown(policy)
     })
-}
-
-fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }
 
 fn action(decision: &CallApprovalDecision) -> &'static str {

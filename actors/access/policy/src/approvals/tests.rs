@@ -13,6 +13,7 @@ use troupe_protocol::access::{
 };
 use troupe_protocol::mcp::method;
 use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::{ActorPath, System, SystemConfig};
 use troupe_secrets::vault::{self, KeySource, VaultKey};
 use troupe_store::replicated::testkit::{join, part};

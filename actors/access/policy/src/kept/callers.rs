@@ -19,7 +19,7 @@ use troupe_store::{RecordBatch, WriteError};
 use ulid::Ulid;
 
 use super::presence::{Caller, Here};
-use super::record::{KeptCall, KeptResult, Stage, after};
+use super::record::{KeptCall, KeptResult, Stage};
 use super::{CALLS_MAX, KeptContext, KeptError, KeptHandle, RESULT_BYTES_MAX, now};
 use crate::call::{CallContext, canonical};
 
@@ -194,7 +194,7 @@ impl KeptContext {
             entry: self.cluster.node_id(),
             runner: None,
             began_at,
-            expires_at: after(began_at, UNCLAIMED_FOR_MAX),
+            expires_at: began_at.plus(UNCLAIMED_FOR_MAX),
             stage: Stage::Pending,
             is_delivered: false,
         };

@@ -37,7 +37,6 @@ use troupe_cluster::ClusterHandle;
 use troupe_protocol::access::Principal;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::long_call::{CallProgress, LongCall, LongCallId, LongCallState};
-use troupe_protocol::time::Timestamp;
 use troupe_runtime::{ActorPath, ChildSpec, Deadline, System};
 use troupe_secrets::vault::VaultHandle;
 use troupe_store::replicated::{Index, WRITE_WITHIN};
@@ -49,7 +48,7 @@ pub use outcome::Outcome;
 pub use record::{KeptCall, KeptResult, Stage};
 pub use run::Run;
 
-use crate::PolicyHandle;
+use crate::{PolicyHandle, now};
 
 const TREE: &str = "kept_results";
 const SCHEMA_VERSION: u16 = 1;
@@ -369,8 +368,4 @@ impl KeptContext {
     async fn linearize(&self) -> Result<(), WriteError> {
         self.store.linearize(Deadline::within(WRITE_WITHIN)).await
     }
-}
-
-fn now() -> Timestamp {
-    jiff::Timestamp::now().into()
 }

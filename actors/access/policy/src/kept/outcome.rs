@@ -14,7 +14,7 @@ use troupe_runtime::Deadline;
 use troupe_store::{BlobId, RecordBatch, WriteError};
 use ulid::Ulid;
 
-use super::record::{KeptCall, KeptResult, READABLE_FOR, Stage, after};
+use super::record::{KeptCall, KeptResult, READABLE_FOR, Stage};
 use super::{KeptContext, KeptError, KeptHandle, copies, now};
 use crate::CallContext;
 
@@ -103,7 +103,7 @@ impl KeptHandle {
             identity,
             server: request.server.clone(),
             tool: tool.to_owned(),
-            expires_at: after(now(), READABLE_FOR),
+            expires_at: now().plus(READABLE_FOR),
             call: None,
         };
         context.put(RecordBatch::default(), &id, &record).await?;

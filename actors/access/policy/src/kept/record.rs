@@ -230,7 +230,7 @@ impl KeptCall {
             at: now,
             was_sent: !self.is_pending(),
         };
-        self.expires_at = after(now, kept_for);
+        self.expires_at = now.plus(kept_for);
     }
 
     /// The runner is gone: a call that was sent has an unknown outcome, and any other needs a new runner.
@@ -250,7 +250,7 @@ impl KeptCall {
         let applies = self.has_ended() && !self.is_delivered;
         if applies {
             self.is_delivered = true;
-            self.expires_at = self.expires_at.min(after(now, READABLE_FOR));
+            self.expires_at = self.expires_at.min(now.plus(READABLE_FOR));
         }
         applies
     }
@@ -263,9 +263,4 @@ impl KeptCall {
         }
         applies
     }
-}
-
-pub(super) fn after(time: Timestamp, duration: Duration) -> Timestamp {
-    let duration_ms = i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
-    Timestamp::from_unix_ms(time.unix_ms().saturating_add(duration_ms))
 }

@@ -13,6 +13,7 @@ use troupe_protocol::error::Code;
 use troupe_protocol::jsonrpc::RawReply;
 use troupe_protocol::mcp::{Era, method};
 use troupe_protocol::server::ServerName;
+use troupe_protocol::time::Timestamp;
 use troupe_runtime::{SystemConfig, testkit};
 use troupe_secrets::vault::{self, KeySource, VaultKey};
 use troupe_store::replicated::testkit::{join, part};

@@ -12,7 +12,7 @@ use troupe_runtime::{Actor, ActorError, ActorPath, ChildSpec, Context, Mailbox, 
 use troupe_store::replicated::nudge;
 use troupe_store::{BlobId, RecordBatch, StoreError, TreeChange, TreeFeed, WriteError};
 
-use super::record::{KeptCall, KeptResult, Stage, after};
+use super::record::{KeptCall, KeptResult, Stage};
 use super::{CALLS_MAX, KeptContext, KeptHandle, RESULT_BYTES_MAX, now};
 
 const MAILBOX_MESSAGES_MAX: u32 = 64;
@@ -167,7 +167,7 @@ impl KeptContext {
             } else if call.needs_runner() && leads {
                 match self.on_orphan.get() {
                     Some(on_orphan) if call.approval().is_some() => on_orphan(&call),
-                    _ if after(call.began_at, ABANDONED_AFTER) <= now() => abandoned.push(call.id),
+                    _ if call.began_at.plus(ABANDONED_AFTER) <= now() => abandoned.push(call.id),
                     _ => {}
                 }
             }
@@ -280,7 +280,7 @@ impl KeptContext {
                 if let Ok(blob) = record.blob.parse::<BlobId>() {
                     self.store.blobs().remove(&blob).await?;
                 }
-                if after(record.expires_at, REMOVED_AFTER) <= now() {
+                if record.expires_at.plus(REMOVED_AFTER) <= now() {
                     self.records.guard_into(&mut batch, key, Some(known.version));
                     self.records.remove_into(&mut batch, key);
                 }

@@ -13,7 +13,6 @@ use troupe_protocol::time::Timestamp;
 use troupe_store::{RecordBatch, ReplicatedTree, Store, StoreError};
 use ulid::Ulid;
 
-use super::tokens::has_passed;
 use crate::access::token::{Token, TokenHash, TokenKind};
 use crate::access::{AccessError, AccessHandle, now};
 use crate::client_metadata::ClientMetadata;
@@ -70,7 +69,7 @@ impl ClientTree {
         // In the direction in which a consent moves the record.
         for (prefix, ttl) in [(NEW, NEW_TTL), (USED, USED_TTL)] {
             if let Some(client) = self.records.get(&format!("{prefix}{id}"))?
-                && !has_passed(ttl, client.used_at, now)
+                && now < client.used_at.plus(ttl)
             {
                 return Ok(Some(client));
             }
@@ -90,7 +89,7 @@ impl ClientTree {
         let excess = (keys.len() + 1).saturating_sub(max);
         for (position, key) in keys.iter().enumerate().take(REMOVED_AT_ONCE_MAX) {
             let known = self.records.get(key)?;
-            let is_valid = known.is_some_and(|known| !has_passed(NEW_TTL, known.used_at, client.used_at));
+            let is_valid = known.is_some_and(|known| client.used_at < known.used_at.plus(NEW_TTL));
             if position >= excess && is_valid {
                 break;
             }
@@ -117,7 +116,7 @@ impl ClientTree {
         let key = format!("{USED}{id}");
         if !self.records.contains(&key)? {
             self.make_room_for_used(batch, now)?;
-        } else if !has_passed(USE_STORED_AFTER, client.used_at, now) {
+        } else if now < client.used_at.plus(USE_STORED_AFTER) {
             return Ok(());
         }
         let used = RegisteredClient {
@@ -132,7 +131,7 @@ impl ClientTree {
         let (mut kept, mut removed) = (0, 0);
         for record in self.records.scan_versioned(USED) {
             let (key, client) = record?;
-            if removed < REMOVED_AT_ONCE_MAX && has_passed(USED_TTL, client.value.used_at, now) {
+            if removed < REMOVED_AT_ONCE_MAX && now >= client.value.used_at.plus(USED_TTL) {
                 self.records.guard_into(batch, &key, Some(client.version));
                 self.records.remove_into(batch, &key);
                 removed += 1;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use troupe_protocol::access::KeyId;
 use troupe_protocol::time::Timestamp;
 
-use super::tokens::{ACCESS_TTL, Ending, TokensRecord, has_passed};
+use super::tokens::{ACCESS_TTL, Ending, TokensRecord};
 use crate::access::state::AccessState;
 use crate::access::token::TokenHash;
 
@@ -23,7 +23,7 @@ pub(in crate::access) struct Indexed {
 impl Indexed {
     /// Whether this is an access token that has not expired.
     pub fn gives_access(&self, now: Timestamp) -> bool {
-        self.issued_at.is_some_and(|at| !has_passed(ACCESS_TTL, at, now))
+        self.issued_at.is_some_and(|at| now < at.plus(ACCESS_TTL))
     }
 }
 

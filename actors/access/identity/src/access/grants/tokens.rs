@@ -151,8 +151,8 @@ impl TokensRecord {
 
     fn lapse(&self, now: Timestamp) -> Option<Ending> {
         match self.family {
-            None => has_passed(CODE_TTL, self.renewed_at, now).then_some(Ending::NotRedeemed),
-            Some(_) => has_passed(IDLE_MAX, self.renewed_at, now).then_some(Ending::Idle),
+            None => (now >= self.renewed_at.plus(CODE_TTL)).then_some(Ending::NotRedeemed),
+            Some(_) => (now >= self.renewed_at.plus(IDLE_MAX)).then_some(Ending::Idle),
         }
     }
 
@@ -198,9 +198,7 @@ impl TokensRecord {
 
     fn use_refresh(&mut self, hash: &TokenHash, now: Timestamp) -> Result<(), Refusal> {
         let pairs = self.pairs.iter();
-        let renewals = pairs
-            .filter(|pair| !has_passed(GRACE, pair.issued_at, now))
-            .count();
+        let renewals = pairs.filter(|pair| now < pair.issued_at.plus(GRACE)).count();
         let pair = self.pairs.iter_mut().find(|pair| pair.refresh.matches(hash));
         let Some(pair) = pair.filter(|pair| !pair.is_spent(now)) else {
             return Err(Refusal::Ends(Ending::RefreshReused));
@@ -215,7 +213,7 @@ impl TokensRecord {
     /// Removes the pairs of which neither token works. At the limit, spent pairs go first, then the least recently used.
     fn make_room(&mut self, now: Timestamp) {
         self.pairs
-            .retain(|pair| !pair.is_spent(now) || !has_passed(ACCESS_TTL, pair.issued_at, now));
+            .retain(|pair| !pair.is_spent(now) || now < pair.issued_at.plus(ACCESS_TTL));
         self.pairs
             .sort_by_key(|pair| (!pair.is_spent(now), pair.used_at.unwrap_or(pair.issued_at)));
         let excess = (self.pairs.len() + 1).saturating_sub(PAIRS_MAX);
@@ -225,10 +223,6 @@ impl TokensRecord {
 
 impl Pair {
     fn is_spent(&self, now: Timestamp) -> bool {
-        self.used_at.is_some_and(|at| has_passed(GRACE, at, now))
+        self.used_at.is_some_and(|at| now >= at.plus(GRACE))
     }
-}
-
-pub(super) fn has_passed(period: Duration, since: Timestamp, now: Timestamp) -> bool {
-    u128::try_from(now.unix_ms() - since.unix_ms()).is_ok_and(|age_ms| age_ms >= period.as_millis())
 }
