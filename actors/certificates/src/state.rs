@@ -62,8 +62,7 @@ pub fn retry_at(failures: u32, requested: Option<Duration>, now: Timestamp, chan
         .checked_sub(2)
         .map_or(FIRST_RETRY, |retries| BACKOFF.pause(retries, chance));
     // Not `pause_at_least`, which observes an hour at most: the rate limits of authorities last for days.
-    let pause_ms = i64::try_from(own.max(requested.unwrap_or_default()).as_millis()).unwrap_or(i64::MAX);
-    Timestamp::from_unix_ms(now.unix_ms().saturating_add(pause_ms))
+    now.plus(own.max(requested.unwrap_or_default()))
 }
 
 #[cfg(test)]

@@ -26,15 +26,14 @@ pub(super) struct OldSecret {
 impl KeyRecord {
     /// The key with a new secret. The old secret stays valid for the overlap.
     pub(super) fn rotated(&self, token: &Token, overlap: Duration, now: Timestamp) -> Self {
-        let overlap_ms = i64::try_from(overlap.as_millis()).unwrap_or(i64::MAX);
         let old = OldSecret {
             hash: self.hash,
-            expires_at: Timestamp::from_unix_ms(now.unix_ms().saturating_add(overlap_ms)),
+            expires_at: now.plus(overlap),
         };
         Self {
             hash: token.hash(),
             hint: token.hint(),
-            old_secret: (overlap_ms > 0).then_some(old),
+            old_secret: (old.expires_at > now).then_some(old),
             ..self.clone()
         }
     }

@@ -30,9 +30,8 @@ pub(super) enum SessionOwner {
 impl SessionOwner {
     /// The owner for an account. The session outlives the access token, which may expire within minutes.
     pub fn of_account(principal: &Principal, account: &Account, now: Timestamp) -> Self {
-        let age_ms = i64::try_from(ACCOUNT_SESSION_AGE_MAX.as_millis()).unwrap_or(i64::MAX);
         let account = Account {
-            until: Timestamp::from_unix_ms(now.unix_ms().saturating_add(age_ms)),
+            until: now.plus(ACCOUNT_SESSION_AGE_MAX),
             ..account.clone()
         };
         let account = Principal::of_account(principal.name.clone(), principal.role, account);

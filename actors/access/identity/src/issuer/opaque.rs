@@ -124,8 +124,7 @@ impl Issuer {
 
 /// When an account with an opaque token must authenticate again.
 pub(super) fn end_of_account(claims: &Claims) -> Timestamp {
-    let age_ms = i64::try_from(STREAM_AGE_MAX.as_millis()).unwrap_or(i64::MAX);
-    let latest = Timestamp::from_unix_ms(now().unix_ms().saturating_add(age_ms));
+    let latest = now().plus(STREAM_AGE_MAX);
     end_of(claims).map_or(latest, |end| end.min(latest))
 }
 
