@@ -112,9 +112,10 @@ impl From<Warning> for Attention {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct ActorSummary {
-    /// The running actors that match, by node and kind.
+    /// The running actors that match, by node and kind: the work for callers first, then the most numerous.
     pub kinds: Vec<ActorKindTotals>,
-    /// At most 50 of the actors that match: those with problems first, then the busiest.
+    /// At most 50 of the actors that match: those of troubled servers, other problems, the work for callers, the busiest.
+    /// With `parent`, these are in the order of the tree.
     pub actors: Vec<ActorReport>,
     /// Number of actors that match, including stopped ones.
     pub matching: u32,
