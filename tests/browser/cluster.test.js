@@ -87,6 +87,7 @@ test("actors of the other node are seen, live, and reached", async () => {
   await page.getByText("on beta").waitFor();
   await page.getByRole("region", { name: "State" }).waitFor();
   await page.getByRole("button", { name: "Suspend" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await page.getByRole("button", { name: "Resume" }).waitFor();
   await page.goto(`${alpha.base}/#/console`);
   const warning = page.getByRole("listitem").filter({ hasText: "beta, node/registry: an operator suspended" });

@@ -45,8 +45,9 @@ test("the supervision tree shows every family, and leads to an actor", async () 
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/console/supervision`);
   const tree = page.getByRole("group", { name: "Tree" });
-  await tree.getByRole("button", { name: "Actors below upstreams" }).click();
   await tree.getByRole("link", { name: "time", exact: true }).waitFor();
+  const names = await tree.getByRole("link").allInnerTexts();
+  assert.deepEqual(names.filter((name) => !name.startsWith(".") && !name.includes("@")).slice(0, 5), ["upstreams", "time", "conversations", "sessions", "parking"]);
   const { items } = await node.get("/api/v1/actors");
   assert.ok(items.length > 10, `only ${items.length} actors`);
   await screenshot(page, "console-supervision");
@@ -72,6 +73,8 @@ test("a suspended actor lets in one message at a time", async () => {
   const page = await loggedIn(browser, node);
   await openActor(page);
   await page.getByRole("button", { name: "Suspend" }).click();
+  await page.getByRole("dialog").getByText("Messages to this actor wait").waitFor();
+  await page.getByRole("dialog").getByRole("button", { name: "Suspend" }).click();
   await page.getByRole("button", { name: "Resume" }).waitFor();
   await eventually("the registry suspended", 60_000, async () => (await report()).status === "suspended");
   const { handled } = await report();
@@ -88,6 +91,25 @@ test("a suspended actor lets in one message at a time", async () => {
   await page.getByRole("button", { name: "Suspend" }).waitFor();
   await Promise.allSettled(added); // on a slow machine, they have timed out
   assertNoComplaints(page, "suspend and resume");
+});
+
+test("the actor of a server says that its suspension stops no calls, and it stops none", async () => {
+  const page = await loggedIn(browser, node);
+  await page.goto(`${node.base}/#/console/actors/node%2Fupstreams%2Ftime`);
+  await page.getByRole("button", { name: "Suspend" }).click();
+  const words = /Calls pass no mailbox, so they continue.*To stop calls, disable the server/;
+  const dialog = page.getByRole("dialog", { name: "Suspend time" });
+  await dialog.getByText(words).waitFor();
+  assert.equal(await dialog.getByRole("link", { name: "Open time" }).getAttribute("href"), "#/registry/servers/time");
+  await assertAccessible(page, "the question before a suspension");
+  await screenshot(page, "console-suspend-confirm");
+  await dialog.getByRole("button", { name: "Suspend" }).click();
+  await page.getByRole("region", { name: "Waiting messages" }).getByText(words).waitFor();
+  const answer = await node.send("POST", "/api/v1/servers/time/tools/get_current_time/call", { arguments: { timezone: "Asia/Tokyo" } });
+  assert.match(JSON.stringify(answer), /Tokyo/);
+  await page.getByRole("button", { name: "Resume", exact: true }).click();
+  await page.getByRole("button", { name: "Suspend" }).waitFor();
+  assertNoComplaints(page, "a suspended server");
 });
 
 test("an actor is restarted and killed after typing its name, and comes back with its state", async () => {

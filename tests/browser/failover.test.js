@@ -94,6 +94,30 @@ test("the first page names the failing server, its message, its client and the s
   assertNoComplaints(page, "the overview");
 });
 
+test("the actor pages begin with the failing server, which is not green", async () => {
+  const page = await asOperator(nodes[0]);
+  const assertFailing = async (place) => {
+    assert.match(await place.getByText("failing", { exact: true }).getAttribute("class"), /text-bad/);
+    assert.equal(await place.locator(".text-ok").count(), 0);
+    assert.equal(await place.getByRole("link", { name: "Open server billing" }).getAttribute("href"), "#/registry/servers/billing");
+  };
+  await visit(page, "/console/actors");
+  assert.equal(await page.getByRole("table", { name: "Kinds" }).getByRole("link").first().innerText(), "upstream");
+  const first = page.getByRole("table", { name: "Actors" }).getByRole("row").nth(1);
+  await assertFailing(first);
+  await assertAccessibleOnAllScreens(page, "busy-actors");
+  await first.getByRole("link", { name: /upstreams\/billing/ }).click();
+  await page.getByRole("region", { name: "State" }).waitFor();
+  await assertFailing(page.locator("header").filter({ hasText: "upstreams" }));
+
+  const { items } = await nodes[0].get("/api/v1/actors");
+  assert.deepEqual([items[0].server, items[0].server_trouble], ["billing", "failing"]);
+  await visit(page, `/console/actors?view=tree&node=${items[0].node}`);
+  await assertFailing(page.getByRole("group", { name: "Tree" }).locator("li li").first());
+  await assertAccessibleOnAllScreens(page, "busy-tree");
+  assertNoComplaints(page, "the actor of a failing server");
+});
+
 test("no node keeps an argument or a secret that an error message quotes", async () => {
   for (const node of nodes) assert.match(await (await node.mcp(keys.dashboard))("wiki__log_in", { person: "Zanzibar" }), /Zanzibar/);
   const { items } = await nodes[0].get("/api/v1/call-history/calls?tool=log_in");

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // Totals by kind and node, and the actors that have problems or are busiest.
+  // Totals by kind and node, and the actors that matter most, in the order that the node gives them.
   import { get } from "$lib/api";
   import { actorHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
@@ -11,8 +11,8 @@
   import type { ActorSummary } from "$lib/types";
   import Loaded from "../../../components/Loaded.svelte";
   import QuerySearch from "../../../components/QuerySearch.svelte";
-  import StatusBadge from "../../../components/StatusBadge.svelte";
   import Unanswered from "../Unanswered.svelte";
+  import ActorState from "./ActorState.svelte";
 
   const KINDS_SHOWN = 6;
   let isFollowing = $state(true);
@@ -26,7 +26,7 @@
   const nodes = $derived(cluster.nodes.filter(({ id }) => cluster.several && totals.some(({ node }) => node === id)));
   const sum = (key: "actors" | "per_second" | "waiting" | "restarts", kind: string, node?: string) =>
     totals.reduce((sum, total) => sum + (total.kind === kind && (!node || total.node === node) ? total[key] : 0), 0);
-  const kinds = $derived([...new Set(totals.map(({ kind }) => kind))].sort((a, b) => sum("actors", b) - sum("actors", a) || a.localeCompare(b)));
+  const kinds = $derived([...new Set(totals.map(({ kind }) => kind))]);
 </script>
 
 <div class="flex flex-wrap items-center gap-2">
@@ -64,7 +64,7 @@
       </div>
     </section>
     <section class="panel" aria-label="Actors">
-      <div class="panel-head"><h2>Problems first, then the busiest</h2><span class="text-muted text-xs">{count(actors.length)} of {count(matching)}, including stopped ones</span></div>
+      <div class="panel-head"><h2>Problems first, then the work</h2><span class="text-muted text-xs">{count(actors.length)} of {count(matching)}, including stopped ones</span></div>
       <table class="table" aria-label="Actors">
         <thead>
           <tr>
@@ -79,7 +79,7 @@
               <td class="wrap-anywhere">
                 <div class="flex flex-wrap items-center gap-x-3">
                   <a class="hover:text-accent font-mono text-xs" href={actorHref(actor.id, actor.node)}>{cluster.several ? actor.path.replace("node", cluster.nameOf(actor.node)) : actor.path}</a>
-                  {#if actor.status !== "idle"}<StatusBadge status={actor.status} bare />{/if}
+                  {#if actor.status !== "idle" || actor.server_trouble}<ActorState {actor} bare />{/if}
                 </div>
                 {#if actor.last_error}<p class="text-bad line-clamp-2 text-xs">{actor.last_error.error}</p>{/if}
               </td>
