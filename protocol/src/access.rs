@@ -366,6 +366,20 @@ impl Principal {
     }
 }
 
+/// An API key that was revoked recently.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct RevokedKey {
+    /// Name of the key. A new key may have the same name.
+    pub name: String,
+    /// Name of the key's owner, if the key had one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub user: Option<String>,
+    /// Time of the revocation.
+    pub revoked_at: Timestamp,
+}
+
 /// An API key in lists, without the key itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
