@@ -39,7 +39,7 @@ use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
-use troupe_policy::{CallRecorder, FinishedCall, RunningId};
+use troupe_policy::{CallRecorder, Ending, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
 use troupe_protocol::console::{Attention, CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
@@ -132,6 +132,16 @@ struct Stored {
 impl CallRecorder for HistoryHandle {
     fn record(&self, mut call: FinishedCall) {
         self.count(&mut call);
+        if let Some(records) = &self.0.records {
+            records.record(call);
+        }
+    }
+
+    fn count_ending(&self, ending: &Ending<'_>) {
+        self.0.unwritten.lock().count_ending(ending);
+    }
+
+    fn record_counted(&self, call: FinishedCall) {
         if let Some(records) = &self.0.records {
             records.record(call);
         }

@@ -8,9 +8,10 @@
 //!
 //! # Layout
 //! - [`permit`]: the right to one request; [`pre_check`]: the check before guards see a call; [`holding`]: approvals and guards
-//! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets
+//! - [`limit_check`]: what limits plug in here; [`recording`]: what the record gets; [`early`]: requests that end before they enter
 //! - [`meter`]: counts of all calls; [`interruptions`]: calls during which a node failed
 
+pub mod early;
 mod holding;
 pub(crate) mod interruptions;
 pub(crate) mod limit_check;
