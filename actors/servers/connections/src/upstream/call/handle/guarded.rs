@@ -113,7 +113,10 @@ impl UpstreamHandle {
         if is_guarded && gate.guards().is_some() {
             let permitted = self.check_before_guards(&request, deadline).await;
             permitted.map_err(|refused| refused.into_error(request.server, request.subject()))?;
-            let checked = self.checked(&request, deadline).await?;
+            let waiting = gate.waiting(&request);
+            let checked = self.checked(&request, deadline).await;
+            waiting.end();
+            let checked = checked?;
             (notes, notice) = (checked.notes, checked.notice);
             params = checked.changed.or(params);
         }
@@ -152,7 +155,7 @@ impl UpstreamHandle {
                 Err(error) => Err(error),
             };
         }
-        self.finish(permit, &reply, request.params).await;
+        self.finish(permit, &reply, &request).await;
         match notice {
             Some(notice) => reply.map(|reply| notice.add_to(reply)),
             None => reply,
@@ -223,7 +226,8 @@ impl UpstreamHandle {
             return Err(refused(Code::ArgumentsInvalid, reason, Vec::new()));
         }
         if request.is_tool_call() && guards.holds_tools_of(request.server) {
-            let tools = self.list_as_given(ListKind::Tools, deadline).await?;
+            let tools = self.list_as_given(ListKind::Tools, deadline).await;
+            let tools = tools.inspect_err(|error| self.gate().end_early(request, error.code()))?;
             let tool = request.name().unwrap_or_default();
             if guards.is_held(request.server, &tools, &tool).await {
                 let reason = "the definition of the tool has changed; an administrator must accept the new definition (`troupe guard \
