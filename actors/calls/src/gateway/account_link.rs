@@ -37,20 +37,28 @@ impl Gateway {
         let on_behalf_of = OnBehalfOf::principal(&request.client.principal);
         let upstreams = &self.parts.upstreams;
         let began = Instant::now();
-        let connected = upstreams.get_as(server, &on_behalf_of, self.deadline(server));
-        match connected.await {
+        let (source, params) = (source_of(&request.endpoint), request.params.as_deref());
+        let call = CallContext {
+            began: Some(began),
+            ..CallContext::new(
+                &source,
+                &request.client.principal,
+                server,
+                &request.method,
+                params,
+            )
+        };
+        let waiting = upstreams.gate().waiting(&call);
+        let connected = upstreams
+            .get_as(server, &on_behalf_of, self.deadline(server))
+            .await;
+        waiting.end();
+        match connected.inspect_err(|error| upstreams.not_connected(&call, began, error)) {
             Err(UpstreamError::NeedsAccount { .. }) if is_list(&request.method) => self.connect(server).await,
             Err(UpstreamError::NeedsAccount { server, url }) if opens_addresses(request) => {
                 Err(Refusal::NeedsAccount { server, url })
             }
-            Err(error) => {
-                let (source, principal) = (source_of(&request.endpoint), &request.client.principal);
-                let params = request.params.as_deref();
-                let call = CallContext::new(&source, principal, server, &request.method, params);
-                upstreams.not_connected(&call, began, &error);
-                Err(error.into())
-            }
-            Ok(upstream) => Ok(upstream),
+            connected => Ok(connected?),
         }
     }
 

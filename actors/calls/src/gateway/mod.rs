@@ -12,6 +12,7 @@
 //! - [`call_tool`]: the call inside `call_tool`, and arguments that clients and models get wrong; [`script`]: the calls of `run_script`
 //! - [`offers`]: what a virtual server offers now
 //! - [`introduction`]: how clients are greeted; [`permitted`]: what they are shown; [`refusal`]: why they get no answer
+//! - [`counting`]: refusals in the history of calls
 //! - [`listings`], [`last_lists`], [`client_lists`]: the lists of servers, gathered
 //! - [`exchange`]: a request, and what the server wants of the client before it answers; [`input`]: the same where a modern server
 //!   wants it of a legacy client; [`url_elicitation`]: the same where a legacy server needs a person to visit a web address
@@ -24,6 +25,7 @@ mod account_link;
 mod aggregate;
 mod call_tool;
 mod client_lists;
+mod counting;
 mod exchange;
 pub mod input;
 pub mod introduction;
@@ -54,7 +56,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use troupe_connections::upstream::{CallOptions, CallTimeout, ParamHeaders, UpstreamHandle, UpstreamsHandle};
 use troupe_outbound::UpstreamError;
-use troupe_policy::CallContext;
+use troupe_policy::{CallContext, early};
 use troupe_protocol::access::{Principal, Role};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
@@ -186,11 +188,16 @@ impl Gateway {
     }
 
     /// The answer to a request. What goes wrong on the way is an answer too.
-    pub async fn answer(&self, mut request: ClientRequest) -> Answer {
+    pub async fn answer(&self, request: ClientRequest) -> Answer {
+        early::as_one_request(self.answer_request(request)).await
+    }
+
+    async fn answer_request(&self, mut request: ClientRequest) -> Answer {
         call_tool::drop_arguments(&mut request);
         let era = request.client.era;
         let audience = Audience::of(&request.client.principal);
-        let is_tool_call = request.method == method::TOOLS_CALL;
+        let requested = request.method.clone();
+        let is_tool_call = requested == method::TOOLS_CALL;
         let (endpoint, principal) = (request.endpoint.clone(), Arc::clone(&request.client.principal));
         let takes_task = is_tool_call && tasks::takes_task(&request.client, request.params.as_deref());
         // Boxed: each is large, and who waits for this would have to have room for all of them at once.
@@ -205,6 +212,11 @@ impl Gateway {
             (_, Endpoint::Server(server)) => Box::pin(self.pass_through(server, request)).await,
             (_, Endpoint::Virtual(name)) => Box::pin(self.answer_for_virtual(name, request)).await,
         };
+        if let Err(refusal) = &answered
+            && !early::is_counted()
+        {
+            self.count_refusal(&endpoint, &principal, &requested, refusal);
+        }
         match answered.map_err(|refusal| self.told_to(audience, refusal)) {
             Err(Refusal::Upstream(UpstreamError::StillRunning(call))) if takes_task => {
                 tasks::of_long_call::created(&call, era)
@@ -307,6 +319,7 @@ impl Gateway {
     /// Why an exposed name leads to no server: its server may be disabled. Callers without access to that server get the general
     /// error.
     pub(super) fn unresolved(&self, principal: &Principal, exposed: &str, unknown: Refusal) -> Refusal {
+        counting::note_unresolved(exposed);
         let view = self.parts.registry.view();
         let is_disabled = |server: &str| {
             let entry = view.get(server);

@@ -5,8 +5,10 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::{FinishedCall, OTHER};
+use troupe_policy::{Ending, FinishedCall, OTHER};
+use troupe_protocol::call_fault::{Fault, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 use troupe_protocol::mcp::method;
 
@@ -52,8 +54,9 @@ impl Durations {
 /// What the calls of a row have in common.
 #[derive(Debug, Clone, Copy, PartialEq, Hash, Serialize, Deserialize)]
 pub struct Series<Text = String> {
+    /// Empty for a request that named no registered server, or had no valid credentials.
     pub server: Text,
-    /// Empty for resources and prompts.
+    /// Empty for resources, prompts and unknown tools.
     pub tool: Text,
     pub client: Text,
     pub outcome: CallRecordOutcome,
@@ -78,6 +81,21 @@ impl<Text> Series<Text> {
             self.outcome,
             CallRecordOutcome::ToolError | CallRecordOutcome::Lost
         )
+    }
+}
+
+impl Series {
+    /// Troupe's error code. A server's message is none, whatever it looks like.
+    pub fn code(&self) -> Option<Code> {
+        if self.outcome == CallRecordOutcome::ToolError {
+            return None;
+        }
+        self.error.split_once(':')?.0.parse().ok()
+    }
+
+    /// `None` for results, and for normal steps of the protocol.
+    pub fn fault(&self) -> Option<Fault> {
+        fault(self.outcome, self.code())
     }
 }
 
@@ -112,22 +130,38 @@ pub struct Counts {
 
 impl Counts {
     pub fn count(&mut self, call: &FinishedCall) {
-        let (outcome, code) = call.outcome.in_record();
-        let own_error = code.map(|code| format!("{code}: {}", code.entry().title));
         // Addresses of resources are private.
-        let tool = call
-            .name
-            .as_deref()
-            .filter(|_| call.method == method::TOOLS_CALL)
-            .unwrap_or_default();
-        let series = Series {
-            server: call.server.as_str(),
-            tool: &tool[..tool.floor_char_boundary(NAME_BYTES_MAX)],
+        let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
+        let ending = Ending {
             client: call.principal.as_str(),
-            outcome,
-            error: own_error.as_deref().or(call.error.as_deref()).unwrap_or_default(),
+            server: call.server.as_str(),
+            tool: tool.unwrap_or_default(),
+            outcome: call.outcome,
         };
-        self.entry(series).durations.count(call.duration);
+        self.add(&ending, call.error.as_deref(), call.duration);
+    }
+
+    pub fn count_ending(&mut self, ending: &Ending<'_>) {
+        self.add(ending, None, Duration::ZERO);
+    }
+
+    fn add(&mut self, ending: &Ending<'_>, message: Option<&str>, duration: Duration) {
+        let (outcome, code) = ending.outcome.in_record();
+        let own_error = code.map(|code| format!("{code}: {}", code.entry().title));
+        // Names that no server has confirmed may be made up.
+        let (server, tool) = match code {
+            Some(Code::ServerNotFound) => ("", ""),
+            Some(Code::ToolNotFound | Code::ServerDisabled | Code::AccountNeeded) => (ending.server, ""),
+            _ => (ending.server, ending.tool),
+        };
+        let series = Series {
+            server,
+            tool: &tool[..tool.floor_char_boundary(NAME_BYTES_MAX)],
+            client: ending.client,
+            outcome,
+            error: own_error.as_deref().or(message).unwrap_or_default(),
+        };
+        self.entry(series).durations.count(duration);
     }
 
     fn entry(&mut self, mut series: Series<&str>) -> &mut Count {
@@ -136,7 +170,10 @@ impl Counts {
         for detail in 0..*rows / ROWS_PER_DETAIL {
             match detail {
                 _ if self.by_hash.contains_key(&hash) => break,
-                0 if !series.error.is_empty() => series.error = OTHER,
+                // Troupe's codes are few, and decide whose fault a failure is.
+                0 if series.outcome == CallRecordOutcome::ToolError && !series.error.is_empty() => {
+                    series.error = OTHER
+                }
                 0 => {}
                 1 => series.client = OTHER,
                 2 => series.tool = OTHER,
@@ -199,5 +236,50 @@ impl OwnSteps {
             }
         }
         rows
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use troupe_policy::CallOutcome;
+
+    use super::*;
+
+    #[test]
+    fn every_code_keeps_its_fault_in_a_full_step() {
+        let mut counts = Counts::default();
+        for number in 0..ROWS_PER_DETAIL {
+            let ending = Ending {
+                client: "ada",
+                server: "shop",
+                tool: "order",
+                outcome: CallOutcome::ServerError,
+            };
+            counts.add(&ending, Some(&format!("T4001: {number}")), Duration::ZERO);
+        }
+        // A cancellation has an outcome instead of a code.
+        for entry in Code::TABLE
+            .iter()
+            .filter(|entry| entry.code != Code::CallCancelled)
+        {
+            let outcome = CallOutcome::early(entry.code);
+            counts.count_ending(&Ending {
+                client: "ada",
+                server: "",
+                tool: "",
+                outcome,
+            });
+            let rows = counts.by_hash.values().map(|count| &count.series);
+            let faults: Vec<_> = rows
+                .filter(|row| row.code() == Some(entry.code))
+                .map(Series::fault)
+                .collect();
+            assert_eq!(
+                faults,
+                [fault(CallRecordOutcome::Lost, Some(entry.code))],
+                "{}",
+                entry.code
+            );
+        }
     }
 }

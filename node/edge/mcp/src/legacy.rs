@@ -14,8 +14,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use troupe_calls::sessions::replay::NOTICES;
 use troupe_calls::{
-    Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice,
-    Refusal, Session,
+    Answer, CallInSession, Client, ClientRequest, Introduction, NewSession, Notice, Refusal, Session,
 };
 use troupe_protocol::access::{Identity, Principal};
 use troupe_protocol::jsonrpc::{Kind, Message, RawMessage, RawReply, edit};
@@ -190,7 +189,7 @@ async fn call(
         ..reply_to(context, message)
     };
     let Some(in_session) = session.begin_call(&reply_to.id) else {
-        let refusal = Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX);
+        let refusal = context.too_many_calls();
         return Ok(reply_to.answer(refusal.into_answer_at(&context.endpoint, Era::Legacy)));
     };
     let (notifications, received) = context

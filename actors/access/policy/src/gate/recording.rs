@@ -9,9 +9,9 @@ use troupe_protocol::access::RuleId;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 
-use super::CallGate;
 use super::meter::CallMeter;
 use super::permit::OpenRecord;
+use super::{CallGate, early};
 use crate::call::CallContext;
 use crate::call::recorder::{CallOutcome, FinishedCall};
 use crate::rules::caller::Caller;
@@ -53,10 +53,27 @@ impl CallGate {
         name: Option<&str>,
         rule: Option<RuleId>,
     ) -> Option<OpenRecord> {
+        let call = self.new_call(context, caller, name, rule)?;
+        early::set_counted(true);
+        let record = OpenRecord::begin(Arc::clone(&self.meter), self.recorder.get().cloned(), call);
+        Some(match context.began {
+            Some(began) => record.since(began),
+            None => record,
+        })
+    }
+
+    /// The data of such a call.
+    pub(super) fn new_call(
+        &self,
+        context: &CallContext<'_>,
+        caller: &Caller<'_>,
+        name: Option<&str>,
+        rule: Option<RuleId>,
+    ) -> Option<FinishedCall> {
         let method = context.counted_as()?;
         let recorder = self.recorder.get();
         let keep_params = |params| recorder.and_then(|recorder| recorder.keep_params(params));
-        let finished = FinishedCall {
+        Some(FinishedCall {
             source: context.source.clone(),
             principal: context.principal.name.as_str().into(),
             user: caller.user().map(|user| user.name.as_str().into()),
@@ -73,11 +90,6 @@ impl CallGate {
             began_at: jiff::Timestamp::now().into(),
             duration: Duration::ZERO,
             outcome: CallOutcome::Abandoned,
-        };
-        let record = OpenRecord::begin(Arc::clone(&self.meter), recorder.cloned(), finished);
-        Some(match context.began {
-            Some(began) => record.since(began),
-            None => record,
         })
     }
 
