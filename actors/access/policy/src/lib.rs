@@ -23,7 +23,7 @@ mod rules;
 #[cfg(test)]
 mod tests;
 
-pub use call::recorder::{CallOutcome, CallRecorder, CallSource, Ending, FinishedCall, RunningId};
+pub use call::recorder::{CallEnd, CallOutcome, CallRecorder, CallSource, FinishedCall, RunningId};
 pub use call::{ApprovalNeeded, Approved, CallContext};
 pub use gate::interruptions::{InterruptedCalls, Interruptions};
 pub use gate::limit_check::{LimitCheck, LimitPermit, PendingLimit, RetryAfter};

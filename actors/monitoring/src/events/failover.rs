@@ -9,7 +9,7 @@ use futures::future::{BoxFuture, join_all};
 use troupe_cluster::dispatcher::{decode, encode};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_connections::upstream::{UpstreamsHandle, WeakUpstreams};
-use troupe_policy::{CallOutcome, Ending, InterruptedCalls};
+use troupe_policy::{CallEnd, CallOutcome, InterruptedCalls};
 use troupe_protocol::cluster::{Generation, Member, MemberState, Membership};
 use troupe_protocol::console::{ClusterEvent, ClusterEventKind, Failover};
 use troupe_protocol::error::Code;
@@ -242,7 +242,7 @@ async fn add_unknown_calls_to_history(failover: &Failover, sources: &EventSource
     {
         for call in &unknown.records {
             let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
-            sources.upstreams.gate().count_ending(&Ending {
+            sources.upstreams.gate().count_ending(&CallEnd {
                 client: &call.principal,
                 server: &call.server,
                 tool: tool.unwrap_or_default(),

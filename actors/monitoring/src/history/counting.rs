@@ -5,7 +5,7 @@ use std::hash::BuildHasher;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use troupe_policy::{Ending, FinishedCall, OTHER};
+use troupe_policy::{CallEnd, FinishedCall, OTHER};
 use troupe_protocol::call_fault::{Fault, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
@@ -132,7 +132,7 @@ impl Counts {
     pub fn count(&mut self, call: &FinishedCall) {
         // Addresses of resources are private.
         let tool = call.name.as_deref().filter(|_| call.method == method::TOOLS_CALL);
-        let ending = Ending {
+        let ending = CallEnd {
             client: call.principal.as_str(),
             server: call.server.as_str(),
             tool: tool.unwrap_or_default(),
@@ -141,11 +141,11 @@ impl Counts {
         self.add(&ending, call.error.as_deref(), call.duration);
     }
 
-    pub fn count_ending(&mut self, ending: &Ending<'_>) {
+    pub fn count_ending(&mut self, ending: &CallEnd<'_>) {
         self.add(ending, None, Duration::ZERO);
     }
 
-    fn add(&mut self, ending: &Ending<'_>, message: Option<&str>, duration: Duration) {
+    fn add(&mut self, ending: &CallEnd<'_>, message: Option<&str>, duration: Duration) {
         let (outcome, code) = ending.outcome.in_record();
         let own_error = code.map(|code| format!("{code}: {}", code.entry().title));
         // Names that no server has confirmed may be made up.
@@ -249,7 +249,7 @@ mod tests {
     fn every_code_keeps_its_fault_in_a_full_step() {
         let mut counts = Counts::default();
         for number in 0..ROWS_PER_DETAIL {
-            let ending = Ending {
+            let ending = CallEnd {
                 client: "ada",
                 server: "shop",
                 tool: "order",
@@ -263,7 +263,7 @@ mod tests {
             .filter(|entry| entry.code != Code::CallCancelled)
         {
             let outcome = CallOutcome::early(entry.code);
-            counts.count_ending(&Ending {
+            counts.count_ending(&CallEnd {
                 client: "ada",
                 server: "",
                 tool: "",

@@ -39,7 +39,7 @@ use troupe_cluster::shared_status::{Page, Reader, SharedStatus, read_all};
 use troupe_cluster::{ClusterHandle, EntityContext, ObserveTopic, ServiceError};
 use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
-use troupe_policy::{CallRecorder, Ending, FinishedCall, RunningId};
+use troupe_policy::{CallEnd, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
 use troupe_protocol::console::{Attention, CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
@@ -137,7 +137,7 @@ impl CallRecorder for HistoryHandle {
         }
     }
 
-    fn count_ending(&self, ending: &Ending<'_>) {
+    fn count_ending(&self, ending: &CallEnd<'_>) {
         self.0.unwritten.lock().count_ending(ending);
     }
 

@@ -20,7 +20,7 @@ pub trait CallRecorder: Send + Sync + 'static {
     fn record(&self, call: FinishedCall);
 
     /// Counts an ending without recording it. Must not wait.
-    fn count_ending(&self, _ending: &Ending<'_>) {}
+    fn count_ending(&self, _ending: &CallEnd<'_>) {}
 
     /// Records a call whose ending is [counted](Self::count_ending) separately. Must not wait.
     fn record_counted(&self, _call: FinishedCall) {}
@@ -121,7 +121,7 @@ pub struct FinishedCall {
 
 /// The end of a request of which the gate has no open record. Callers choose none of its names.
 #[derive(Debug, Clone, Copy)]
-pub struct Ending<'a> {
+pub struct CallEnd<'a> {
     pub client: &'a str,
     /// Empty unless the server is registered.
     pub server: &'a str,

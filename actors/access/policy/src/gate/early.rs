@@ -10,7 +10,7 @@ use troupe_protocol::server::ServerName;
 
 use super::CallGate;
 use crate::call::CallContext;
-use crate::call::recorder::{CallOutcome, Ending};
+use crate::call::recorder::{CallEnd, CallOutcome};
 use crate::rules::handle::PolicyHandle;
 
 tokio::task_local! {
@@ -94,7 +94,7 @@ impl CallGate {
     /// Counts a request of any method that has reached no server. `server` is empty unless the server is registered.
     pub fn count_early(&self, client: &str, server: &str, code: Code) {
         let outcome = CallOutcome::early(code);
-        self.count_ending(&Ending {
+        self.count_ending(&CallEnd {
             client,
             server,
             tool: "",
@@ -103,7 +103,7 @@ impl CallGate {
     }
 
     /// Counts an ending in the metrics and the history.
-    pub fn count_ending(&self, ending: &Ending<'_>) {
+    pub fn count_ending(&self, ending: &CallEnd<'_>) {
         self.meter.count_cause(ending.outcome);
         if let Some(recorder) = self.recorder.get() {
             recorder.count_ending(ending);
