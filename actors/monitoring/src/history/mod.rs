@@ -23,7 +23,7 @@ mod report;
 mod tests;
 mod troubles;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -41,6 +41,7 @@ use troupe_identity::access::AccessHandle;
 use troupe_policy::call_records::CallRecordsHandle;
 use troupe_policy::{CallEnd, CallRecorder, FinishedCall, RunningId};
 use troupe_protocol::access::Role;
+use troupe_protocol::api::Warning;
 use troupe_protocol::console::{Attention, CallHistory, CallHistoryQuery};
 use troupe_protocol::error::{Code, Coded};
 use troupe_protocol::id::NodeId;
@@ -281,6 +282,15 @@ impl HistoryHandle {
         let warnings = finding.await?;
         *known = Some((Instant::now(), warnings.clone()));
         Ok(warnings)
+    }
+
+    /// The servers that have a warning about failed calls, of their own or of a tool. None if the disk fails, which is a warning itself.
+    pub async fn failing_servers(&self) -> BTreeSet<String> {
+        let warnings = self.warnings().await.unwrap_or_default().into_iter();
+        warnings
+            .filter(|found| found.warning.code == Warning::CALLS_FAILING)
+            .map(|found| found.warning.subject)
+            .collect()
     }
 
     /// Sets how long a tool usually takes; 0 removes the value.
