@@ -1,6 +1,6 @@
-//! Counts calls in a bounded number of rows for each step of time. Pure.
+//! Counts calls in a bounded number of rows for each step of time, and notes when the last ones ended.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::hash::BuildHasher;
 use std::time::Duration;
 
@@ -18,15 +18,20 @@ pub const KEPT_S: i64 = 7 * 24 * HOUR_S;
 pub const STEPS_S: [(i64, i64); 3] = [(10, HOUR_S), (300, 24 * HOUR_S), (HOUR_S, KEPT_S)];
 /// After so many rows of answered calls, or of others, the next rows of a step have one name less.
 pub const ROWS_PER_DETAIL: usize = 250;
+/// So many of the last calls of a tool or client are known one by one.
+pub const TRAIL_CALLS_MAX: usize = 20;
 const NAME_BYTES_MAX: usize = 128;
 const BUCKETS_PER_DOUBLING: f64 = 8.0;
 
+/// When a call ended, in microseconds, and how many milliseconds it took.
+pub type End = (i64, u64);
+
 /// A histogram: numbers of calls by the logarithm of their microseconds.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub struct Durations(BTreeMap<u8, u64>);
+pub struct Durations(pub BTreeMap<u8, u64>);
 
 impl Durations {
-    fn count(&mut self, duration: Duration) {
+    pub fn count(&mut self, duration: Duration) {
         let bucket = (duration.as_secs_f64() * 1e6).log2() * BUCKETS_PER_DOUBLING;
         *self.0.entry(bucket.round() as u8).or_default() += 1;
     }
@@ -52,7 +57,7 @@ impl Durations {
 }
 
 /// What the calls of a row have in common.
-#[derive(Debug, Clone, Copy, PartialEq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Series<Text = String> {
     /// Empty for a request that named no registered server, or had no valid credentials.
     pub server: Text,
@@ -117,6 +122,7 @@ pub struct Row {
 struct Count {
     series: Series,
     durations: Durations,
+    latest: VecDeque<End>,
     row_id: Option<i64>,
 }
 
@@ -161,7 +167,19 @@ impl Counts {
             outcome,
             error: own_error.as_deref().or(message).unwrap_or_default(),
         };
-        self.entry(series).durations.count(duration);
+        let count = self.entry(series);
+        count.durations.count(duration);
+        if count.latest.len() == TRAIL_CALLS_MAX {
+            count.latest.pop_front();
+        }
+        // The start of a call is only known to the millisecond, which would mix up quick calls.
+        let now_us = jiff::Timestamp::now().as_microsecond();
+        count.latest.push_back((now_us, duration.as_millis() as u64));
+    }
+
+    /// The last calls of each series.
+    pub fn latest(&self) -> impl Iterator<Item = (&Series, &VecDeque<End>)> {
+        self.by_hash.values().map(|count| (&count.series, &count.latest))
     }
 
     fn entry(&mut self, mut series: Series<&str>) -> &mut Count {
@@ -187,6 +205,7 @@ impl Counts {
             Count {
                 series: series.map(|text| (*text).to_owned()),
                 durations: Durations::default(),
+                latest: VecDeque::new(),
                 row_id: None,
             }
         })
