@@ -224,6 +224,7 @@ fn summary(listed: &Listed, report: Option<&HealthReport>, audience: Audience) -
             .or(listed.advertised_tools_count),
         enabled: entry.operation.enabled,
         status: status_of(entry, report),
+        is_failing: false,
         latency_ms: report.and_then(|report| report.latency_ms),
         uptime_24h: report.and_then(|report| report.uptime_24h),
         last_active: report.and_then(|report| report.last_active),

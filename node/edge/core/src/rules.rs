@@ -258,6 +258,7 @@ pub const RULES: &[Rule] = &[
     rule("PATCH", "/api/v1/collections/{name}", USER),
     // observation
     scoped("GET", "/api/v1/overview", OPERATOR),
+    rule("DELETE", "/api/v1/warnings/{id}", OPERATOR),
     scoped("GET", "/api/v1/events", OPERATOR),
     scoped("GET", "/api/v1/call-history", OPERATOR),
     scoped("GET", "/api/v1/call-history/calls", OPERATOR),
