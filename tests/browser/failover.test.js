@@ -62,7 +62,7 @@ test("the first page names the failing server, its message, its client and the s
   const page = await asOperator(nodes[0]);
   await visit(page, "/console");
   const attention = page.getByRole("region", { name: "Needs attention" });
-  const expected = [/billing: 80 % of calls failed .* \(8 of 10\), all from nightly-batch: “database error: too many connections”/, /reports\/quarterly_report takes/];
+  const expected = [/billing\/list_invoices: 100 % of calls failed .* \(8 of 8\), all from nightly-batch: “database error: too many connections”/, /reports\/quarterly_report takes/];
   for (const viewport of [DESKTOP, PHONE]) {
     await page.setViewportSize(viewport);
     for (const warning of [...expected.map((text) => attention.getByText(text)), page.getByRole("link", { name: /^\d+ warnings/ })]) {
@@ -213,7 +213,7 @@ test("the webhook gets each event signed, and a failover once with its final num
     assert.equal(request["webhook-signature"], `v1,${createHmac("sha256", PASSWORD).update(signed).digest("base64")}`);
   }
   const texts = items.map(({ text }) => text);
-  for (const once of ["gamma joined the cluster.", "admin added the server billing.", "Calls to billing began to fail, mostly those of nightly-batch."]) {
+  for (const once of ["gamma joined the cluster.", "admin added the server billing.", "Calls to billing/list_invoices began to fail, mostly those of nightly-batch."]) {
     assert.equal(texts.filter((text) => text === once).length, 1, texts.join("\n"));
   }
 });
