@@ -28,7 +28,7 @@ pub struct CallHistoryQuery {
     pub outcome: Option<CallRecordOutcome>,
 }
 
-/// The calls of all nodes in a period. Groups with the most failed calls come first, then the slowest.
+/// The calls of all nodes in a period. Groups with the most calls without a result come first, then the slowest.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[cfg_attr(test, derive(ts_rs::TS), ts(export))]
 pub struct CallHistory {
@@ -36,6 +36,10 @@ pub struct CallHistory {
     pub since: Timestamp,
     /// End of the last step, or the current time.
     pub until: Timestamp,
+    /// Start of the oldest step of the whole history; absent before the first call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub first_call_at: Option<Timestamp>,
     /// Length of a step in seconds.
     pub step_s: u32,
     /// All calls.
@@ -65,6 +69,10 @@ pub struct CallTotals {
     /// Number of calls with the outcome `refused`.
     #[cfg_attr(test, ts(type = "number"))]
     pub refused: u64,
+    /// Number of calls with the outcome `cancelled`.
+    #[serde(default)]
+    #[cfg_attr(test, ts(type = "number"))]
+    pub cancelled: u64,
     /// Median duration in milliseconds.
     pub p50_ms: Option<f64>,
     /// 95th percentile of the duration in milliseconds.
