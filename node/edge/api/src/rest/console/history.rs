@@ -23,6 +23,7 @@ pub fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(show_call_history))
         .routes(routes!(list_recent_calls))
         .routes(routes!(expect_duration))
+        .routes(routes!(dismiss_warning))
         .routes(routes!(list_events))
 }
 
@@ -91,6 +92,28 @@ async fn expect_duration(
     let set = state.history.expect(&server, &tool, expected.duration_ms).await;
     audited.ended(&set);
     set?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Ends a warning about calls. It returns if further calls fail, are slow or are refused.
+#[utoipa::path(
+    delete, path = "/api/v1/warnings/{id}", tag = "observation", params(("id" = String, Path)),
+    responses((status = 204, description = "dismissed"))
+)]
+async fn dismiss_warning(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<StatusCode> {
+    let found = state.history.warning(&id).await?;
+    let subject = match &found.tool {
+        Some(tool) => format!("{}/{tool} ({})", found.warning.subject, found.warning.code),
+        None => format!("{} ({})", found.warning.subject, found.warning.code),
+    };
+    let audited = state.auditing(&caller, "warning.dismiss", &subject);
+    let dismissed = state.history.dismiss(&id).await;
+    audited.ended(&dismissed);
+    dismissed?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -147,6 +147,10 @@ fn add_servers(state: &ApiState, overview: &mut Overview) {
     );
     for entry in registry.enabled() {
         let (name, report) = (entry.name.to_string(), health.get(&entry.name));
+        let is_failing = overview
+            .warnings
+            .iter()
+            .any(|found| found.warning.code == Warning::CALLS_FAILING && found.warning.subject == name);
         if let Some(report) = report.filter(|report| report.status == HealthStatus::Offline) {
             let reason = report.last_error.as_deref().unwrap_or("no response");
             let reason = Audience::Others.message(reason, entry.operation.transport.as_ref());
@@ -160,6 +164,7 @@ fn add_servers(state: &ApiState, overview: &mut Overview) {
             }));
         }
         overview.servers.push(ServerPlace {
+            is_failing,
             name,
             status: report.map(|report| report.status).unwrap_or_default(),
             node: state.upstreams.node_of(&entry.name, &membership),
