@@ -19,6 +19,7 @@ fn call(tool: &str, client: &str, duration_ms: u64, error: Option<&str>) -> Fini
         name: Some(tool.into()),
         params: None,
         rule: None,
+        decided_by: None,
         approved_by: None,
         guards: Vec::new(),
         error: error.map(str::to_owned),

@@ -8,7 +8,7 @@ use futures::future::BoxFuture;
 use serde_json::value::RawValue;
 use troupe_protocol::access::RuleId;
 use troupe_protocol::call_fault::{Fault, fault};
-use troupe_protocol::call_record::CallRecordOutcome;
+use troupe_protocol::call_record::{CallRecordOutcome, Decider};
 use troupe_protocol::error::Code;
 use troupe_protocol::id::{CorrelationId, NodeId};
 use troupe_protocol::server::ServerName;
@@ -105,6 +105,8 @@ pub struct FinishedCall {
     pub params: Option<Box<str>>,
     /// The rule that permitted or denied the call, if one did.
     pub rule: Option<RuleId>,
+    /// What refused the call, or ended it while it ran.
+    pub decided_by: Option<Box<Decider>>,
     /// Who approved the call, if a rule asked.
     pub approved_by: Option<String>,
     /// What guards did or found.

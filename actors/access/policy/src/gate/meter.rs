@@ -324,6 +324,7 @@ mod tests {
             name: Some(tool.into()),
             params: None,
             rule: None,
+            decided_by: None,
             approved_by: None,
             guards: Vec::new(),
             error: None,

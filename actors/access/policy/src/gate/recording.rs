@@ -6,6 +6,7 @@ use std::time::Duration;
 use compact_str::CompactString;
 use tokio::time::Instant;
 use troupe_protocol::access::RuleId;
+use troupe_protocol::call_record::Decider;
 use troupe_protocol::error::Code;
 use troupe_protocol::mcp::method;
 
@@ -82,6 +83,7 @@ impl CallGate {
             name: name.map(recorded_name),
             params: context.params.and_then(keep_params),
             rule,
+            decided_by: None,
             approved_by: context.approved.map(|approved| approved.by.clone()),
             guards: Vec::new(),
             error: None,
@@ -116,6 +118,7 @@ impl CallGate {
         rule: Option<RuleId>,
         code: Code,
         guards: Vec<String>,
+        decider: Option<Box<Decider>>,
     ) {
         let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
         let caller = policy.caller(context.principal);
@@ -127,6 +130,7 @@ impl CallGate {
                 record.forget_params();
             }
             record.note(guards);
+            record.decided_by(decider);
             record.end(CallOutcome::Refused(code));
         }
     }
