@@ -123,6 +123,78 @@ pub struct CallRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, ts(optional))]
     pub interrupted_by: Option<NodeId>,
+    /// What refused the call, or ended it while it ran.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub decided_by: Option<Decider>,
+}
+
+/// The kind of object that decided a call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema, strum::Display)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum DeciderKind {
+    /// An access rule.
+    Rule,
+    /// The default for servers without allow rules.
+    Default,
+    /// The caller's API key.
+    Key,
+    /// The caller's user.
+    User,
+    /// A limit.
+    Limit,
+    /// A guard.
+    Guard,
+    /// The user, key or webhook that rejected the call.
+    Approver,
+    /// The node, which could not check the call.
+    Node,
+}
+
+/// What decided a call, as it was at the time of the call.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct Decider {
+    /// Kind of the object.
+    pub kind: DeciderKind,
+    /// Name of the object, or the ID of a rule without a name. Empty for `default` and `node`.
+    pub name: String,
+    /// ID of the access rule; for an approver, of the rule that required the approval.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub rule: Option<String>,
+    /// The cause as a clause, such as `limit "daily" (60 calls per day) was reached`.
+    pub reason: String,
+}
+
+impl Decider {
+    /// A decider without a rule. Boxed, because calls that succeed should not carry its size.
+    pub fn boxed(kind: DeciderKind, name: &str, reason: impl Into<String>) -> Box<Self> {
+        Box::new(Self {
+            kind,
+            name: name.to_owned(),
+            rule: None,
+            reason: reason.into(),
+        })
+    }
+}
+
+/// A recorded call, and why it ended as it did.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(export))]
+pub struct CallExplanation {
+    /// The record. Operators get it without users, arguments, rules and addresses of resources.
+    pub record: CallRecord,
+    /// What decided the call, in words.
+    pub sentence: String,
+    /// The object that decided, unless it has been removed. Only for administrators and auditors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(test, ts(optional))]
+    pub decider: Option<Decider>,
+    /// Name of the node that received the call, or its ID if it has left the cluster.
+    pub node_name: String,
 }
 
 /// Filter for call records. A record must match all given conditions. The newest records come first.

@@ -1,12 +1,14 @@
 //! Limits on calls and the record of calls, at one node: over HTTP, over MCP and on the command line.
 
+use std::time::Duration;
+
 use rmcp::model::CallToolRequestParams;
 use serde_json::{Value, json};
-use troupe_tests::Node;
 use troupe_tests::api::Api;
 use troupe_tests::cli;
 use troupe_tests::mcp::Era;
 use troupe_tests::upstream::HttpUpstream;
+use troupe_tests::{Node, eventually};
 
 const CALL: &str = "/api/v1/servers/shop/tools/echo/call";
 
@@ -278,4 +280,125 @@ async fn a_limit_on_a_virtual_server_counts_the_calls_through_it() {
     let items = listed["items"].as_array().unwrap().iter();
     let used: Value = items.map(|item| item["usage"]["amount"].clone()).collect();
     assert_eq!(used, json!([2.0, 2.0, 5.0, 3.0]));
+}
+
+async fn key_of(node: &Node, name: &str, role: &str, scope: Value) -> Api {
+    let new = json!({ "name": name, "role": role, "scope": scope });
+    let made = node.api.post("/api/v1/keys", &new).await.ok();
+    node.api.with_key(made["key"].as_str())
+}
+
+/// Calls `echo`, and returns the path of the call's record.
+async fn recorded(node: &Node, caller: &Api, text: &str) -> String {
+    caller.post(CALL, &json!({ "arguments": { "text": text } })).await;
+    let page = node
+        .api
+        .get("/api/v1/call-records?server=shop&limit=1")
+        .await
+        .ok();
+    format!(
+        "/api/v1/call-records/{}",
+        page["items"][0]["id"].as_str().unwrap()
+    )
+}
+
+async fn assert_explained(api: &Api, path: &str, kind: Option<&str>, words: &str) {
+    let explained = api.get(path).await.ok();
+    assert_eq!(explained["decider"]["kind"].as_str(), kind, "{explained:#}");
+    let sentence = explained["sentence"].as_str().unwrap();
+    assert!(sentence.contains(words), "{sentence}");
+}
+
+#[tokio::test]
+async fn a_call_names_the_rule_key_or_approver_that_decided_it() {
+    let (node, _upstream) = shop().await;
+    let (admin, ada) = (&node.api, key_of(&node, "ada", "user", json!({})).await);
+    let operator = key_of(&node, "olga", "operator", json!({})).await;
+    let set_rule = async |effect: &str, tool: &str| {
+        let rule = json!({ "name": "house-rule", "effect": effect, "callers": ["key:ada"], "servers": ["shop"], "tools": [tool] });
+        admin.post("/api/v1/access/rules", &rule).await.ok()
+    };
+    let answered = recorded(&node, &ada, "hello").await;
+    assert_explained(admin, &answered, None, "The server answered the call.").await;
+
+    set_rule("deny", "echo").await;
+    let denied = recorded(&node, &ada, "hello").await;
+    set_rule("allow", "wait").await;
+    let closed = recorded(&node, &ada, "hello").await;
+    assert_explained(admin, &closed, Some("rule"), "\"house-rule\" closed the server").await;
+    // The rule has another effect now.
+    assert_explained(admin, &denied, Some("rule"), "\"house-rule\" denied it").await;
+    assert_explained(&operator, &denied, None, "the caller had no right to it").await;
+    assert!(!operator.get(&denied).await.text.contains("house-rule"));
+    ada.get(&denied).await.problem(403, "T4002");
+
+    let id = denied.rsplit('/').next().unwrap();
+    let listed = node.cli(&["call", "list"]).await.ok();
+    assert!(
+        listed.contains(id) && listed.contains("rule house-rule"),
+        "{listed}"
+    );
+    let shown = node.cli(&["call", "show", id]).await.ok();
+    assert!(
+        shown.starts_with("Troupe refused the call, because access rule"),
+        "{shown}"
+    );
+    node.wait_audited("action=calls", id).await;
+
+    let rule = set_rule("ask", "echo").await;
+    let reject = async {
+        let pending = async || {
+            let approvals = admin.get("/api/v1/approvals").await.ok();
+            approvals["items"][0]["id"].as_str().map(str::to_owned)
+        };
+        let id = eventually("the approval", Duration::from_secs(60), pending).await;
+        node.cli(&["approval", "reject", &id]).await.ok();
+    };
+    let (rejected, ()) = tokio::join!(recorded(&node, &ada, "hello"), reject);
+    assert_explained(admin, &rejected, Some("approver"), "admin rejected it").await;
+
+    let rule = format!("/api/v1/access/rules/{}", rule["id"].as_str().unwrap());
+    admin.delete(&rule).await.ok();
+    assert_explained(
+        admin,
+        &denied,
+        None,
+        "denied it. The rule has been removed since.",
+    )
+    .await;
+
+    let waiter = key_of(&node, "waiter", "user", json!({ "tools": ["wait"] })).await;
+    let restricted = recorded(&node, &waiter, "hello").await;
+    assert_explained(admin, &restricted, Some("key"), "\"waiter\" was restricted").await;
+    admin
+        .get("/api/v1/call-records/01KB3Z5V9G8M4N2P6Q7R8S9T0W")
+        .await
+        .problem(404, "T1003");
+}
+
+#[tokio::test]
+async fn a_call_names_the_guard_or_limit_that_decided_it() {
+    let (node, _upstream) = shop().await;
+    let (admin, operator) = (&node.api, key_of(&node, "olga", "operator", json!({})).await);
+    for (place, words) in [
+        ("arguments", "in the arguments."),
+        ("results", "after the server had run the call"),
+    ] {
+        let guard = [
+            "guard", "set", "privacy", "--find", "email", "--action", "refuse", "--place", place,
+        ];
+        node.cli(&guard).await.ok();
+        let refused = recorded(&node, admin, "write to ada@example.org").await;
+        assert_explained(admin, &refused, Some("guard"), words).await;
+        assert!(!operator.get(&refused).await.text.contains("privacy"));
+        node.cli(&["guard", "remove", "privacy"]).await.ok();
+    }
+
+    node.cli(&["limit", "set", "few", "--calls", "1/day"]).await.ok();
+    recorded(&node, admin, "hello").await;
+    let limited = recorded(&node, admin, "hello").await;
+    assert_explained(&operator, &limited, None, "a limit did not admit it").await;
+    node.cli(&["limit", "set", "few", "--calls", "5/day"]).await.ok();
+    let words = "\"few\" (1 call per day) was reached. The limit has been changed since.";
+    assert_explained(admin, &limited, Some("limit"), words).await;
 }

@@ -102,6 +102,7 @@ fn call(who: &str, name: &str, outcome: CallOutcome) -> FinishedCall {
         name: Some(name.into()),
         params: None,
         rule: None,
+        decided_by: None,
         approved_by: None,
         guards: Vec::new(),
         error: None,

@@ -10,20 +10,31 @@ use axum::{
 };
 use futures::stream;
 use http::header;
-use troupe_edge::{ApiQuery, ApiResult, Caller};
-use troupe_policy::call_records::{CallRecordError, CallRecordsHandle};
-use troupe_protocol::call_record::{CallRecordPage, CallRecordQuery};
+use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller};
+use troupe_policy::call_records::{CallRecordError, CallRecordsHandle, decider_of, sentence_of};
+use troupe_protocol::{
+    access::Role,
+    call_record::{
+        CallExplanation, CallRecord, CallRecordId, CallRecordOutcome, CallRecordPage, CallRecordQuery,
+        Decider, DeciderKind, ended_ms,
+    },
+    error::Code,
+    id::NodeId,
+};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::state::ApiState;
 
 /// Records per page that an export reads.
 const EXPORT_PAGE: u32 = 500;
+/// Older records are for administrators and auditors, whose reads are audited.
+pub(super) const CALLS_AGE_MS_MAX: i64 = 7 * 86_400_000;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
         .routes(routes!(list_call_records))
         .routes(routes!(export_call_records))
+        .routes(routes!(show_call_record))
 }
 
 /// Returns the recorded calls of all nodes, newest first. The audit log records each query once, even if the response
@@ -100,6 +111,132 @@ async fn export_call_records(
     });
     let headers = [(header::CONTENT_TYPE, "application/jsonl")];
     Ok((headers, Body::from_stream(pages)).into_response())
+}
+
+/// Returns a recorded call with a sentence on what decided it. Operators get calls of the last seven days, without
+/// users, arguments, rules and addresses of resources. The audit log records each read by an administrator or auditor.
+#[utoipa::path(
+    get, path = "/api/v1/call-records/{id}", tag = "calls", params(("id" = CallRecordId, Path)),
+    responses((status = 200, body = CallExplanation))
+)]
+async fn show_call_record(
+    State(state): State<ApiState>,
+    caller: Caller,
+    ApiPath(id): ApiPath<String>,
+) -> ApiResult<Json<CallExplanation>> {
+    let missing = || {
+        let detail = format!("call record {id:?} does not exist or is too old; see `troupe call list`");
+        ApiError::new(Code::NotFound, detail)
+    };
+    let id: CallRecordId = id.parse().map_err(|_| missing())?;
+    let principal = &caller.principal;
+    let reads_all =
+        !principal.is_restricted && (principal.may(Role::Admin) || state.delegation(principal).audits);
+    let is_recent = jiff::Timestamp::now().as_millisecond() - ended_ms(id) <= CALLS_AGE_MS_MAX;
+    let may_read = reads_all || (is_recent && principal.may(Role::Operator));
+    if !may_read {
+        return Err(missing());
+    }
+    let records = records(&state)?;
+    let audited = reads_all.then(|| state.auditing(&caller, "calls.read", &format!("id={id}")));
+    let found = records.find_one(id).await;
+    if let Some(audited) = audited {
+        audited.ended(&found);
+    }
+    let mut page = found?;
+    match page.items.pop() {
+        Some(record) if reads_all => Ok(Json(explained(&state, record))),
+        Some(record) => Ok(Json(explained(
+            &state,
+            state.viewer(principal).call_record(record),
+        ))),
+        None if page.unanswered.is_empty() => Err(missing()),
+        None => {
+            let silent: Vec<String> = page
+                .unanswered
+                .iter()
+                .map(|node| node_name(&state, *node))
+                .collect();
+            let detail = format!(
+                "call record {id} may be on a node that does not respond ({}); check the nodes with `troupe status`",
+                silent.join(", ")
+            );
+            Err(ApiError::new(Code::NodeUnreachable, detail))
+        }
+    }
+}
+
+fn explained(state: &ApiState, record: CallRecord) -> CallExplanation {
+    let mut sentences = vec![sentence_of(&record)];
+    let mut decider = decider_of(&record);
+    if let Some(known) = &decider {
+        match change_since(state, known, &record) {
+            Some(Change::Edited) => sentences.push(format!("The {} has been changed since.", known.kind)),
+            Some(Change::Removed) => {
+                let kind = known.rule.as_ref().map_or(known.kind, |_| DeciderKind::Rule);
+                sentences.push(format!("The {kind} has been removed since."));
+                decider = None;
+            }
+            None => {}
+        }
+    }
+    if let Some(node) = record.interrupted_by {
+        let end = match record.outcome {
+            CallRecordOutcome::Lost => "",
+            _ => "; the call was repeated",
+        };
+        sentences.push(format!(
+            "Node {} failed during the call{end}.",
+            node_name(state, node)
+        ));
+    }
+    CallExplanation {
+        sentence: sentences.join(" "),
+        decider,
+        node_name: node_name(state, record.node),
+        record,
+    }
+}
+
+/// What has become of a rule, limit or guard.
+enum Change {
+    Edited,
+    Removed,
+}
+
+fn change_since(state: &ApiState, decider: &Decider, record: &CallRecord) -> Option<Change> {
+    if let Some(rule) = &decider.rule {
+        // Rules have no time of their last change.
+        let exists = state.access.policy().load().rule(rule.parse().ok()?).is_some();
+        return (!exists).then_some(Change::Removed);
+    }
+    let name = &decider.name;
+    let updated_at = match decider.kind {
+        DeciderKind::Limit => state
+            .limits
+            .list()
+            .iter()
+            .find(|limit| limit.name == *name)
+            .map(|limit| limit.updated_at),
+        DeciderKind::Guard => state
+            .guards
+            .list()
+            .iter()
+            .find(|guard| guard.name == *name)
+            .map(|guard| guard.updated_at),
+        _ => return None,
+    };
+    let decided_ms = record.at.unix_ms() + i64::try_from(record.duration_us / 1_000).ok()?;
+    match updated_at {
+        Some(updated_at) => (updated_at.unix_ms() > decided_ms).then_some(Change::Edited),
+        None => Some(Change::Removed),
+    }
+}
+
+fn node_name(state: &ApiState, node: NodeId) -> String {
+    let membership = state.cluster.membership();
+    let member = membership.members.get(&node);
+    member.map_or_else(|| node.to_string(), |member| member.name.to_string())
 }
 
 fn records(state: &ApiState) -> Result<&CallRecordsHandle, CallRecordError> {

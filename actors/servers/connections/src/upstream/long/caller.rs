@@ -113,9 +113,13 @@ impl Caller<'_> {
             .decide_again(&self.request, self.options.deadline)
             .await
         {
-            self.pool
-                .gate
-                .record_refusal(&self.request, denial.rule, Code::AccessDenied, Vec::new());
+            self.pool.gate.record_refusal(
+                &self.request,
+                denial.rule,
+                Code::AccessDenied,
+                Vec::new(),
+                denial.decider,
+            );
             return Err(denied(&self.request, denial.reason));
         }
         let (mut chosen_id, mut losses) = (self.options.long_call, 0);

@@ -13,10 +13,7 @@ use troupe_protocol::{
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::state::ApiState;
-
-/// Older records are for administrators, whose reads are audited.
-const CALLS_AGE_MS_MAX: i64 = 7 * 86_400_000;
+use crate::{rest::call_records::CALLS_AGE_MS_MAX, state::ApiState};
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()

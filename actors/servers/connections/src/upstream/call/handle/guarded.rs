@@ -148,7 +148,8 @@ impl UpstreamHandle {
             reply = match reply {
                 Ok(reply) => {
                     let era = self.era();
-                    let (reply, notes) = guards.check_reply(&request, era, reply, deadline).await;
+                    let (reply, notes, decider) = guards.check_reply(&request, era, reply, deadline).await;
+                    permit.decided_by(decider);
                     permit.note(notes);
                     reply
                 }
@@ -212,18 +213,18 @@ impl UpstreamHandle {
         let Some(guards) = self.gate().guards() else {
             return Ok(Checked::default());
         };
-        let refused = |code, reason, notes| {
+        let refused = |code, reason, notes, decider| {
             // The record has the address of a read, which a guard may have refused.
             let params = request
                 .params
                 .filter(|_| request.method != method::RESOURCES_READ);
             self.gate()
-                .record_refusal(&CallContext { params, ..*request }, None, code, notes);
+                .record_refusal(&CallContext { params, ..*request }, None, code, notes, decider);
             held(request, code, reason)
         };
         // With repeated members, the server could read another name or other arguments than the guards.
         if let Err(reason) = request.check_unambiguous() {
-            return Err(refused(Code::ArgumentsInvalid, reason, Vec::new()));
+            return Err(refused(Code::ArgumentsInvalid, reason, Vec::new(), None));
         }
         if request.is_tool_call() && guards.holds_tools_of(request.server) {
             let tools = self.list_as_given(ListKind::Tools, deadline).await;
@@ -232,11 +233,12 @@ impl UpstreamHandle {
             if guards.is_held(request.server, &tools, &tool).await {
                 let reason = "the definition of the tool has changed; an administrator must accept the new definition (`troupe guard \
                               changes`, `troupe guard accept`)";
-                return Err(refused(Code::ToolHeld, reason.to_owned(), Vec::new()));
+                let holder = guards.holder_of(request.server);
+                return Err(refused(Code::ToolHeld, reason.to_owned(), Vec::new(), holder));
             }
         }
         let checked = guards.check_request(request, deadline).await;
-        checked.map_err(|refusal| refused(refusal.code, refusal.reason, refusal.notes))
+        checked.map_err(|refusal| refused(refusal.code, refusal.reason, refusal.notes, Some(refusal.decider)))
     }
 
     /// The response to a request for a result that a guard has stored; `None` for all other requests. It requires the
@@ -283,11 +285,12 @@ impl UpstreamHandle {
                 Err(CallRefused::NeedsApproval(needed)) => needed,
                 Err(refused) => return Err(refused.into_error(request.server, request.subject()).into()),
             };
-            let refused = |code, reason| {
+            let refused_by = |decider, code, reason| {
                 let gate = self.gate();
-                gate.record_refusal(request, Some(needed.rule), code, Vec::new());
+                gate.record_refusal(request, Some(needed.rule), code, Vec::new(), decider);
                 held(request, code, reason)
             };
+            let refused = |code, reason| refused_by(None, code, reason);
             let failed = |error: ApprovalError| refused(error.code(), error.to_string());
             let approvals = self.gate().asking();
             let approvals = approvals
@@ -336,6 +339,7 @@ impl UpstreamHandle {
                     .map_err(failed)?,
             };
             if let Some(approval) = decided {
+                let refused = |code, reason| refused_by(approval.rejecter(), code, reason);
                 break (approvals, self.granted(approvals, &approval, &refused).await?);
             }
         };

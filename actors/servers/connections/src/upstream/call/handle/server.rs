@@ -246,7 +246,13 @@ impl UpstreamHandle {
             permit.may_be_withdrawn().await;
             // Boxed, so that requests do not reserve memory for a rare case.
             let decided = Box::pin(self.decide_again(request, deadline)).await;
-            if let Err(Denial { rule, reason }) = decided {
+            if let Err(Denial {
+                rule,
+                reason,
+                decider,
+            }) = decided
+            {
+                permit.decided_by(decider);
                 permit.withdraw(rule);
                 return UpstreamError::Withdrawn {
                     server: request.server.clone(),
