@@ -96,6 +96,7 @@ const USER: Access = Access::Role(Role::User);
 const OPERATOR: Access = Access::Role(Role::Operator);
 const ADMIN: Access = Access::Role(Role::Admin);
 const OPERATOR_OR_OWNER: Access = Access::Delegated(Role::Operator, Delegates::Owners);
+const OPERATOR_OR_AUDITOR: Access = Access::Delegated(Role::Operator, Delegates::Auditors);
 const ADMIN_OR_OWNER: Access = Access::Delegated(Role::Admin, Delegates::Owners);
 const ADMIN_OR_AUDITOR: Access = Access::Delegated(Role::Admin, Delegates::Auditors);
 const ADMIN_OR_PLANNER: Access = Access::Delegated(Role::Admin, Delegates::Planners);
@@ -231,6 +232,7 @@ pub const RULES: &[Rule] = &[
     // limits and the record of calls
     rule("GET", "/api/v1/call-records", ADMIN_OR_AUDITOR),
     rule("GET", "/api/v1/call-records/export", ADMIN_OR_AUDITOR),
+    scoped("GET", "/api/v1/call-records/{id}", OPERATOR_OR_AUDITOR),
     rule("GET", "/api/v1/limits", ADMIN_OR_AUDITOR),
     rule("PUT", "/api/v1/limits/{name}", ADMIN),
     rule("DELETE", "/api/v1/limits/{name}", ADMIN),
