@@ -52,7 +52,7 @@
   const location = $derived(router.location === "/" ? "/chat" : router.location);
   /** Few people approve calls: the place appears with the first request. */
   const hasApprovals = $derived((approvals.data ?? []).length > 0 || location === "/approvals");
-  const places = $derived(PLACES.filter((place) => session.may(place.role) && (place.href !== "/approvals" || hasApprovals) && (place.href !== "/access" || session.readsRules)));
+  const places = $derived(PLACES.filter((place) => (session.may(place.role) || (place.href === "/console" && session.readsRecords)) && (place.href !== "/approvals" || hasApprovals) && (place.href !== "/access" || session.readsRules)));
   const toDecide = $derived(approvals.toDecide.length);
   const here = $derived(places.find(({ href, also }) => location.startsWith(href) || (also !== null && location.startsWith(also))));
   let main: HTMLElement;

@@ -2,6 +2,7 @@
 import type { Component } from "svelte";
 import type { RouteDefinition } from "svelte-spa-router";
 import { wrap } from "svelte-spa-router/wrap";
+import { callsAddress, tracesAddress } from "$lib/access/calls";
 import LoadFailed from "./LoadFailed.svelte";
 import Moved from "./Moved.svelte";
 
@@ -15,7 +16,7 @@ function page(load: Page) {
 }
 
 /** The former address of a page. */
-function moved(to: string) {
+function moved(to: string | typeof tracesAddress) {
   return wrap({ component: Moved, props: { to } });
 }
 
@@ -44,6 +45,7 @@ export const routes: RouteDefinition = {
   "/registry/:tab?": registry,
   "/keys": page(() => import("./access/OwnKeys.svelte")),
   "/limits": page(() => import("./access/OwnLimits.svelte")),
+  "/access/calls": moved(callsAddress),
   "/access/:tab?": page(() => import("./access/Access.svelte")),
   "/approvals": page(() => import("./approvals/Approvals.svelte")),
   "/connect": page(() => import("./start/ConnectClient.svelte")),
@@ -51,7 +53,7 @@ export const routes: RouteDefinition = {
   "/console/traffic": moved("/console/calls?view=servers"),
   "/console/outcomes": moved("/console/calls?view=outcomes"),
   "/console/supervision": moved("/console/actors?view=tree"),
-  "/console/traces": moved("/console/actors?view=traces"),
+  "/console/traces": moved(tracesAddress),
   "/console/dead-letters": moved("/console/actors?view=dead-letters"),
   "/console/:tab?/:id?": operations,
   "/settings": page(() => import("./settings/Settings.svelte")),

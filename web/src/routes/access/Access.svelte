@@ -3,7 +3,6 @@
   import Tabs from "../../components/Tabs.svelte";
   import NotFound from "../NotFound.svelte";
   import AuditList from "./AuditList.svelte";
-  import CallRecordList from "./CallRecordList.svelte";
   import GroupList from "./GroupList.svelte";
   import GuardList from "./GuardList.svelte";
   import KeyList from "./KeyList.svelte";
@@ -23,7 +22,6 @@
     { text: "Who may use what", href: "/access/matrix", page: Matrix, isShown: readsRules },
     { text: "Limits", href: "/access/limits", page: LimitList, isShown: readsRecords },
     { text: "Guards", href: "/access/guards", page: GuardList, isShown: readsRecords },
-    { text: "Call records", href: "/access/calls", page: CallRecordList, isShown: readsRecords },
     { text: "Audit log", href: "/access/audit", page: AuditList, isShown: readsRecords },
   ].filter(({ isShown }) => isShown);
 

@@ -9,9 +9,9 @@
   import { param, withParams } from "$lib/query";
 
   type Condition = keyof typeof CONDITIONS;
-  let { conditions = Object.keys(CONDITIONS) as Condition[], period = "15m" }: { conditions?: Condition[]; /** The default; empty for any time. */ period?: string | null } = $props();
+  let { conditions = Object.keys(CONDITIONS) as Condition[], period = "15m", morePeriods = {} }: { conditions?: Condition[]; /** The default; empty for any time. */ period?: string | null; morePeriods?: Record<string, string> } = $props();
 
-  const isCustom = $derived(param("until") !== "" || !(param("period") === "" || param("period") in PERIODS_S));
+  const isCustom = $derived(param("until") !== "" || !(param("period") === "" || param("period") in { ...PERIODS_S, ...morePeriods }));
   const choices: Partial<Record<Condition, string[][]>> = $derived({
     server: (cluster.data?.servers ?? []).map(({ name }) => [name, name]),
     outcome: Object.entries(OUTCOMES),
@@ -25,6 +25,7 @@
       {#if isCustom}<option value="custom">{duration(filter().period_s * 1000)} until {param("until") ? moment(param("until")) : "now"}</option>{/if}
       {#if period === ""}<option value="">Any time</option>{/if}
       {#each Object.entries(PERIODS_S) as [value, seconds] (value)}<option {value}>Last {duration(seconds * 1000)}</option>{/each}
+      {#each Object.entries(morePeriods) as [value, text] (value)}<option {value}>{text}</option>{/each}
     </select>
   {/if}
   {#each conditions as name (name)}
