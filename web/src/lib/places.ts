@@ -11,8 +11,8 @@ type Named = Page<{ name: string }>;
 const OF_A_KIND_MAX = 5;
 const PAGES: Record<Role, Record<string, string>> = {
   user: { Chat: "chat", Documents: "documents", Servers: "registry", Catalogue: "registry/catalog", "Virtual servers": "registry/virtual", Approvals: "approvals", "Connect a client": "connect", "My accounts": "accounts", Manual: "manual" },
-  operator: { Overview: "console", Calls: "console/calls", "Nodes and backups": "console/nodes", Actors: "console/actors", Events: "console/events", Traces: "console/actors?view=traces", "Dead letters": "console/actors?view=dead-letters" },
-  admin: { Users: "access", Groups: "access/groups", "API keys": "access/keys", "Access rules": "access/rules", "Who may use what": "access/matrix", Limits: "access/limits", Guards: "access/guards", "Call records": "access/calls", "Audit log": "access/audit", Secrets: "registry/secrets", "Language models": "settings" },
+  operator: { Overview: "console", Calls: "console/calls", "Nodes and backups": "console/nodes", Actors: "console/actors", Events: "console/events", "Dead letters": "console/actors?view=dead-letters" },
+  admin: { Users: "access", Groups: "access/groups", "API keys": "access/keys", "Access rules": "access/rules", "Who may use what": "access/matrix", Limits: "access/limits", Guards: "access/guards", "Audit log": "access/audit", Secrets: "registry/secrets", "Language models": "settings" },
 };
 
 export async function findPlaces(search: string, signal: AbortSignal): Promise<Place[]> {

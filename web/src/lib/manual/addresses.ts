@@ -23,7 +23,6 @@ export const PAGE_OF_ROUTE: Record<string, string> = {
   "/access/limits": "limits",
   "/access/guards": "guards",
   "/access/audit": "audit",
-  "/access/calls": "console",
   "/access": "users",
   "/console/nodes": "cluster",
   "/console": "console",
