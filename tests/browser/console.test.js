@@ -10,7 +10,7 @@ let node;
 let browser;
 
 before(async () => {
-  node = await TroupeNode.start();
+  node = await TroupeNode.startWith(() => ({ TROUPE_CALL_RECORDS_ARGUMENTS: "full" }));
   browser = await launch();
   await node.addServer("time", servers.time);
 });
@@ -136,6 +136,7 @@ test("a trace is read as a waterfall", async () => {
   const answer = await node.cli("ask", "what time is it in Tokyo?");
   const page = await loggedIn(browser, node);
   await page.goto(`${node.base}/#/console/traces/${answer.correlation_id}`);
+  await page.waitForURL(/\/console\/calls\//); // the trace has one call
   const waterfall = page.getByRole("region", { name: "Waterfall" });
   await waterfall.waitFor();
   const steps = waterfall.getByRole("button", { pressed: false });
@@ -188,6 +189,33 @@ test("calls are grouped, filtered and limited to a period by dragging", async ()
   await page.waitForURL(/period=\d+&until=/);
   await page.getByText("No calls in this period").waitFor();
   assertNoComplaints(page, "calls");
+});
+
+test("a call is made again from its page, but never with a masked value", async () => {
+  const calls = async () => (await node.get("/api/v1/call-records?tool=convert_time")).items;
+  const sent = { source_timezone: "Europe/Oslo", time: "12:00", target_timezone: "Asia/Tokyo", password: "hunter2" };
+  await node.send("POST", "/api/v1/servers/time/tools/convert_time/call", { arguments: sent });
+  const page = await loggedIn(browser, node);
+  await page.goto(`${node.base}/#/console/calls/${(await calls())[0].id}`);
+  await page.getByText("The server answered the call.").waitFor();
+  await page.getByRole("region", { name: "Waterfall" }).waitFor();
+  await screenshot(page, "console-call");
+  await assertAccessible(page, "a call");
+
+  await page.getByRole("link", { name: "Call again" }).click();
+  await page.getByText("with your own rights").waitFor();
+  assert.match(page.url(), /\/servers\/time\/tools\?use=convert_time$/);
+  const json = page.getByLabel("Arguments as JSON");
+  assert.deepEqual(JSON.parse(await json.inputValue()), { ...sent, password: "[masked]" });
+  await page.getByRole("button", { name: "Call tool" }).click();
+  await page.getByText("Replace or remove each [masked] value").waitFor();
+  await assertAccessible(page, "a call to repeat");
+  assert.equal((await calls()).length, 1);
+  await json.fill(JSON.stringify(sent));
+  await page.getByRole("button", { name: "Call tool" }).click();
+  await page.getByRole("heading", { name: "Result" }).waitFor();
+  assert.equal((await calls()).length, 2);
+  assertNoComplaints(page, "calling again");
 });
 
 test("an installed feature cannot be installed again", async () => {

@@ -169,6 +169,7 @@ test("a killed node is reported with the numbers of the call records, and its pa
   await screenshot(page, "failover");
   await assertAccessible(page, "a failover");
   await visit(page, `/console/traces/${repeated[0].correlation_id}`);
+  await page.waitForURL(new RegExp(`/console/calls/${repeated[0].id}$`));
   await page.locator("main header").getByText("answered").waitFor();
   await page.getByText(`${name} failed during the call; the call was repeated`).waitFor();
   await assertAccessibleOnAllScreens(page, "repeated-call");

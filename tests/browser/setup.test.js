@@ -99,9 +99,11 @@ describe("setup", () => {
     await page.getByRole("link", { name: "Access rules" }).click();
     await page.getByRole("row", { name: /no-hurry/ }).waitFor();
     assert.equal(await page.getByRole("button", { name: /^(Edit|Remove|Add rule)/ }).count(), 0);
-    await page.getByRole("link", { name: "Call records" }).click();
     await page.getByRole("link", { name: "Audit log" }).click();
     await page.getByText("setup.apply").waitFor();
+    await page.getByRole("link", { name: "Console", exact: true }).click();
+    await page.getByRole("link", { name: "Export as JSON lines" }).waitFor();
+    assert.deepEqual(await page.getByRole("navigation", { name: "Console" }).getByRole("link").allInnerTexts(), ["Calls"]);
     assertNoComplaints(page);
   });
 });

@@ -6,7 +6,7 @@ import { assertAccessibleInBothThemes, assertAccessibleOnAllScreens, assertNoCom
 import { longTest } from "./support/long.js";
 import { TroupeNode, assertEventually, eventually, servers } from "./support/node.js";
 
-const PAGES = { users: "", groups: "/groups", keys: "/keys", rules: "/rules", limits: "/limits", calls: "/calls", audit: "/audit" };
+const PAGES = { users: "", groups: "/groups", keys: "/keys", rules: "/rules", limits: "/limits", audit: "/audit" };
 
 let node;
 let browser;
@@ -278,21 +278,22 @@ test("call records are searched, opened and exported", async () => {
   const page = await loggedIn(browser, node);
   await visit(page, "/access");
   await act(page, "report-bot", "Call records");
-  const panel = page.getByRole("region", { name: "Call records" });
+  const panel = page.getByRole("main");
   await row(panel, "echo").first().waitFor();
   assert.equal(await panel.getByLabel("User or key").inputValue(), "report-bot");
   await panel.getByLabel("Outcome").selectOption("refused");
+  await page.waitForURL(/outcome=refused/);
+  await panel.getByLabel("Period").selectOption("30d");
+  await page.waitForURL(/period=30d/);
   await panel.getByLabel("Tool", { exact: true }).fill("everything__get-sum");
-  await panel.getByLabel("Time").selectOption("24h");
-  await panel.getByRole("button", { name: "Search" }).click();
+  await panel.getByRole("button", { name: "Search", exact: true }).click();
   await page.waitForURL(/tool=everything__get-sum/);
   await row(panel, "echo").first().waitFor({ state: "detached" });
-  await panel.getByRole("button", { name: "get-sum" }).click();
-  const details = page.getByRole("dialog", { name: "get-sum" });
-  await details.getByText("Access rule").waitFor();
-  await assertAccessibleInBothThemes(page, "the details of a call");
+  await panel.getByRole("link", { name: "get-sum" }).click();
+  await page.getByText(/Troupe refused the call, because access rule/).waitFor();
+  await assertAccessibleInBothThemes(page, "the page of a call");
   await screenshot(page, "team-call");
-  await details.getByRole("button", { name: "Close" }).last().click();
+  await page.goBack();
 
   const download = page.waitForEvent("download");
   await panel.getByRole("link", { name: "Export as JSON lines" }).click();

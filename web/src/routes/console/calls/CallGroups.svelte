@@ -20,7 +20,8 @@
   const OTHER = "_other";
 
   function textOf({ server, name }: CallGroup): string {
-    return `${server && `${server} · `}${name === OTHER ? `other ${by}` : name || "resources and prompts"}`;
+    const texts: Record<string, string> = { [OTHER]: `other ${by}`, _unknown: "unknown client", "": by === "tools" ? "other requests" : "no server" };
+    return `${server && `${server} · `}${Object.hasOwn(texts, name) ? texts[name] : name}`;
   }
   function callsOf({ server, name, failed, refused }: CallGroup): string {
     const exact = name === OTHER ? "" : name;
@@ -35,16 +36,17 @@
   <table class="table" aria-label="Calls by {HEADINGS[by].toLowerCase()}">
     <thead>
       <tr>
-        <th scope="col">{HEADINGS[by]}</th><th scope="col" class="num">Calls</th><th scope="col" class="num">Failed</th><th scope="col" class="num max-md:hidden">Refused</th>
+        <th scope="col">{HEADINGS[by]}</th><th scope="col" class="num">Calls</th><th scope="col" class="num">Without result</th><th scope="col" class="num max-md:hidden">Refused</th>
         <th scope="col" class="num max-md:hidden">Median</th><th scope="col" class="num">p95</th><th scope="col" class="w-36 max-md:hidden">Trend</th>
       </tr>
     </thead>
     <tbody>
       {#each history[by].slice(0, rowsMax) as group (`${group.server}/${group.name}`)}
+        {@const { failed, refused, cancelled } = group}
         <tr>
           <td class="wrap-anywhere"><a class="hover:text-accent font-medium" href={callsOf(group)}>{textOf(group)}</a></td>
           <td class="num">{count(group.calls)}</td>
-          <td class={["num", group.failed > 0 && "text-bad font-semibold"]} title={count(group.failed)}>{percent(group.failed / group.calls)}</td>
+          <td class={["num", failed > 0 ? "text-bad font-semibold" : refused + cancelled > 0 && "text-warn font-semibold"]} title="{count(failed)} failed, {count(refused)} refused, {count(cancelled)} cancelled">{percent((failed + refused + cancelled) / group.calls)}</td>
           <td class="num max-md:hidden">{count(group.refused)}</td>
           <td class="num max-md:hidden">{duration(group.p50_ms)}</td>
           <td class="num">{duration(group.p95_ms)}</td>
