@@ -32,7 +32,6 @@
   const marks = $derived(layout ? ticks(layout.totalUs) : []);
   const running = $derived(layout?.rows.some((row) => row.span.outcome.kind === "running") ?? false);
   const selected = $derived(layout?.rows.find((row) => row.span.span === chosen) ?? null);
-  const kinds = $derived([...new Set(layout?.rows.map((row) => row.span.kind) ?? [])]);
 
   const records = new Resource<CallRecordPage>();
   const calls = $derived(records.data?.items.toReversed() ?? []);
@@ -99,7 +98,7 @@
     <header class="flex flex-wrap items-center gap-x-3 gap-y-1">
       <h2 class="text-base wrap-anywhere">{isOfCall ? "Trace" : (layout.rows[0]?.span.message ?? "Trace")}</h2>
       {#if !isOfCall}<StatusBadge status={outcome} />{/if}
-      <span class="text-muted text-sm tabular-nums">{micros(trace.data.duration_us)} · {plural(layout.rows.length, "step")} · {plural(kinds.length, "kind")} of actor</span>
+      <span class="text-muted text-sm tabular-nums">{micros(trace.data.duration_us)} · {plural(layout.rows.length, "step")}</span>
       <span class="text-muted ml-auto flex flex-wrap items-center gap-1 text-xs">{moment(trace.data.started_at)} · <code class="font-mono">{id}</code><Copy text={id} label="Copy correlation ID" /></span>
     </header>
     {@render recorded()}
