@@ -80,6 +80,10 @@ pub struct AccessMatrix {
     pub servers: Vec<String>,
     /// One row for each caller.
     pub rows: Vec<AccessRow>,
+    /// For each row and server: up to five rules that apply to the caller, deny rules first. If allow rules for other callers
+    /// close the server, these come last.
+    #[serde(default)]
+    pub rules: Vec<Vec<Vec<RuleId>>>,
     /// Parts that are missing.
     pub warnings: Vec<String>,
 }
