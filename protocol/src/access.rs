@@ -21,6 +21,7 @@ use crate::time::Timestamp;
 mod audit;
 mod changes;
 mod client_fit;
+mod client_summary;
 mod grants;
 mod rules;
 mod secret;
@@ -33,6 +34,7 @@ pub use changes::{
     AccessChange, AccessDefault, AccessImpact, AccessMatrix, AccessRow, AffectedCalls, NewAccessDefault,
 };
 pub use client_fit::ClientFit;
+pub use client_summary::ClientSummary;
 pub use grants::{Consent, ConsentAnswer, ConsentRequest, Grant};
 pub use rules::{
     AccessExplanation, AccessQuestion, AccessRule, InvalidApprover, InvalidCaller, NewAccessRule,
