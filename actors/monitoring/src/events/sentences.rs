@@ -59,6 +59,7 @@ pub fn event(
         severity,
         subject: subject.to_owned(),
         text,
+        object: None,
         failover: None,
     }
 }
@@ -84,12 +85,36 @@ pub fn of_change(action: &AuditEvent) -> Option<ClusterEvent> {
     Some(change)
 }
 
+/// The event of a change with its object. `names_all` is for readers of the audit log.
+fn with_object(action: &AuditEvent, names_all: bool) -> Option<ClusterEvent> {
+    let mut event = of_change(action)?;
+    let (noun, verb) = action.action.split_once('.')?;
+    let name = match noun {
+        "server" | "virtual" if !event.subject.is_empty() => event.subject.as_str(),
+        "access" | "limit" | "guard" | "secret" if names_all => {
+            event.text = format!("{}: {}.", event.text.trim_end_matches('.'), action.subject);
+            match noun {
+                "access" => action
+                    .subject
+                    .rsplit_once(", named ")
+                    .map_or("", |(_, name)| name),
+                _ => action.subject.as_str(),
+            }
+        }
+        _ => return Some(event),
+    };
+    event.object = (verb != "remove").then(|| format!("{noun}/{name}"));
+    Some(event)
+}
+
 /// The events for the entries of one record of the audit chain, oldest first.
-pub fn of_record(entries: &[AuditEvent]) -> Vec<ClusterEvent> {
-    let mut events: Vec<ClusterEvent> = entries.iter().filter_map(of_change).collect();
+pub fn of_record(entries: &[AuditEvent], names_all: bool) -> Vec<ClusterEvent> {
+    let events = entries.iter().filter_map(|action| with_object(action, names_all));
+    let mut events: Vec<ClusterEvent> = events.collect();
     if events.len() > RECORD_EVENTS_MAX {
         events[0].text = format!("{} made {} changes.", entries[0].principal, events.len());
         events[0].subject.clear();
+        events[0].object = None;
         events.truncate(1);
     }
     events
