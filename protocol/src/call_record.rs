@@ -203,7 +203,8 @@ pub struct CallExplanation {
 #[serde(default, deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct CallRecordQuery {
-    /// Only calls of this user, API key or account; `*` stands for any characters.
+    /// Only calls of this user, API key or account; `*` stands for any characters. `user:NAME` finds only a user, and
+    /// `key:NAME` only a key without a user.
     pub caller: Option<String>,
     /// Only calls to this server; `*` stands for any characters.
     pub server: Option<String>,

@@ -20,8 +20,11 @@ pub struct CallHistoryQuery {
     pub server: Option<String>,
     /// Name of the tool at its server.
     pub tool: Option<String>,
-    /// Name of the API key or account.
+    /// Name of the API key or account. For administrators and auditors, `user:NAME` stands for all those of a user.
     pub client: Option<String>,
+    /// If there are any: the names of which the client must have one. Set by the node.
+    #[serde(skip)]
+    pub clients: Vec<String>,
     /// ID of the node that received the calls.
     pub node: Option<NodeId>,
     /// Outcome of the calls.

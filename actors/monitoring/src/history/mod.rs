@@ -273,7 +273,11 @@ impl HistoryHandle {
         let period = Period::of(&query, now_s())?;
         let mut report = Report::new(period, self.0.error_messages.are_shown_to(role));
         self.with(move |stored| {
-            stored.database.scan(period, &query, |row| report.add(&row))?;
+            stored.database.scan(period, &query, |row| {
+                if query.clients.is_empty() || query.clients.contains(&row.series.client) {
+                    report.add(&row);
+                }
+            })?;
             let first_s = stored.database.first_step_s(period.step_s)?;
             Ok(CallHistory {
                 first_call_at: first_s.map(|at_s| Timestamp::from_unix_ms(at_s * 1_000)),

@@ -13,7 +13,9 @@ use troupe_protocol::{
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{rest::call_records::CALLS_AGE_MS_MAX, state::ApiState};
+use crate::rest::access::client_summary::counted_as;
+use crate::rest::call_records::CALLS_AGE_MS_MAX;
+use crate::state::ApiState;
 
 pub fn routes() -> OpenApiRouter<ApiState> {
     OpenApiRouter::new()
@@ -32,8 +34,16 @@ pub fn routes() -> OpenApiRouter<ApiState> {
 async fn show_call_history(
     State(state): State<ApiState>,
     caller: Caller,
-    ApiQuery(query): ApiQuery<CallHistoryQuery>,
+    ApiQuery(mut query): ApiQuery<CallHistoryQuery>,
 ) -> ApiResult<Json<CallHistory>> {
+    if let Some(client) = &query.client
+        && state.reads_records(&caller.principal)
+    {
+        query.clients = counted_as(&state, client);
+    }
+    if !query.clients.is_empty() {
+        query.client = None;
+    }
     Ok(Json(state.history.report(query, caller.principal.role).await?))
 }
 
@@ -121,9 +131,11 @@ async fn dismiss_warning(
 )]
 async fn list_events(
     State(state): State<ApiState>,
+    caller: Caller,
     ApiQuery(query): ApiQuery<ClusterEventQuery>,
 ) -> ApiResult<Json<ClusterEventPage>> {
-    let listed = tokio::task::spawn_blocking(move || state.events.list(&query)).await;
+    let names_all = state.reads_records(&caller.principal);
+    let listed = tokio::task::spawn_blocking(move || state.events.list(&query, names_all)).await;
     Ok(Json(listed.map_err(|error| {
         ApiError::new(Code::Internal, error.to_string())
     })??))
