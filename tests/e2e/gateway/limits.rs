@@ -226,6 +226,77 @@ async fn people_see_their_own_limits_and_administrators_those_of_a_person() {
 }
 
 #[tokio::test]
+async fn a_user_is_shown_with_limits_keys_rights_and_only_her_own_calls() {
+    let (node, _upstream) = shop().await;
+    let (ada, _) = user(&node, "ada").await;
+    for line in [
+        "limit set few --calls 5/day --user ada",
+        "access deny user:ada shop --tool hurry",
+        "key add old --user ada",
+        "key revoke old",
+    ] {
+        node.cli(&Vec::from_iter(line.split(' '))).await.ok();
+    }
+    // A key that has Ada's name, and is not hers.
+    let namesake = node.cli(&["key", "add", "ada"]).await.ok();
+    let namesake = node.api.with_key(Some(namesake.trim()));
+    for api in [&ada, &ada, &namesake] {
+        let hello = json!({ "arguments": { "text": "hello" } });
+        api.post(CALL, &hello).await.ok();
+    }
+    eventually("the calls in the history", Duration::from_secs(60), async || {
+        let history = node.api.get("/api/v1/call-history?server=shop").await.ok();
+        (history["total"]["calls"] == 3).then_some(())
+    })
+    .await;
+
+    let shown = node.cli(&["user", "show", "old"]).await.ok();
+    let rules = node.api.get("/api/v1/access/rules").await.ok();
+    for part in [
+        "ada: An active person with the role user.",
+        "key:ada has or had one of this client's names",
+        "The key old was revoked",
+        "ada-key",
+        "except hurry",
+        rules["items"][0]["id"].as_str().unwrap(),
+        "2 calls in the last 24 hours",
+    ] {
+        assert!(shown.contains(part), "{part}: {shown}");
+    }
+    let few = shown.lines().find(|line| line.starts_with("few")).unwrap();
+    assert_eq!(
+        Vec::from_iter(few.split_whitespace())[5..7],
+        ["2", "3"],
+        "{shown}"
+    );
+    let other = node.cli(&["user", "show", "key:ada", "--json"]).await.json();
+    assert_eq!(other["calls"]["total"]["calls"], 1, "{other}");
+    assert_eq!(other["revoked_keys"], json!([]));
+    for (caller, calls) in [("user:ada", 2), ("key:ada", 1), ("ada", 3)] {
+        let path = format!("/api/v1/call-records?server=shop&caller={caller}");
+        let records = node.api.get(&path).await.ok();
+        assert_eq!(records["items"].as_array().unwrap().len(), calls, "{caller}");
+    }
+    assert_eq!(node.cli(&["user", "show", "eve"]).await.code, Some(1));
+
+    let operator = node.cli(&["key", "add", "ops", "--role", "operator"]).await.ok();
+    let operator = node.api.with_key(Some(operator.trim()));
+    let seen = operator.get("/api/v1/users/ada-key/summary").await.ok();
+    assert_eq!(
+        json!([seen["name"], seen["user"], seen["keys"]]),
+        json!(["ada-key", null, []])
+    );
+    for (api, text) in [
+        (&operator, "admin set a limit."),
+        (&node.api, "admin set a limit: few."),
+    ] {
+        let events = api.get("/api/v1/events?kind=change").await.ok().to_string();
+        assert!(events.contains(text), "{events}");
+        assert_eq!(events.contains("few"), text.contains("few"), "{events}");
+    }
+}
+
+#[tokio::test]
 async fn a_question_that_a_limit_refuses_leaves_one_record() {
     let (node, _upstream) = shop().await;
     node.wait_tools("shop").await;

@@ -30,6 +30,7 @@ pub mod key;
 pub mod limit;
 mod matrix;
 pub mod user;
+mod user_show;
 
 use crate::Readers;
 use impact::Preview;
