@@ -37,6 +37,7 @@ export type { CallRecordOutcome } from "./wire/CallRecordOutcome";
 export type { CallRecordPage } from "./wire/CallRecordPage";
 export type { CallRecordQuery } from "./wire/CallRecordQuery";
 export type { CallToolResponse } from "./wire/CallToolResponse";
+export type { ClientSummary } from "./wire/ClientSummary";
 export type { Candidate } from "./wire/Candidate";
 export type { Catalog } from "./wire/Catalog";
 export type { CatalogEntry } from "./wire/CatalogEntry";

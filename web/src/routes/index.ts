@@ -46,6 +46,7 @@ export const routes: RouteDefinition = {
   "/keys": page(() => import("./access/OwnKeys.svelte")),
   "/limits": page(() => import("./access/OwnLimits.svelte")),
   "/access/calls": moved(callsAddress),
+  "/access/clients/:name": page(() => import("./access/ClientPage.svelte")),
   "/access/:tab?": page(() => import("./access/Access.svelte")),
   "/approvals": page(() => import("./approvals/Approvals.svelte")),
   "/connect": page(() => import("./start/ConnectClient.svelte")),

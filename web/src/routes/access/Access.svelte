@@ -3,6 +3,7 @@
   import Tabs from "../../components/Tabs.svelte";
   import NotFound from "../NotFound.svelte";
   import AuditList from "./AuditList.svelte";
+  import Frame from "./Frame.svelte";
   import GroupList from "./GroupList.svelte";
   import GuardList from "./GuardList.svelte";
   import KeyList from "./KeyList.svelte";
@@ -29,18 +30,11 @@
   const page = $derived(isFirst ? pages[0] : pages.find(({ href }) => href === `/access/${params?.tab}`));
 </script>
 
-<svelte:head><title>{page?.text ?? "Access"} · Access · Troupe</title></svelte:head>
 {#if page}
-  <div class="flex h-full min-h-0 flex-col">
-    <header class="bg-surface px-4 pt-3 md:px-6">
-      <h1>Access</h1>
-      <div class="mt-1"><Tabs tabs={pages} label="Access" /></div>
-    </header>
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-    <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-      <div class="mx-auto max-w-[96rem] p-3 md:p-6"><page.page /></div>
-    </div>
-  </div>
+  <Frame title="{page.text} · Access">
+    {#snippet head()}<h1>Access</h1><div class="mt-1"><Tabs tabs={pages} label="Access" /></div>{/snippet}
+    <page.page />
+  </Frame>
 {:else}
   <NotFound />
 {/if}

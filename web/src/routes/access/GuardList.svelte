@@ -2,11 +2,13 @@
   import Plus from "@lucide/svelte/icons/plus";
   import ScanSearch from "@lucide/svelte/icons/scan-search";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
+  import { MARKED_IN_VIEW } from "$lib/access/marked";
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
   import { guards } from "$lib/guards/api";
   import { coverageText, guardText } from "$lib/guards/guards";
-  import { Resource } from "$lib/resource.svelte";
+  import { polled } from "$lib/polled.svelte";
+  import { param } from "$lib/query";
   import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { Guard } from "$lib/types";
@@ -18,18 +20,13 @@
   import GuardDialog from "./GuardDialog.svelte";
   import ToolChangeList from "./ToolChangeList.svelte";
 
-  const list = new Resource<Guard[]>();
+  const list = polled(() => null, (signal) => guards.list({ signal }));
   let known = $state.raw(NOTHING_KNOWN);
   let adding = $state(false);
   let editing = $state.raw<Guard | null>(null);
   let removing = $state<string | null>(null);
 
-  read();
   void readKnown().then((found) => (known = found));
-
-  function read() {
-    void list.load((signal) => guards.list({ signal }));
-  }
 </script>
 
 <div class="space-y-4">
@@ -40,7 +37,7 @@
       {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add guard</button>{/if}
     </div>
     {#if list.error && !list.data}
-      <div class="p-4"><Problem error={list.error} what="The guards could not be loaded" again={read} /></div>
+      <div class="p-4"><Problem error={list.error} what="The guards could not be loaded" again={list.read} /></div>
     {:else if !list.data}
       <Loading label="Loading guards" />
     {:else if list.data.length === 0}
@@ -59,7 +56,7 @@
           </thead>
           <tbody>
             {#each list.data as guard (guard.name)}
-              <tr>
+              <tr {...guard.name === param("show") && MARKED_IN_VIEW}>
                 <td class="w-full min-w-32 md:w-1/2">
                   <span class="font-medium break-words">{guard.name}</span> <Managed table="guards" name={guard.name} />
                   <span class="text-muted block text-xs [overflow-wrap:anywhere]">{guardText(guard.definition)}</span>
@@ -87,7 +84,7 @@
 
 {#if adding || editing}
   {@const taken = (list.data ?? []).map((guard) => guard.name)}
-  <GuardDialog guard={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={read} />
+  <GuardDialog guard={editing} {taken} {known} onclose={() => ((adding = false), (editing = null))} onsaved={list.read} />
 {/if}
 {#if removing}
   {@const name = removing}
@@ -97,7 +94,7 @@
     onclose={() => (removing = null)}
     onconfirm={async () => {
       await guards.remove(name);
-      read();
+      list.read();
     }}
   >
     <Managed table="guards" {name} warns />

@@ -1,12 +1,13 @@
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
   import ShieldCheck from "@lucide/svelte/icons/shield-check";
-  import { router } from "svelte-spa-router";
   import { accessRules } from "$lib/access/api";
   import { NOTHING_KNOWN, readKnown } from "$lib/access/known";
+  import { MARKED_IN_VIEW } from "$lib/access/marked";
   import { coverageText } from "$lib/access/rules";
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
+  import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
@@ -31,8 +32,8 @@
   let adding = $state(false);
   let editing = $state.raw<AccessRule | null>(null);
   let removing = $state.raw<AccessRule | null>(null);
-  /** The rule that the address names. */
-  const linked = $derived(new URLSearchParams(router.querystring).get("rule"));
+  /** The rule that the address names, by ID or name. */
+  const linked = $derived(param("show") || param("rule"));
 
   read();
   void readKnown().then((found) => (known = found));
@@ -40,9 +41,6 @@
   function read() {
     void rules.load((signal) => accessRules.list({ signal }));
     void accessDefault.load((signal) => accessRules.readDefault({ signal }));
-  }
-  function comeIntoView(row: HTMLElement) {
-    row.scrollIntoView({ block: "center" });
   }
 </script>
 
@@ -78,7 +76,7 @@
           </thead>
           <tbody>
             {#each rules.data as rule (rule.id)}
-              <tr class={[rule.id === linked && "bg-accent-soft"]} aria-current={rule.id === linked ? "true" : undefined} {@attach rule.id === linked && comeIntoView}>
+              <tr {...(rule.id === linked || rule.name === linked) && MARKED_IN_VIEW}>
                 <td><StatusBadge status={rule.effect} /></td>
                 <td class="w-full min-w-40">
                   {#if rule.name}<span class="text-muted text-xs break-words">{rule.name}</span> <Managed table="rules" name={rule.name} />{/if}

@@ -4,11 +4,10 @@
   import Plus from "@lucide/svelte/icons/plus";
   import UserIcon from "@lucide/svelte/icons/user";
   import Users from "@lucide/svelte/icons/users";
-  import { push } from "svelte-spa-router";
   import { groups, users } from "$lib/access/api";
-  import { callsAddress } from "$lib/access/calls";
   import { membersOf } from "$lib/access/groups";
   import { now } from "$lib/clock.svelte";
+  import { clientHref } from "$lib/console/addresses";
   import { ago } from "$lib/format";
   import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
@@ -118,7 +117,7 @@
               <td class="w-full max-w-0 min-w-40 sm:w-1/3">
                 <span class="flex items-center gap-2">
                   {#if user.kind === "program"}<Bot class="text-muted size-4 shrink-0" aria-label="Program" />{:else}<UserIcon class="text-muted size-4 shrink-0" aria-label="Person" />{/if}
-                  <span class={["truncate font-medium", user.is_deactivated && "text-muted"]} title={user.name}>{user.name}</span>
+                  <a class={["link truncate font-medium", user.is_deactivated && "text-muted"]} href={clientHref(user.name)} title={user.name}>{user.name}</a>
                   <Managed table="users" name={user.name} />
                   {#if user.is_deactivated}<StatusBadge status="deactivated" />{/if}
                 </span>
@@ -141,7 +140,6 @@
                         <button type="button" class={item} onclick={() => (close(), (inviting = user.name))}>Create invitation link</button>
                         <button type="button" class={item} onclick={() => (close(), (owner = user.name))}>Create key</button>
                       {/if}
-                      <button type="button" class={item} onclick={() => push(callsAddress({ caller: user.name }))}>Call records</button>
                       {#if user.is_deactivated}
                         <button type="button" class={item} onclick={() => (close(), activate(user.name))}>Activate</button>
                       {:else}
