@@ -31,7 +31,6 @@ const manual = page(() => import("./manual/Manual.svelte"));
 export const publicRoutes = { "/manual": manual, "/manual/*": manual };
 
 export const routes: RouteDefinition = {
-  "/": page(() => import("./chat/Chat.svelte")),
   "/chat/:id?": page(() => import("./chat/Chat.svelte")),
   "/accounts": page(() => import("./accounts/Accounts.svelte")),
   "/documents": page(() => import("./documents/DocumentLibrary.svelte")),
