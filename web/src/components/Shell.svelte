@@ -49,7 +49,7 @@
       { href: "/approvals", text: "Approvals", icon: ShieldQuestion, isShown: (approvals.data ?? []).length > 0 || location === "/approvals" },
       { href: "/console", text: "Console", icon: Activity, isShown: session.may("operator") || session.readsRecords },
       { href: "/access", text: "Access", icon: Users, isShown: session.readsRules },
-      { href: "/settings", text: "Settings", icon: Settings, isShown: session.plans },
+      { href: session.may("admin") ? "/settings" : "/settings/setup", text: "Settings", icon: Settings, isShown: session.plans },
     ].filter(({ isShown }) => isShown),
   );
   const toDecide = $derived(approvals.toDecide.length);

@@ -56,7 +56,7 @@ export const routes: RouteDefinition = {
   "/console/traces": moved(tracesAddress),
   "/console/dead-letters": moved("/console/actors?view=dead-letters"),
   "/console/:tab?/:id?": operations,
-  "/settings": page(() => import("./settings/Settings.svelte")),
+  "/settings/:tab?": page(() => import("./settings/Settings.svelte")),
   ...publicRoutes,
   "*": page(() => import("./NotFound.svelte")),
 };

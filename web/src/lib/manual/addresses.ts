@@ -12,6 +12,7 @@ export const PAGE_OF_ROUTE: Record<string, string> = {
   "/keys": "users",
   "/limits": "limits",
   "/approvals": "approvals",
+  "/settings/setup": "setup",
   "/settings": "language-models",
   "/registry/catalog": "catalog",
   "/registry/secrets": "credentials",
