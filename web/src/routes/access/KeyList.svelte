@@ -8,7 +8,7 @@
   import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
   import { ago, ahead, moment } from "$lib/format";
-  import { param } from "$lib/query";
+  import { addsFromAddress, param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
@@ -52,7 +52,7 @@
   }
 </script>
 
-{#snippet create(look: string)}<button type="button" class="btn {look} ml-auto" onclick={() => (creating = true)}><Plus class="size-4" aria-hidden="true" />Create key</button>{/snippet}
+{#snippet create(look: string)}<button type="button" class="btn {look} ml-auto" onclick={() => (creating = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Create key</button>{/snippet}
 {#if !client}
   <div class="mb-4 flex flex-wrap items-center gap-3">
     {#if all?.length}<QuerySearch label={hasAll ? "Search keys and owners" : "Search keys"} class="w-full sm:w-72" />{/if}

@@ -12,7 +12,7 @@
   import { live } from "$lib/live.svelte";
   import { isBuiltIn, protocolOf, registry, startText, statusOf } from "$lib/registry";
   import { polled } from "$lib/polled.svelte";
-  import { param, setParams } from "$lib/query";
+  import { addsFromAddress, param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
   import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
@@ -116,7 +116,7 @@
     {/each}
   </div>
   {#if mayEdit}
-    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add server</button>
+    <button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add server</button>
   {/if}
 </div>
 

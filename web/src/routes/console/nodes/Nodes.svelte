@@ -5,6 +5,7 @@
   import { watchEvents, watchHistory } from "$lib/console/history.svelte";
   import { ago, count, duration, micros } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
+  import { addsFromAddress } from "$lib/query";
   import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { ClusterStatus } from "$lib/types";
@@ -33,7 +34,7 @@
     <div class="panel-head">
       <h2>Members</h2>
       {#if !status.data?.has_quorum}<span class="text-bad text-xs font-medium">majority unreachable</span>{/if}
-      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (isInviting = true)}><Plus class="size-4" aria-hidden="true" />Add a node</button>{/if}
+      {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (isInviting = true)} {@attach addsFromAddress}><Plus class="size-4" aria-hidden="true" />Add a node</button>{/if}
     </div>
     <div class="scroll-x" {@attach scrollable("Nodes")}>
       <table class="table">
