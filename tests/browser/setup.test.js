@@ -126,6 +126,7 @@ describe("setup", () => {
     await press(page, "Apply this plan");
     await applied.getByText("2 added, 0 changed, 0 removed").waitFor();
 
+    await node.send("POST", "/api/v1/keys", { name: "grace", role: "user", user: "grace" });
     await choose(page, { "team.toml": "[groups.support]\n" });
     await plan.getByText("no changes").waitFor();
     await page.getByLabel("--prune").check();

@@ -34,7 +34,7 @@
     return { name: file.name, text };
   }
   async function choose(chosen: File[]) {
-    if (shown.loading || chosen.length === 0) return;
+    if (shown.loading || !chosen[0]) return;
     shown.clear();
     // The command names several files after their folder, which a browser does not tell.
     [files, source, restore, prune] = [[], chosen.length === 1 ? chosen[0].name.replace(/(\.toml)+$/, "") : "", "", false];
