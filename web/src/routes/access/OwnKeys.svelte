@@ -1,7 +1,8 @@
 <script lang="ts">
   // The keys and connected clients of the signed-in user.
-  import Frame from "./Frame.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import KeyList from "./KeyList.svelte";
 </script>
 
-<Frame title="My API keys and clients"><KeyList /></Frame>
+<svelte:head><title>My API keys and clients · Troupe</title></svelte:head>
+<PageFrame title="My API keys and clients"><KeyList /></PageFrame>

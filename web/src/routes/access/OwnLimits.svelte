@@ -1,7 +1,8 @@
 <script lang="ts">
   // The limits of the signed-in user.
-  import Frame from "./Frame.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import LimitUsageList from "./LimitUsageList.svelte";
 </script>
 
-<Frame title="My limits"><div class="panel mx-auto max-w-3xl"><LimitUsageList /></div></Frame>
+<svelte:head><title>My limits · Troupe</title></svelte:head>
+<PageFrame title="My limits" width="max-w-3xl"><div class="panel"><LimitUsageList /></div></PageFrame>

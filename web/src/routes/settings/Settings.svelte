@@ -1,6 +1,6 @@
 <script lang="ts">
   import { session } from "$lib/session.svelte";
-  import Tabs from "../../components/Tabs.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import NotFound from "../NotFound.svelte";
   import LanguageModel from "./LanguageModel.svelte";
   import SetupFiles from "./SetupFiles.svelte";
@@ -16,13 +16,7 @@
 
 <svelte:head><title>Settings · Troupe</title></svelte:head>
 {#if tab}
-  <div class="flex h-full min-h-0 flex-col">
-    <header class="bg-surface px-4 pt-3 md:px-6"><h1>Settings</h1><div class="mt-1"><Tabs {tabs} label="Settings" /></div></header>
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex (a scrollable region must be reachable by keyboard) -->
-    <div class="border-line min-h-0 flex-1 overflow-y-auto border-t -outline-offset-2" tabindex="0" role="group" aria-label="Page content">
-      <div class="mx-auto max-w-3xl space-y-4 p-3 md:p-6"><tab.page /></div>
-    </div>
-  </div>
+  <PageFrame title="Settings" {tabs} width="max-w-3xl"><div class="space-y-4"><tab.page /></div></PageFrame>
 {:else}
   <NotFound />
 {/if}
