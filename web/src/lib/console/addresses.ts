@@ -21,6 +21,12 @@ export function periodBetween(fromMs: number, toMs: number): Query {
   return { period: Math.min(PERIODS_S["7d"], Math.max(1, Math.round((toMs - fromMs) / 1000))), until: new Date(toMs).toISOString() };
 }
 
+/** The shortest period that includes a time: a warning lasts longer than the default period. */
+export function periodSince(at: string | null | undefined): string {
+  const ageS = at ? (Date.now() - Date.parse(at)) / 1000 : 0;
+  return Object.entries(PERIODS_S).find(([, seconds]) => seconds > ageS)?.[0] ?? "7d";
+}
+
 export function serverHref(name: string): string {
   return `#/registry/servers/${encodeURIComponent(name)}`;
 }

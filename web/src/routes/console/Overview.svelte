@@ -1,6 +1,5 @@
 <script lang="ts">
   import { tabHref } from "$lib/console/addresses";
-  import { cluster } from "$lib/console/cluster.svelte";
   import { watchEvents, watchHistory } from "$lib/console/history.svelte";
   import { param } from "$lib/query";
   import Choice from "../../components/Choice.svelte";
@@ -18,7 +17,7 @@
   const top = $derived(param("top"));
 </script>
 
-<Attention warnings={cluster.warnings} />
+<Attention />
 <Filter />
 <Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>
 <div class="grid grid-cols-1 gap-4 xl:grid-cols-3">

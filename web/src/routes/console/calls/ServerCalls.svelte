@@ -17,12 +17,11 @@
   const server = $derived(name);
   const history = watchHistory(() => ({ server }));
   const events = watchEvents(() => ({ subject: server, limit: 5 }));
-  const warnings = $derived(cluster.warnings.filter(({ subject, code }) => subject === server && code !== "servers_offline"));
   const node = $derived(cluster.data?.servers.find(({ name }) => name === server)?.node);
   const top = $derived(param("top"));
 </script>
 
-{#if warnings.length > 0}<Attention {warnings} />{/if}
+<Attention {server} />
 <div class="flex flex-wrap items-center gap-x-4 gap-y-2 text-sm">
   <Filter conditions={[]} />
   <a class="link" href={tabHref("calls", { server })}>Each call</a>
