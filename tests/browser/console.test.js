@@ -187,7 +187,12 @@ test("calls are grouped, filtered and limited to a period by dragging", async ()
   await page.mouse.move(x + 90, y + 20, { steps: 3 });
   await page.mouse.up();
   await page.waitForURL(/period=\d+&until=/);
-  await page.getByText("No calls in this period").waitFor();
+  // The chart begins with the first call, so the chosen part may include the failed one.
+  const chosen = new URLSearchParams(page.url().split("?")[1]);
+  const [{ at }] = (await node.get("/api/v1/call-records?server=time&outcome=tool_error")).items;
+  const agoMs = Date.parse(chosen.get("until")) - Date.parse(at);
+  assert.ok(Number(chosen.get("period")) < 3_600, page.url());
+  await (agoMs > 0 && agoMs <= chosen.get("period") * 1000 ? calls : page.getByText("No calls in this period")).waitFor();
   assertNoComplaints(page, "calls");
 });
 
