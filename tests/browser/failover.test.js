@@ -76,7 +76,9 @@ test("the first page names the failing server, its message, its client and the s
     for (const warning of expected) assert.match(status, warning);
   }
 
-  await attention.getByRole("link", { name: "Calls" }).first().click();
+  await attention.getByRole("listitem").filter({ hasText: expected[0] }).getByRole("link", { name: "Server" }).click();
+  await page.getByRole("link", { name: "All calls" }).click();
+  await page.getByRole("heading", { name: "Calls, newest first" }).waitFor();
   const rows = page.getByRole("table", { name: "Calls" }).getByRole("row");
   await assertEventually(async () => assert.equal(await rows.filter({ hasText: "too many connections" }).count(), 8));
   await assertAccessibleOnAllScreens(page, "busy-calls");

@@ -34,7 +34,7 @@
     const isAdmin = session.may("admin");
     const period = periodSince(since);
     const cause = { [server ? "Calls" : "Server"]: withQuery(serverHref(subject), { tool, period }) };
-    const restart = !server && (cluster.data?.servers ?? []).some(({ name }) => name === subject) && (() => (restarting = subject));
+    const restart = !server && cluster.servers.has(subject) && (() => (restarting = subject));
     // Names that begin with an underscore stand for unknown clients.
     const pages = Object.fromEntries(named.filter((name) => !name.startsWith("_") && !clients?.includes(name)).map((name) => [name, clientHref(name)]));
     switch (code) {

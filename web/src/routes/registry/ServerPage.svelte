@@ -1,12 +1,12 @@
 <script lang="ts">
   import ArrowLeft from "@lucide/svelte/icons/arrow-left";
-  import { link, push } from "svelte-spa-router";
+  import { push } from "svelte-spa-router";
   import { callsAddress } from "$lib/access/calls";
   import { now } from "$lib/clock.svelte";
   import { cluster } from "$lib/console/cluster.svelte";
   import { live } from "$lib/live.svelte";
   import { poll } from "$lib/poll";
-  import { isBuiltIn, registry, startText, statusOf } from "$lib/registry";
+  import { isBuiltIn, registry, startText } from "$lib/registry";
   import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
@@ -67,8 +67,8 @@
       "servers",
       (event) => {
         if (event.topic !== "server" || event.server.name !== name) return;
-        // An event omits `starting` and `idle` when they have ended.
-        server.update((known) => known && { ...known, starting: undefined, idle: undefined, ...event.server });
+        // An event omits `starting` and `idle` when they have ended, and knows nothing of calls.
+        server.update((known) => known && { ...known, starting: undefined, idle: undefined, ...event.server, is_failing: known.is_failing });
         if (event.server.status === "online" && server.data?.operation.sandbox && !server.data.restrictions) read();
       },
       read,
@@ -106,12 +106,12 @@
 <svelte:head><title>{name} · Registry · Troupe</title></svelte:head>
 <div class="flex h-full min-h-0 flex-col">
   <header class="bg-surface px-4 pt-3 md:px-6">
-    <a href="/registry" use:link class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />Servers</a>
+    <a href="#/registry" class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />Servers</a>
     <div class="mt-1 flex flex-wrap items-center gap-x-3 gap-y-2">
       <h1 class="min-w-0 truncate">{server.data?.title || name}</h1>
       <Managed table="servers" {name} />
       {#if server.data}
-        <StatusBadge status={cluster.isFailing(name) ? "failing" : statusOf(server.data)} detail={server.data.last_error} />
+        <StatusBadge status={cluster.stateOf(server.data)} detail={server.data.last_error} />
         {#if server.data.starting}<span class="text-muted text-xs tabular-nums">{startText(server.data.starting, now())}</span>{/if}
       {/if}
       {#if server.data && mayProbe && !isBuiltIn(server.data)}
@@ -121,7 +121,7 @@
           {/if}
           <button type="button" class="btn btn-small h-8" disabled={probing} onclick={probe}>{probing ? "Checking …" : "Check health"}</button>
           {#if server.data.enabled}<button type="button" class="btn btn-small h-8" onclick={() => (restarting = true)}>Restart</button>{/if}
-          {#if session.readsRecords}<a class="btn btn-small h-8" href={callsAddress({ server: name })} use:link>Call records</a>{/if}
+          {#if session.readsRecords}<a class="btn btn-small h-8" href="#{callsAddress({ server: name })}">Call records</a>{/if}
           {#if mayManage}
             <button type="button" class="btn btn-small h-8" onclick={() => (switching = { name, enabled: !server.data?.enabled })}>{server.data.enabled ? "Disable" : "Enable"}</button>
             {#if mayEdit && server.data.operation.origin?.previous}<button type="button" class="btn btn-small h-8" onclick={() => (undoing = true)}>Undo upgrade</button>{/if}
@@ -143,7 +143,7 @@
       {:else if !server.data}
         <Loading label="Loading {name}" />
       {:else if tab === "overview"}
-        <ServerOverview server={server.data} onmoved={read} />
+        <div class="space-y-4"><ServerOverview server={server.data} onmoved={read} /></div>
       {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
         {#key `${name}/${tab}`}<TryList {name} kind={tab} hasRecords={mayEdit} />{/key}
       {:else if tab === "log" && mayProbe}
