@@ -1,15 +1,13 @@
 <script lang="ts">
-  import { link } from "svelte-spa-router";
   import { accountsPage } from "$lib/accounts/api";
   import { renewalWarning } from "$lib/accounts/login";
   import { errorHref } from "$lib/manual/addresses";
   import { now } from "$lib/clock.svelte";
   import { ago, count, duration, moment, percent } from "$lib/format";
-  import { poll } from "$lib/poll";
+  import { polled } from "$lib/polled.svelte";
   import { descriptionOf, isBuiltIn, protocolOf, registry, SHARING } from "$lib/registry";
-  import { Resource } from "$lib/resource.svelte";
   import { session } from "$lib/session.svelte";
-  import type { HealthHistory, ServerDetail, ServerLoginState, VirtualSummary } from "$lib/types";
+  import type { ServerDetail } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
   import CopyBox from "../../components/CopyBox.svelte";
   import Values from "../../components/Values.svelte";
@@ -22,29 +20,15 @@
 
   let { server, onmoved }: { server: ServerDetail; onmoved: () => void } = $props();
 
-  const REFRESH_MS = 15_000;
-  const fresh = new Resource<HealthHistory>();
-  const history = $derived(fresh.data ?? server.history);
+  /** Of its own, so that other changes of the server cause no request. */
+  const name = $derived(server.name);
   const transport = $derived(server.operation.transport);
-
-  $effect(() => {
-    const name = server.name;
-    return poll(REFRESH_MS, () => fresh.load((signal) => registry.history(name, { signal })), fresh);
-  });
-
-  const login = new Resource<ServerLoginState>();
-  /** A name, so that other changes of the server cause no request. */
-  const loginAt = $derived(transport && transport.type !== "stdio" && !isBuiltIn(server) && session.may("operator") ? server.name : null);
+  const mayHaveLogin = $derived(transport && transport.type !== "stdio" && !isBuiltIn(server) && session.may("operator"));
+  const fresh = polled(15_000, (signal) => registry.history(name, { signal }));
+  const login = polled(() => null, async (signal) => (mayHaveLogin ? registry.login(name, { signal }) : undefined));
+  const virtual = polled(() => null, () => virtualServers.list());
+  const history = $derived(fresh.data ?? server.history);
   const usesLogin = $derived(login.data?.received_at_s !== undefined || server.health.last_error_code === "T3013");
-
-  $effect(() => {
-    const name = loginAt;
-    login.clear();
-    if (name) void login.load((signal) => registry.login(name, { signal }));
-  });
-
-  const virtual = new Resource<{ items: VirtualSummary[] }>();
-  void virtual.load(() => virtualServers.list());
   const facts = $derived(
     [
       ["Name", server.name],
@@ -122,7 +106,7 @@
           <p class="text-muted">{isBuiltIn(server) ? "Built into Troupe." : server.endpoint ?? "Not set up yet. Edit the server to enter its URL or command."}</p>
         {/if}
         {#if server.operation.accounts === "personal"}
-          <p class="text-muted text-xs">Each caller uses their own account. <a class="link" href={accountsPage({ connect: server.name })} use:link>Connect your account</a></p>
+          <p class="text-muted text-xs">Each caller uses their own account. <a class="link" href="#{accountsPage({ connect: server.name })}">Connect your account</a></p>
         {/if}
         {#if sealed.length > 0}
           <dl class="space-y-1 text-xs">

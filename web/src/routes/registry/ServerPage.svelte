@@ -75,31 +75,21 @@
     ),
   );
   // Refusals, moves and copies of files send no events.
-  $effect(() => (showsPlacement || showsRefusals ? poll(PLACEMENT_REFRESH_MS, () => server.load((signal) => registry.detail(name, { signal })), server) : undefined));
+  $effect(() => (showsPlacement || showsRefusals ? poll(PLACEMENT_REFRESH_MS, read, server) : undefined));
 
   function read() {
     void server.load((signal) => registry.detail(name, { signal }));
   }
 
   async function logIn() {
-    try {
-      const started = await registry.logIn(name);
-      if (started.url) location.assign(started.url);
-    } catch (error) {
-      toasts.failed("Login not started", error);
-    }
+    const started = await registry.logIn(name).catch((error) => void toasts.failed("Login not started", error));
+    if (started?.url) location.assign(started.url);
   }
 
   async function probe() {
     probing = true;
-    try {
-      await registry.probe(name);
-      read();
-    } catch (error) {
-      toasts.failed("Health check failed", error);
-    } finally {
-      probing = false;
-    }
+    await registry.probe(name).then(read, (error) => toasts.failed("Health check failed", error));
+    probing = false;
   }
 </script>
 
