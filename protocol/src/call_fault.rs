@@ -67,7 +67,7 @@ fn fault_of(code: Code) -> Option<Fault> {
         | ScreenNotFound | ScreenForbidden | InvalidSetting | RecordNotFound | DocumentNotFound
         | DocumentUnreadable | DocumentKindUnknown | TooManyDocuments | ActorNotFound | ConfirmationMissing
         | TraceNotFound | NodeNotFound | NodeNameTaken | JoinRefused | MajorityNeeded | BackupInvalid
-        | ClusterSettingsDiffer | SoundUnreadable | SoundTooLong | SpeechEndpointFailed | PictureUnreadable
+        | ClusterSettingsDiffer | NodeRunsLongCalls | SoundUnreadable | SoundTooLong | SpeechEndpointFailed | PictureUnreadable
         | PictureTooLarge | VisionEndpointFailed | ModelUnknown | ModelBusy | ModelUnavailable
         | EmbeddingEndpointFailed => Some(Fault::Troupe),
     }

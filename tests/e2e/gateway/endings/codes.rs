@@ -13,7 +13,7 @@ pub const NO_ENDINGS: &[(&str, &[Code])] = &[
         UserNotFound, UserExists, GroupNotFound, AccessRuleNotFound, StillInUse, LimitNotFound, InvalidLimit,
         TooManyLimits, GuardNotFound, InvalidGuard, TooManyGuards, ToolChangeNotFound, InvalidSetting,
         RecordNotFound, ActorNotFound, ConfirmationMissing, TraceNotFound, NodeNotFound, NodeNameTaken,
-        JoinRefused, MajorityNeeded, BackupInvalid, ClusterSettingsDiffer,
+        JoinRefused, MajorityNeeded, BackupInvalid, ClusterSettingsDiffer, NodeRunsLongCalls,
     ]),
     ("they end a question before or after its calls", &[
         NothingFits, ConversationNotFound, TurnInProgress, PlannerUnavailable, ModelMissing, CallDenied,
