@@ -204,7 +204,7 @@ pub struct CallExplanation {
 #[into_params(parameter_in = Query)]
 pub struct CallRecordQuery {
     /// Only calls of this user, API key or account; `*` stands for any characters. `user:NAME` finds only a user, and
-    /// `key:NAME` only a key without a user.
+    /// `key:NAME` only a key or account.
     pub caller: Option<String>,
     /// Only calls to this server; `*` stands for any characters.
     pub server: Option<String>,
@@ -253,8 +253,12 @@ impl CallRecordQuery {
     /// Whether a record matches the filter. The cursor is not considered.
     pub fn matches(&self, record: &CallRecord) -> bool {
         let caller = |wanted: &String| {
-            let user = record.user.as_ref();
-            matches(wanted, &record.principal) || user.is_some_and(|user| matches(wanted, user))
+            let is_user = |name: &str| record.user.as_ref().is_some_and(|user| matches(name, user));
+            match wanted.split_once(':') {
+                Some(("user", name)) => is_user(name),
+                Some(("key", name)) => matches(name, &record.principal),
+                _ => is_user(wanted) || matches(wanted, &record.principal),
+            }
         };
         let tool = |wanted: &String| {
             let Some(name) = &record.name else { return false };
@@ -275,6 +279,14 @@ impl CallRecordQuery {
                 .is_none_or(|id| record.correlation_id == Some(id))
             && self.since.is_none_or(|since| ended_ms >= since.unix_ms())
             && self.until.is_none_or(|until| ended_ms < until.unix_ms())
+    }
+}
+
+/// The filter of a caller without `user:` or `key:`.
+pub fn plain_name(caller: &str) -> &str {
+    match caller.split_once(':') {
+        Some(("user" | "key", name)) => name,
+        _ => caller,
     }
 }
 

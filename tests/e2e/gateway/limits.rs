@@ -263,6 +263,7 @@ async fn a_user_is_shown_with_limits_keys_rights_and_only_her_own_calls() {
     ] {
         assert!(shown.contains(part), "{part}: {shown}");
     }
+    assert_eq!(shown.matches("shop__echo").count(), 2, "{shown}");
     let few = shown.lines().find(|line| line.starts_with("few")).unwrap();
     assert_eq!(
         Vec::from_iter(few.split_whitespace())[5..7],
@@ -272,7 +273,7 @@ async fn a_user_is_shown_with_limits_keys_rights_and_only_her_own_calls() {
     let other = node.cli(&["user", "show", "key:ada", "--json"]).await.json();
     assert_eq!(other["calls"]["total"]["calls"], 1, "{other}");
     assert_eq!(other["revoked_keys"], json!([]));
-    for (caller, calls) in [("user:ada", 2), ("key:ada", 1), ("ada", 3)] {
+    for (caller, calls) in [("user:ada", 2), ("key:ada", 1), ("key:ada-key", 2), ("ada", 3)] {
         let path = format!("/api/v1/call-records?server=shop&caller={caller}");
         let records = node.api.get(&path).await.ok();
         assert_eq!(records["items"].as_array().unwrap().len(), calls, "{caller}");
@@ -286,6 +287,10 @@ async fn a_user_is_shown_with_limits_keys_rights_and_only_her_own_calls() {
         json!([seen["name"], seen["user"], seen["keys"]]),
         json!(["ada-key", null, []])
     );
+    for filter in ["call-history?client", "call-history/calls?caller"] {
+        let of_user = operator.get(&format!("/api/v1/{filter}=user:ada")).await;
+        of_user.problem(403, "T4002");
+    }
     for (api, text) in [
         (&operator, "admin set a limit."),
         (&node.api, "admin set a limit: few."),
@@ -463,6 +468,7 @@ async fn a_call_names_the_guard_or_limit_that_decided_it() {
         assert_explained(admin, &refused, Some("guard"), words).await;
         assert!(!operator.get(&refused).await.text.contains("privacy"));
         node.cli(&["guard", "remove", "privacy"]).await.ok();
+        assert_explained(admin, &refused, None, "The guard has been removed since.").await;
     }
 
     node.cli(&["limit", "set", "few", "--calls", "1/day"]).await.ok();
@@ -470,6 +476,18 @@ async fn a_call_names_the_guard_or_limit_that_decided_it() {
     let limited = recorded(&node, admin, "hello").await;
     assert_explained(&operator, &limited, None, "a limit did not admit it").await;
     node.cli(&["limit", "set", "few", "--calls", "5/day"]).await.ok();
-    let words = "\"few\" (1 call per day) was reached. The limit has been changed since.";
+    let words = "\"few\" (1 call per day) was reached.";
     assert_explained(admin, &limited, Some("limit"), words).await;
+}
+
+#[tokio::test]
+async fn a_call_names_the_default_that_closed_its_server() {
+    let (node, upstream) = (Node::start().await, HttpUpstream::start().await);
+    node.cli(&["access", "default", "closed", "--yes"]).await.ok();
+    let server = json!({ "name": "shop", "url": upstream.url });
+    node.api.post("/api/v1/servers", &server).await.ok();
+    node.wait_online("shop").await;
+    let operator = key_of(&node, "olga", "operator", json!({})).await;
+    let closed = recorded(&node, &operator, "hello").await;
+    assert_explained(&node.api, &closed, Some("default"), "closed by default").await;
 }

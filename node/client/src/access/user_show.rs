@@ -2,62 +2,78 @@
 
 use std::process::ExitCode;
 
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use serde_json::json;
 use troupe_protocol::{
     access::{AccessMatrix, ClientSummary},
-    api::{PAGE_ITEMS_MAX, Page, Warning},
-    console::CallHistory,
+    api::{PAGE_ITEMS_MAX, Page},
+    call_record::CallRecordPage,
+    console::{Attention, CallHistory, Overview},
     error::Code,
     limits::CallerLimit,
 };
 
 use super::{key, limit};
 use crate::client::Client;
+use crate::cluster::call;
 use crate::error::CliError;
-use crate::output::{Output, Table, ago, counted, or_dash, quoted};
+use crate::output::{Output, Table, ago, counted, or_dash};
 
 const PERIOD_S: u32 = 86_400;
+const LATEST_CALLS: u32 = 10;
 
 /// The parts that the caller may read.
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct Shown {
     #[serde(flatten)]
     summary: ClientSummary,
-    warnings: Vec<Warning>,
+    warnings: Vec<Attention>,
     limits: Option<Page<CallerLimit>>,
     rights: Option<AccessMatrix>,
     calls: Option<CallHistory>,
+    latest_calls: Option<CallRecordPage>,
 }
 
 pub async fn run(client: &Client, name: &str, output: Output) -> Result<ExitCode, CliError> {
-    let mut shown = client.get(&["users", name, "summary"], &[]).await?;
-    let summary = ClientSummary::deserialize(&shown).map_err(|error| CliError::unknown_format(&error))?;
+    let summary = client.get(&["users", name, "summary"], &[]).await?;
+    let summary: ClientSummary =
+        serde_json::from_value(summary).map_err(|error| CliError::unknown_format(&error))?;
+    let (mut limits, mut rights) = (None, None);
     if let Some(caller) = summary.caller.as_ref().map(ToString::to_string) {
         let all = [("limit", PAGE_ITEMS_MAX.to_string())];
-        shown["limits"] = client.get(&["users", &caller, "limits"], &all).await?;
-        shown["rights"] = client.get(&["access", "matrix"], &[("caller", caller)]).await?;
+        limits = part(client, &["users", &caller, "limits"], &all).await?;
+        rights = part(client, &["access", "matrix"], &[("caller", caller)]).await?;
     }
-    let query = [
-        ("client", summary.calls_filter),
-        ("period_s", PERIOD_S.to_string()),
-    ];
-    shown["calls"] = if_permitted(client.get(&["call-history"], &query).await)?;
-    let overview = if_permitted(client.get(&["overview"], &[]).await)?;
-    let is_about = |warning: &&Value| {
-        let clients = warning["clients"].as_array().into_iter().flatten();
-        let mut named = clients.chain([&warning["client"]]).filter_map(Value::as_str);
-        named.any(|name| summary.counted_as.iter().any(|own| own == name))
-    };
-    let warnings = overview["warnings"].as_array().into_iter().flatten();
-    let warnings: Vec<&Value> = warnings.filter(is_about).collect();
-    let has_calls = shown["calls"]["total"]["calls"]
-        .as_u64()
-        .is_some_and(|calls| calls > 0);
+    let filter = &summary.calls_filter;
+    let query = [("client", filter.clone()), ("period_s", PERIOD_S.to_string())];
+    let calls: Option<CallHistory> = part(client, &["call-history"], &query).await?;
+    let query = [("caller", filter.clone()), ("limit", LATEST_CALLS.to_string())];
+    let mut latest_calls: Option<CallRecordPage> = part(client, &["call-records"], &query).await?;
+    if latest_calls.is_none() {
+        latest_calls = part(client, &["call-history", "calls"], &query).await?;
+    }
+    let overview: Option<Overview> = part(client, &["overview"], &[]).await?;
+    let mut warnings = overview.unwrap_or_default().warnings;
+    warnings.retain(|found| {
+        let mut named = found.clients.iter().chain(&found.client);
+        named.any(|name| summary.counted_as.contains(name))
+    });
+    let CallRecordPage {
+        items, unanswered, ..
+    } = latest_calls.clone().unwrap_or_default();
+    let has_calls = !items.is_empty() || calls.as_ref().is_some_and(|calls| calls.total.calls > 0);
     let is_found =
         summary.caller.is_some() || !summary.revoked_keys.is_empty() || has_calls || !warnings.is_empty();
-    shown["warnings"] = json!(warnings);
-    output.show(shown, in_words)?;
+    let shown = Shown {
+        summary,
+        warnings,
+        limits,
+        rights,
+        calls,
+        latest_calls,
+    };
+    output.show(json!(shown), in_words)?;
+    call::warn_of_missing(client, "calls", unanswered, output).await;
     Ok(if is_found {
         ExitCode::SUCCESS
     } else {
@@ -65,11 +81,15 @@ pub async fn run(client: &Client, name: &str, output: Output) -> Result<ExitCode
     })
 }
 
-/// An auditor need not be an operator.
-fn if_permitted(answer: Result<Value, CliError>) -> Result<Value, CliError> {
-    match answer {
-        Err(error) if error.has_code(Code::Forbidden) => Ok(Value::Null),
-        answer => answer,
+/// `None` if the caller may not read this part, or if call records are off.
+async fn part<T: DeserializeOwned>(
+    client: &Client,
+    path: &[&str],
+    query: &[(&str, String)],
+) -> Result<Option<T>, CliError> {
+    match client.get(path, query).await {
+        Err(error) if error.has_code(Code::Forbidden) || error.has_code(Code::InvalidSetting) => Ok(None),
+        answer => serde_json::from_value(answer?).map_err(|error| CliError::unknown_format(&error)),
     }
 }
 
@@ -81,15 +101,12 @@ fn in_words(shown: Shown) -> String {
             "{other} has or had one of this client's names, so totals and warnings can mix their calls."
         ));
     }
-    for warning in &shown.warnings {
+    for Attention { warning, .. } in &shown.warnings {
         head.push(format!("{}: {}", warning.severity, warning.text));
     }
     for key in &summary.revoked_keys {
-        head.push(format!(
-            "The key {} was revoked {}.",
-            key.name,
-            ago(key.revoked_at)
-        ));
+        let when = ago(key.revoked_at);
+        head.push(format!("The key {} was revoked {when}.", key.name));
     }
     let mut parts = vec![head.join("\n")];
     if let (Some(caller), Some(limits), Some(rights)) = (summary.caller, shown.limits, shown.rights) {
@@ -101,12 +118,8 @@ fn in_words(shown: Shown) -> String {
         Some(calls) => calls_in_words(calls),
         None => "Warnings and totals of calls need the role operator.".to_owned(),
     });
-    if !summary.counted_as.is_empty() {
-        parts.push(format!(
-            "Calls count under these names: {}. To list them, run `troupe call list --caller {}`.",
-            summary.counted_as.join(", "),
-            quoted(&summary.calls_filter)
-        ));
+    if let Some(page) = shown.latest_calls {
+        parts.push(format!("Latest calls:\n{}", call::in_words(page)));
     }
     let parts: Vec<&str> = parts.iter().map(|part| part.trim_end()).collect();
     parts.join("\n\n")
@@ -115,12 +128,8 @@ fn in_words(shown: Shown) -> String {
 fn rights_in_words(rights: &AccessMatrix) -> String {
     let mut table = Table::new(&["server", "calls", "rules"]);
     let calls = rights.rows.iter().flat_map(|row| &row.calls);
-    for ((server, calls), rules) in rights
-        .servers
-        .iter()
-        .zip(calls)
-        .zip(rights.rules.iter().flatten())
-    {
+    let cells = calls.zip(rights.rules.iter().flatten());
+    for (server, (calls, rules)) in rights.servers.iter().zip(cells) {
         let rules: Vec<String> = rules.iter().map(ToString::to_string).collect();
         let calls = or_dash((!calls.is_empty()).then_some(calls));
         table.whole_row([server.clone(), calls, rules.join(", ")]);
@@ -131,11 +140,8 @@ fn rights_in_words(rights: &AccessMatrix) -> String {
 fn calls_in_words(history: &CallHistory) -> String {
     let mut causes = Table::new(&["calls", "server", "error"]);
     for group in &history.errors {
-        causes.row([
-            group.totals.calls.to_string(),
-            group.server.clone(),
-            group.name.clone(),
-        ]);
+        let calls = group.totals.calls.to_string();
+        causes.row([calls, group.server.clone(), group.name.clone()]);
     }
     let total = &history.total;
     format!(

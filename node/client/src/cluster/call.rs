@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::json;
 use troupe_protocol::{
-    call_record::{CallExplanation, CallRecord, CallRecordOutcome, CallRecordPage},
+    call_record::{CallExplanation, CallRecord, CallRecordOutcome, CallRecordPage, plain_name},
     error::Code,
     id::NodeId,
     time::Timestamp,
@@ -93,7 +93,7 @@ impl Wanted {
     /// The names that the search looks for.
     fn names(&self) -> SearchedNames {
         SearchedNames {
-            caller: self.caller.clone(),
+            caller: self.caller.as_deref().map(plain_name).map(str::to_owned),
             server: self.server.clone(),
             tool: self.tool.clone(),
         }
@@ -199,6 +199,9 @@ async fn show(client: &Client, id: &str, output: Output) -> Result<ExitCode, Cli
 
 fn explanation_in_words(explanation: CallExplanation) -> String {
     let record = explanation.record;
+    let rule = explanation.decider.and_then(|decider| decider.rule);
+    let guards = (!record.guards.is_empty()).then(|| record.guards.join("; "));
+    let arguments = record.arguments.as_ref().map(ToString::to_string);
     let facts = [
         ("call", Some(called(&record))),
         ("outcome", Some(outcome_in_words(&record))),
@@ -208,25 +211,10 @@ fn explanation_in_words(explanation: CallExplanation) -> String {
         ("user", record.user),
         ("interface", record.via),
         ("node", Some(explanation.node_name)),
-        (
-            "rule",
-            explanation
-                .decider
-                .and_then(|decider| decider.rule)
-                .or(record.rule),
-        ),
+        ("rule", rule.or(record.rule)),
         ("approver", record.approved_by),
-        (
-            "guards",
-            Some(record.guards.join("; ")).filter(|guards| !guards.is_empty()),
-        ),
-        (
-            "arguments",
-            record
-                .arguments
-                .map(|arguments| arguments.to_string())
-                .or(record.arguments_hash),
-        ),
+        ("guards", guards),
+        ("arguments", arguments.or(record.arguments_hash)),
         ("trace", record.correlation_id.map(|id| id.to_string())),
     ];
     let mut lines = vec![in_one_line(&explanation.sentence), String::new()];
@@ -310,7 +298,7 @@ fn parameters(wanted: Wanted, limit: u32) -> Vec<(&'static str, String)> {
         .collect()
 }
 
-fn in_words(page: CallRecordPage) -> String {
+pub(crate) fn in_words(page: CallRecordPage) -> String {
     let mut table = Table::new(&[
         "time",
         "caller",

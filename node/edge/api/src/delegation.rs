@@ -52,7 +52,7 @@ pub fn check_settings(principal: &Principal, patch: &ServerPatch) -> ApiResult<(
 impl ApiState {
     /// Whether the principal reads users, keys and all rules: an administrator or auditor.
     pub(crate) fn reads_records(&self, principal: &Principal) -> bool {
-        self.readable_servers(principal).is_none()
+        !principal.is_restricted && self.readable_servers(principal).is_none()
     }
 
     /// The servers to which the principal's view of the access rules is restricted; `None` if the principal reads all rules.

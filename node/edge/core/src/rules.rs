@@ -311,11 +311,7 @@ pub const RULES: &[Rule] = &[
     rule("GET", "/api/v1/users/{name}", ADMIN_OR_AUDITOR),
     rule("PATCH", "/api/v1/users/{name}", ADMIN),
     rule("DELETE", "/api/v1/users/{name}", ADMIN),
-    rule(
-        "GET",
-        "/api/v1/users/{name}/summary",
-        Access::Delegated(Role::Operator, Delegates::Auditors),
-    ),
+    rule("GET", "/api/v1/users/{name}/summary", OPERATOR_OR_AUDITOR),
     rule("POST", "/api/v1/users/{name}/invitation", ADMIN),
     rule("POST", "/api/v1/users/{name}/accounts", ADMIN),
     rule("DELETE", "/api/v1/users/{name}/accounts/{account}", ADMIN),

@@ -43,7 +43,6 @@ use futures::future::BoxFuture;
 use serde_json::json;
 use serde_json::value::RawValue;
 use troupe_cluster::ClusterHandle;
-use troupe_protocol::access::RuleCaller;
 use troupe_protocol::call_record::{CallRecordId, CallRecordPage, CallRecordQuery, ended_ms};
 use troupe_protocol::cluster::Generation;
 use troupe_protocol::id::NodeId;
@@ -185,18 +184,7 @@ impl CallRecordsHandle {
     /// # Errors
     /// When the limit is out of range, or this node's files cannot be read.
     pub async fn find(&self, query: &CallRecordQuery) -> Result<CallRecordPage, CallRecordError> {
-        let client = query.caller.as_deref().map(str::parse::<RuleCaller>);
-        let (name, user) = match &client {
-            Some(Ok(RuleCaller::User(name))) => (name, Some(name)),
-            Some(Ok(RuleCaller::Key(name))) => (name, None),
-            _ => return self.context.find(query).await,
-        };
-        // Nodes of release 0.3 know only plain names.
-        let mut query = query.clone();
-        query.caller = Some(name.clone());
-        let mut page = self.context.find(&query).await?;
-        page.items.retain(|record| record.user.as_ref() == user);
-        Ok(page)
+        self.context.find(query).await
     }
 
     /// A page with this record alone, or without any.

@@ -15,6 +15,8 @@ pub fn decider_of(record: &CallRecord) -> Option<Decider> {
             Some(approver) => format!("{approver} approved it, as an access rule required"),
             None => "an access rule allowed it".to_owned(),
         },
+        // A later step has failed, even if its error is about rights.
+        (CallRecordOutcome::Lost, _) => return None,
         (_, Some(Code::AccessDenied)) => "an access rule denied it".to_owned(),
         (_, Some(code @ (Code::ApprovalNeeded | Code::ApprovalRejected))) => cause_of(code),
         // The rule has permitted the call, and something else has ended it.
@@ -102,6 +104,7 @@ mod tests {
             ("tool_error", None, false, "returned an error"),
             ("cancelled", None, false, "stopped waiting"),
             ("lost", Some("T3003"), false, "of error T3003 (server timeout)"),
+            ("lost", Some("T4012"), false, "had no right"),
             ("lost", Some("T3021"), false, "outcome is unknown"),
             ("lost", Some("T0001"), false, "no result."),
         ] {

@@ -92,29 +92,29 @@ impl Policy {
         })
     }
 
-    /// The first allow rule of the server, or of the virtual server if it is the one that is closed to the action.
+    /// An allow rule of the server, or of the virtual server if it is the one that is closed to the action.
     fn closing_rule<'a>(
         &'a self,
         caller: &Caller<'a>,
         server: &'a str,
         action: &Action<'_>,
     ) -> Option<&'a AccessRule> {
-        let via = caller.via();
-        let rules = self.rules_about(via, server);
-        let allowing: Vec<&CompiledRule> = rules
-            .filter(|compiled| compiled.rule.definition.effect == RuleEffect::Allow)
-            .collect();
+        let mut rules: Vec<&CompiledRule> = self.rules_about(caller.via(), server).collect();
+        rules.retain(|compiled| compiled.rule.definition.effect == RuleEffect::Allow);
+        // The caller's own rule is the one to widen.
+        rules.sort_by_key(|compiled| !compiled.is_for(caller));
         let is_server_open = is_routing(server, action)
-            || allowing.iter().any(|compiled| {
+            || rules.iter().any(|compiled| {
                 compiled.is_about(server) && compiled.applies_at(caller, server, action).permits()
             });
-        let of_server = allowing
-            .iter()
-            .find(|compiled| !is_server_open && compiled.is_about(server));
-        let of_virtual = allowing
-            .iter()
-            .find(|compiled| via.is_some_and(|via| compiled.is_about_virtual(via, server)));
-        of_server.or(of_virtual).copied().map(|compiled| &compiled.rule)
+        if !is_server_open
+            && let Some(compiled) = rules.iter().copied().find(|compiled| compiled.is_about(server))
+        {
+            return Some(&compiled.rule);
+        }
+        let via = caller.via()?;
+        rules.retain(|compiled| compiled.is_about_virtual(via, server));
+        rules.first().copied().map(|compiled| &compiled.rule)
     }
 
     /// The rule whose condition decides about a permitted call once its arguments are known. `None` if the decision is the same for

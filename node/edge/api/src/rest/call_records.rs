@@ -13,7 +13,6 @@ use http::header;
 use troupe_edge::{ApiError, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::call_records::{CallRecordError, CallRecordsHandle, decider_of, sentence_of};
 use troupe_protocol::{
-    access::Role,
     call_record::{
         CallExplanation, CallRecord, CallRecordId, CallRecordOutcome, CallRecordPage, CallRecordQuery,
         Decider, DeciderKind, ended_ms,
@@ -129,12 +128,8 @@ async fn show_call_record(
         ApiError::new(Code::NotFound, detail)
     };
     let id: CallRecordId = id.parse().map_err(|_| missing())?;
-    let principal = &caller.principal;
-    let reads_all =
-        !principal.is_restricted && (principal.may(Role::Admin) || state.delegation(principal).audits);
-    let is_recent = jiff::Timestamp::now().as_millisecond() - ended_ms(id) <= CALLS_AGE_MS_MAX;
-    let may_read = reads_all || (is_recent && principal.may(Role::Operator));
-    if !may_read {
+    let reads_all = state.reads_records(&caller.principal);
+    if !reads_all && jiff::Timestamp::now().as_millisecond() - ended_ms(id) > CALLS_AGE_MS_MAX {
         return Err(missing());
     }
     let records = records(&state)?;
@@ -144,51 +139,33 @@ async fn show_call_record(
         audited.ended(&found);
     }
     let mut page = found?;
-    match page.items.pop() {
-        Some(record) if reads_all => Ok(Json(explained(&state, record))),
-        Some(record) => Ok(Json(explained(
-            &state,
-            state.viewer(principal).call_record(record),
-        ))),
-        None if page.unanswered.is_empty() => Err(missing()),
+    let record = match page.items.pop() {
+        Some(record) if reads_all => record,
+        Some(record) => state.viewer(&caller.principal).call_record(record),
+        None if page.unanswered.is_empty() => return Err(missing()),
         None => {
-            let silent: Vec<String> = page
-                .unanswered
-                .iter()
-                .map(|node| node_name(&state, *node))
-                .collect();
-            let detail = format!(
-                "call record {id} may be on a node that does not respond ({}); check the nodes with `troupe status`",
-                silent.join(", ")
-            );
-            Err(ApiError::new(Code::NodeUnreachable, detail))
+            let detail =
+                format!("call record {id} may be on a node that does not respond; see `troupe status`");
+            return Err(ApiError::new(Code::NodeUnreachable, detail));
         }
-    }
+    };
+    Ok(Json(explained(&state, record)))
 }
 
 fn explained(state: &ApiState, record: CallRecord) -> CallExplanation {
     let mut sentences = vec![sentence_of(&record)];
     let mut decider = decider_of(&record);
-    if let Some(known) = &decider {
-        match change_since(state, known, &record) {
-            Some(Change::Edited) => sentences.push(format!("The {} has been changed since.", known.kind)),
-            Some(Change::Removed) => {
-                let kind = known.rule.as_ref().map_or(known.kind, |_| DeciderKind::Rule);
-                sentences.push(format!("The {kind} has been removed since."));
-                decider = None;
-            }
-            None => {}
-        }
+    if let Some(removed) = decider.take_if(|decider| !still_exists(state, decider)) {
+        let kind = removed.rule.map_or(removed.kind, |_| DeciderKind::Rule);
+        sentences.push(format!("The {kind} has been removed since."));
     }
     if let Some(node) = record.interrupted_by {
         let end = match record.outcome {
             CallRecordOutcome::Lost => "",
             _ => "; the call was repeated",
         };
-        sentences.push(format!(
-            "Node {} failed during the call{end}.",
-            node_name(state, node)
-        ));
+        let node = node_name(state, node);
+        sentences.push(format!("Node {node} failed during the call{end}."));
     }
     CallExplanation {
         sentence: sentences.join(" "),
@@ -198,38 +175,16 @@ fn explained(state: &ApiState, record: CallRecord) -> CallExplanation {
     }
 }
 
-/// What has become of a rule, limit or guard.
-enum Change {
-    Edited,
-    Removed,
-}
-
-fn change_since(state: &ApiState, decider: &Decider, record: &CallRecord) -> Option<Change> {
+/// Whether a link to the rule, limit or guard would find it.
+fn still_exists(state: &ApiState, decider: &Decider) -> bool {
     if let Some(rule) = &decider.rule {
-        // Rules have no time of their last change.
-        let exists = state.access.policy().load().rule(rule.parse().ok()?).is_some();
-        return (!exists).then_some(Change::Removed);
+        let policy = state.access.policy().load();
+        return rule.parse().is_ok_and(|id| policy.rule(id).is_some());
     }
-    let name = &decider.name;
-    let updated_at = match decider.kind {
-        DeciderKind::Limit => state
-            .limits
-            .list()
-            .iter()
-            .find(|limit| limit.name == *name)
-            .map(|limit| limit.updated_at),
-        DeciderKind::Guard => state
-            .guards
-            .list()
-            .iter()
-            .find(|guard| guard.name == *name)
-            .map(|guard| guard.updated_at),
-        _ => return None,
-    };
-    let decided_ms = record.at.unix_ms() + i64::try_from(record.duration_us / 1_000).ok()?;
-    match updated_at {
-        Some(updated_at) => (updated_at.unix_ms() > decided_ms).then_some(Change::Edited),
-        None => Some(Change::Removed),
+    match decider.kind {
+        DeciderKind::Limit => state.limits.list().iter().any(|limit| limit.name == decider.name),
+        DeciderKind::Guard => state.guards.list().iter().any(|guard| guard.name == decider.name),
+        _ => true,
     }
 }
 

@@ -8,6 +8,7 @@ use troupe_policy::OTHER;
 use troupe_protocol::{
     access::{ClientSummary, Principal, RuleCaller, User},
     call_fault::UNKNOWN_CLIENT,
+    call_record::plain_name,
 };
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -54,12 +55,9 @@ async fn show_client_summary(
     })
 }
 
-/// The names that `user:NAME` or `key:NAME` stands for in the call history; none for other texts.
-pub(crate) fn counted_as(state: &ApiState, client: &str) -> Vec<String> {
-    match client.parse::<RuleCaller>() {
-        Ok(client) => names_of(&holders(state), &client),
-        Err(_) => Vec::new(),
-    }
+/// The names under which the call history counts the calls of a client.
+pub(crate) fn counted_as(state: &ApiState, client: &RuleCaller) -> Vec<String> {
+    names_of(&holders(state), client)
 }
 
 fn names_of(holders: &Holders, client: &RuleCaller) -> Vec<String> {
@@ -102,23 +100,23 @@ fn account_name(user: &str) -> String {
     }
 }
 
+/// The user with this name, or else the holder of the key or account.
+fn client_named(asked: &str, holders: &Holders, users: &[User]) -> Option<RuleCaller> {
+    let user = RuleCaller::User(plain_name(asked).to_owned());
+    if asked.starts_with("user:") || users.iter().any(|user| user.name == asked) {
+        return Some(user);
+    }
+    match holders.get(plain_name(asked)) {
+        Some(all) => all.first().cloned(),
+        // Revoked keys still name a removed user.
+        None if !asked.starts_with("key:") && holders.values().any(|all| all.contains(&user)) => Some(user),
+        None => None,
+    }
+}
+
 fn summary_of(state: &ApiState, asked: &str) -> Option<ClientSummary> {
     let (holders, users) = (holders(state), state.access.users());
-    let first = |name: &str| holders.get(name)?.first().cloned();
-    let as_user = RuleCaller::User(asked.to_owned());
-    let client = match asked.parse::<RuleCaller>() {
-        Ok(user @ RuleCaller::User(_)) => user,
-        Ok(RuleCaller::Key(key)) => first(&key)?,
-        _ if users.iter().any(|user| user.name == asked) => as_user,
-        // Revoked keys still name a removed user.
-        _ => first(asked).or_else(|| {
-            holders
-                .values()
-                .flatten()
-                .find(|other| **other == as_user)
-                .cloned()
-        })?,
-    };
+    let client = client_named(asked, &holders, &users)?;
     let (RuleCaller::User(name) | RuleCaller::Key(name)) = &client else {
         return None;
     };
@@ -166,17 +164,14 @@ fn user_in_words(state: &ApiState, user: &User) -> String {
     let principal = Principal::of_user(user.name.clone(), user.role, user.id);
     let mut groups: Vec<&str> = policy.caller(&principal).groups().collect();
     groups.sort_unstable();
-    let groups = match groups.is_empty() {
-        true => "none".to_owned(),
-        false => groups.join(", "),
-    };
+    if groups.is_empty() {
+        groups.push("none");
+    }
     let active = if user.is_deactivated {
         "A deactivated"
     } else {
         "An active"
     };
-    format!(
-        "{active} {} with the role {}. Groups: {groups}.",
-        user.kind, user.role
-    )
+    let (kind, role, groups) = (user.kind, user.role, groups.join(", "));
+    format!("{active} {kind} with the role {role}. Groups: {groups}.")
 }

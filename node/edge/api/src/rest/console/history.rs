@@ -5,6 +5,7 @@ use http::StatusCode;
 use troupe_edge::{ApiError, ApiJson, ApiPath, ApiQuery, ApiResult, Caller};
 use troupe_policy::call_records::CallRecordError;
 use troupe_protocol::{
+    access::RuleCaller,
     call_record::{CallRecordPage, CallRecordQuery},
     console::{CallHistory, CallHistoryQuery, ClusterEventPage, ClusterEventQuery, ExpectedDuration},
     error::Code,
@@ -36,15 +37,26 @@ async fn show_call_history(
     caller: Caller,
     ApiQuery(mut query): ApiQuery<CallHistoryQuery>,
 ) -> ApiResult<Json<CallHistory>> {
-    if let Some(client) = &query.client
-        && state.reads_records(&caller.principal)
-    {
-        query.clients = counted_as(&state, client);
+    check_client_filter(&state, &caller, query.client.as_deref())?;
+    let client = query.client.as_deref().unwrap_or_default();
+    match client.parse::<RuleCaller>() {
+        Ok(RuleCaller::Key(name)) => query.client = Some(name),
+        Ok(user @ RuleCaller::User(_)) => query.clients = counted_as(&state, &user),
+        _ => {}
     }
     if !query.clients.is_empty() {
         query.client = None;
     }
     Ok(Json(state.history.report(query, caller.principal.role).await?))
+}
+
+/// Operators do not learn which keys and accounts a user has.
+fn check_client_filter(state: &ApiState, caller: &Caller, client: Option<&str>) -> ApiResult<()> {
+    if client.is_some_and(|client| client.starts_with("user:")) && !state.reads_records(&caller.principal) {
+        let detail = "only administrators and auditors filter by user; give the name of a key or account";
+        return Err(ApiError::new(Code::Forbidden, detail));
+    }
+    Ok(())
 }
 
 /// Returns the call records of the last seven days without users, arguments, rules and addresses of resources. `tool`
@@ -58,6 +70,7 @@ async fn list_recent_calls(
     caller: Caller,
     ApiQuery(mut query): ApiQuery<CallRecordQuery>,
 ) -> ApiResult<Json<CallRecordPage>> {
+    check_client_filter(&state, &caller, query.caller.as_deref())?;
     let oldest = Timestamp::from_unix_ms(jiff::Timestamp::now().as_millisecond() - CALLS_AGE_MS_MAX);
     query.since = query.since.max(Some(oldest));
     if query.tool.is_some() {
