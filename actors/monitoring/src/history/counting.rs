@@ -154,7 +154,7 @@ impl Counts {
     fn add(&mut self, ending: &CallEnd<'_>, message: Option<&str>, duration: Duration) {
         let (outcome, code) = ending.outcome.in_record();
         let own_error = code.map(|code| format!("{code}: {}", code.entry().title));
-        // Names that no server has confirmed may be made up.
+        // These say that a name may be made up.
         let (server, tool) = match code {
             Some(Code::ServerNotFound) => ("", ""),
             Some(Code::ToolNotFound | Code::ServerDisabled | Code::AccountNeeded) => (ending.server, ""),
@@ -175,6 +175,18 @@ impl Counts {
         // The start of a call is only known to the millisecond, which would mix up quick calls.
         let now_us = jiff::Timestamp::now().as_microsecond();
         count.latest.push_back((now_us, duration.as_millis() as u64));
+    }
+
+    /// Removes the tool names that no server has confirmed, because Troupe refused or lost the call, and that their server does not
+    /// list. Nothing may be counted afterwards.
+    pub fn forget_unlisted_tools(&mut self, mut is_unlisted: impl FnMut(&str, &str) -> bool) {
+        for Count { series, .. } in self.by_hash.values_mut() {
+            // Lists leave out a held tool.
+            let is_unconfirmed = series.code().is_some_and(|code| code != Code::ToolHeld);
+            if is_unconfirmed && !series.tool.is_empty() && is_unlisted(&series.server, &series.tool) {
+                series.tool.clear();
+            }
+        }
     }
 
     /// The last calls of each series.

@@ -27,6 +27,7 @@ mod troubles;
 mod warnings;
 mod wording;
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -312,8 +313,14 @@ impl HistoryHandle {
     }
 
     async fn write(&self) -> Result<(), HistoryError> {
-        let (calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), now_s());
+        let (mut calls, now_s) = (std::mem::take(&mut *self.0.unwritten.lock()), now_s());
+        let shared = Arc::clone(&self.0);
         let rows = self.with(move |stored| {
+            let offers = LazyCell::new(|| shared.offers.get().map(|offers| offers()).unwrap_or_default());
+            calls.forget_unlisted_tools(|server, tool| {
+                let tools = offers.get(server).map(|offer| &offer.tools);
+                tools.is_some_and(|tools| !tools.is_empty() && !tools.contains(tool))
+            });
             let mut rows = stored.own.add(&calls, now_s);
             rows.extend(stored.own_trails.add(calls.latest(), now_s));
             stored.database.prune(now_s).map(|()| rows)

@@ -1,3 +1,5 @@
+mod endings;
+
 use tempfile::TempDir;
 use troupe_cluster::pinned::Pinned;
 use troupe_policy::{CallOutcome, CallSource, InterruptedCalls};
