@@ -29,35 +29,34 @@ impl Gateway {
         method: &str,
         refusal: &Refusal,
     ) {
-        let code = match (refusal, refusal.code()) {
-            (_, Code::StillRunning) => return,
-            (Refusal::MethodNotFound(_), _) => Code::ProtocolStep,
-            (_, code) => code,
+        let code = match refusal {
+            Refusal::MethodNotFound(_) => Code::ProtocolStep,
+            // The client gives no input, as with `NeedsTasks`. The server has done nothing wrong.
+            Refusal::InputRequired(_) | Refusal::InputRefused { .. } => Code::InvalidField,
+            _ => refusal.code(),
         };
-        let target = early::take_target();
-        let (server, name) = match (&target, refusal, endpoint) {
-            (Some((server, name)), ..) | (_, Refusal::NotChosen { server, name, .. }, _) => {
-                (Some(server), Some(name.as_str()))
-            }
-            (_, Refusal::Upstream(error), _) if error.server().is_some() => (error.server(), None),
-            (_, _, Endpoint::Server(server))
-            | (_, Refusal::InputRequired(server) | Refusal::InputRefused { server, .. }, _) => {
-                (Some(server), None)
-            }
-            _ => (None, None),
-        };
-        let view = self.parts.registry.view();
-        let registered = server.filter(|server| server.is_builtin() || view.get(server.as_str()).is_some());
-        let gate = self.parts.upstreams.gate();
-        gate.count_early(&principal.name, registered.map_or("", ServerName::as_str), code);
-        if let Some(server) = server {
-            let source = source_of(endpoint);
-            gate.record_early(
-                &CallContext::new(&source, principal, server, method, None),
-                name,
-                code,
-            );
+        if code == Code::StillRunning {
+            return;
         }
+        let (upstreams, noted) = (&self.parts.upstreams, early::take_target());
+        let noted = noted.as_ref().map(|(server, name)| (server, Some(name.as_str())));
+        let Some((server, name)) = noted.or_else(|| target_of(refusal, endpoint)) else {
+            return upstreams.gate().count_early(&principal.name, "", code);
+        };
+        let source = source_of(endpoint);
+        let request = CallContext::new(&source, principal, server, method, None);
+        upstreams.count_refusal(&request, name, code);
+    }
+}
+
+/// The server that a refusal is about, with the tool, prompt or resource if that is known.
+fn target_of<'a>(refusal: &'a Refusal, endpoint: &'a Endpoint) -> Option<(&'a ServerName, Option<&'a str>)> {
+    match (refusal, endpoint) {
+        (Refusal::NotChosen { server, name, .. }, _) => Some((server, Some(name.as_str()))),
+        (Refusal::InputRequired(server) | Refusal::InputRefused { server, .. }, _) => Some((server, None)),
+        (Refusal::Upstream(error), _) if error.server().is_some() => Some((error.server()?, None)),
+        (_, Endpoint::Server(server)) => Some((server, None)),
+        _ => None,
     }
 }
 

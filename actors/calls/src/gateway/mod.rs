@@ -188,8 +188,8 @@ impl Gateway {
     }
 
     /// The answer to a request. What goes wrong on the way is an answer too.
-    pub async fn answer(&self, request: ClientRequest) -> Answer {
-        early::as_one_request(self.answer_request(request)).await
+    pub fn answer(&self, request: ClientRequest) -> impl Future<Output = Answer> {
+        early::as_one_request(self.answer_request(request))
     }
 
     async fn answer_request(&self, mut request: ClientRequest) -> Answer {
@@ -384,15 +384,13 @@ impl Gateway {
         server: &ServerName,
         request: &ClientRequest,
     ) -> Result<UpstreamHandle, Refusal> {
+        let (upstreams, source) = (&self.parts.upstreams, source_of(&request.endpoint));
+        let (principal, params) = (&request.client.principal, request.params.as_deref());
+        let mut call = CallContext::new(&source, principal, server, &request.method, params);
         // Callers without access do not start the server, and do not learn its state.
-        self.parts.upstreams.gate().check_server(&CallContext::new(
-            &source_of(&request.endpoint),
-            &request.client.principal,
-            server,
-            &request.method,
-            request.params.as_deref(),
-        ))?;
-        let upstream = self.connect_as_caller(server, request).await?;
+        upstreams.gate().check_server(&call)?;
+        call.began = Some(Instant::now());
+        let upstream = self.connect_as_caller(&call, request).await?;
         let Some(session) = &request.session else {
             return Ok(upstream);
         };
@@ -403,11 +401,12 @@ impl Gateway {
         if request.notifications.is_none() || is_about_task {
             return Ok(upstream);
         }
-        let upstreams = &self.parts.upstreams;
-        let on_behalf_of = session.on_behalf_of();
-        Ok(upstreams
+        let (on_behalf_of, waiting) = (session.on_behalf_of(), upstreams.gate().waiting(&call));
+        let upstream = upstreams
             .in_older_era(upstream, &on_behalf_of, self.deadline(server))
-            .await)
+            .await;
+        waiting.end();
+        Ok(upstream)
     }
 
     /// Until when a server must be ready, and must have answered what Troupe itself asks on the way.

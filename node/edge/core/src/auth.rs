@@ -1,5 +1,6 @@
 //! Authentication and access checks: a key, token or browser session becomes a principal; the rules are in [`super::rules`].
 
+use std::pin::pin;
 use std::sync::Arc;
 
 use axum::{
@@ -74,8 +75,10 @@ pub async fn authorize<A: Future<Output = Response>>(
         Ok(caller) => {
             let principal = caller.as_ref().map(|caller| Arc::clone(&caller.principal));
             let uri = request.uri().clone();
+            // Borrowed, so that the large future is neither moved nor stored twice.
+            let handling = pin!(handler(caller, request));
             let handled = async move {
-                let response = handler(caller, request).await;
+                let response = handling.await;
                 let has_failed = response.status().is_client_error() || response.status().is_server_error();
                 if let Some(principal) = principal.filter(|_| has_failed && !early::is_counted()) {
                     endings::count_response(state, &principal, uri.path(), &response);

@@ -3,8 +3,6 @@
 use axum::response::Response;
 use troupe_policy::{CALLS, CallContext, CallSource};
 use troupe_protocol::access::Principal;
-use troupe_protocol::call_fault::fault;
-use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::{Code, Problem};
 use troupe_protocol::jsonrpc::{Message, edit};
 use troupe_protocol::mcp::method;
@@ -37,18 +35,14 @@ impl Failure {
 
     /// Notes what the message calls, if it is a call.
     pub fn note_message(&mut self, message: &Message<'_>) {
-        let member = |key: &str| Some(edit::string_member(message.params?, key)?.into_owned());
         let call = CALLS.into_iter().find(|call| *call == message.method());
-        self.call = call.map(|call| {
-            (
-                call,
-                member(if call == method::RESOURCES_READ {
-                    "uri"
-                } else {
-                    "name"
-                }),
-            )
-        });
+        let key = if call == Some(method::RESOURCES_READ) {
+            "uri"
+        } else {
+            "name"
+        };
+        let name = message.params.and_then(|params| edit::string_member(params, key));
+        self.call = call.map(|call| (call, name.map(String::from)));
     }
 }
 
@@ -113,23 +107,14 @@ pub fn count(state: &EdgeState, principal: &Principal, path: &str, failure: &Fai
     if source.is_chat() && !OF_OPENAI_REQUESTS.contains(&cause) {
         return;
     }
-    let (gate, server) = (state.upstreams.gate(), ServerName::new(server).ok());
-    let view = state.registry.view();
-    let registered = server
-        .as_ref()
-        .filter(|server| server.is_builtin() || view.get(server.as_str()).is_some());
-    gate.count_early(&principal.name, registered.map_or("", ServerName::as_str), cause);
+    let Ok(server) = ServerName::new(server) else {
+        return state.upstreams.gate().count_early(&principal.name, "", cause);
+    };
     let of_message = failure
         .call
         .as_ref()
         .map(|(method, name)| (*method, name.as_deref()));
-    if let Some((server, (method, name))) = server.as_ref().zip(call.or(of_message))
-        && fault(CallRecordOutcome::Refused, Some(cause)).is_some()
-    {
-        gate.record_early(
-            &CallContext::new(&source, principal, server, method, None),
-            name,
-            cause,
-        );
-    }
+    let (method, name) = call.or(of_message).unwrap_or_default();
+    let request = CallContext::new(&source, principal, &server, method, None);
+    state.upstreams.count_refusal(&request, name, cause);
 }

@@ -48,7 +48,7 @@ impl Fault {
     }
 
     /// Marks an error after which clients continue by themselves.
-    fn normal_step(mut self) -> Self {
+    pub fn normal_step(mut self) -> Self {
         self.failure.cause = Code::ProtocolStep;
         self
     }

@@ -65,7 +65,12 @@ pub(super) fn owner_of(principal: &Principal) -> String {
 
 /// The session that the request belongs to.
 pub(super) async fn session_of(context: &Context<'_>) -> Result<Arc<Session>, Fault> {
-    let id = context.headers.session_id.ok_or_else(Fault::no_session)?;
+    let id = match (context.headers.session_id, &context.body) {
+        (Some(id), _) => id,
+        (None, Some(_)) => return Err(Fault::no_session()),
+        // Clients try GET to find out which transport an address has.
+        (None, None) => return Err(Fault::no_session().normal_step()),
+    };
     let session = context
         .state
         .gateway

@@ -5,12 +5,14 @@
 
 use std::cell::Cell;
 
+use troupe_protocol::call_fault::fault;
+use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
 use troupe_protocol::server::ServerName;
 
 use super::CallGate;
 use crate::call::CallContext;
-use crate::call::recorder::{CallEnd, CallOutcome};
+use crate::call::recorder::{CallEnd, CallOutcome, CallSource};
 use crate::rules::handle::PolicyHandle;
 
 tokio::task_local! {
@@ -83,9 +85,7 @@ impl CallGate {
 
     /// Counts and records a call that will not enter. The arguments are left out, because no guard has checked them.
     pub fn end_early(&self, context: &CallContext<'_>, code: Code) {
-        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
-        let caller = policy.caller(context.principal);
-        if let Some(mut record) = self.open_record(context, &caller, context.name().as_deref(), None) {
+        if let Some(mut record) = self.open_unsent(context, None) {
             record.forget_params();
             record.end(CallOutcome::early(code));
         }
@@ -113,10 +113,21 @@ impl CallGate {
     /// Records a [counted](Self::count_early) request, if it is a call. Its server and `name` may be made up.
     pub fn record_early(&self, context: &CallContext<'_>, name: Option<&str>, code: Code) {
         let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
-        let call = self.new_call(context, &policy.caller(context.principal), name, None);
-        if let Some((recorder, mut call)) = self.recorder.get().zip(call) {
-            call.outcome = CallOutcome::early(code);
-            recorder.record_counted(call);
+        let caller = policy.caller(context.principal);
+        // Normal steps of the protocol get no record.
+        let fault = fault(CallRecordOutcome::Refused, Some(code));
+        let call = fault.and_then(|_| self.new_call(context, &caller, name, None));
+        let Some((recorder, mut call)) = self.recorder.get().zip(call) else {
+            return;
+        };
+        call.outcome = CallOutcome::early(code);
+        // What hides a server also denies each of its calls. A virtual server is hidden by the decisions on all its items.
+        if code == Code::AccessDenied
+            && !matches!(context.source, CallSource::Virtual(_))
+            && let Err(denial) = self.judge(&policy, &caller, context, name)
+        {
+            (call.rule, call.decided_by) = (denial.rule, denial.decider);
         }
+        recorder.record_counted(call);
     }
 }

@@ -237,6 +237,10 @@ impl OpenRecord {
 impl Drop for OpenRecord {
     fn drop(&mut self) {
         if let Some(mut call) = self.call.take() {
+            // The caller has not given up, and the server is not at fault.
+            if std::thread::panicking() && call.outcome.in_record() == CallOutcome::Abandoned.in_record() {
+                call.outcome = CallOutcome::Failed(Code::Internal);
+            }
             call.duration = self.began.elapsed();
             call.interrupted_by = self.meter.interruptions.end(&call);
             self.meter.count(&call);
@@ -307,6 +311,19 @@ mod tests {
         }));
         let call = recorder.0.lock().take().unwrap();
         assert_eq!(call.outcome, CallOutcome::Refused(Code::GuardRefused));
+    }
+
+    #[test]
+    fn a_call_that_a_panic_ends_counts_as_an_internal_error() {
+        let recorder = Arc::new(LastCall::default());
+        let record = OpenRecord::begin(Arc::default(), Some(recorder.clone()), call(0));
+        let handler = std::panic::AssertUnwindSafe(move || {
+            let _running = record;
+            panic!("a defect");
+        });
+        let _ = std::panic::catch_unwind::<_, ()>(handler);
+        let call = recorder.0.lock().take().unwrap();
+        assert_eq!(call.outcome, CallOutcome::Failed(Code::Internal));
     }
 
     #[tokio::test(start_paused = true)]

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use compact_str::CompactString;
-use tokio::time::Instant;
 use troupe_protocol::access::RuleId;
 use troupe_protocol::call_record::Decider;
 use troupe_protocol::error::Code;
@@ -95,18 +94,17 @@ impl CallGate {
         })
     }
 
-    /// Counts and records a call whose server could not be connected to. The result is the call's method; nothing for other
-    /// requests.
-    pub fn record_unsent(
-        &self,
-        context: &CallContext<'_>,
-        began: Instant,
-        code: Code,
-    ) -> Option<&'static str> {
+    /// The record of a call that ends without entering; nothing for other requests.
+    pub(super) fn open_unsent(&self, context: &CallContext<'_>, rule: Option<RuleId>) -> Option<OpenRecord> {
         let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
         let caller = policy.caller(context.principal);
-        let record = self.open_record(context, &caller, context.name().as_deref(), None)?;
-        record.since(began).end(CallOutcome::Failed(code));
+        self.open_record(context, &caller, context.name().as_deref(), rule)
+    }
+
+    /// Counts and records a call whose server could not be connected to. The result is the call's method; nothing for other
+    /// requests.
+    pub fn record_unsent(&self, context: &CallContext<'_>, code: Code) -> Option<&'static str> {
+        self.open_unsent(context, None)?.end(CallOutcome::Failed(code));
         context.counted_as()
     }
 
@@ -120,9 +118,7 @@ impl CallGate {
         guards: Vec<String>,
         decider: Option<Box<Decider>>,
     ) {
-        let policy = self.policy.get().map(PolicyHandle::load_full).unwrap_or_default();
-        let caller = policy.caller(context.principal);
-        if let Some(mut record) = self.open_record(context, &caller, context.name().as_deref(), rule) {
+        if let Some(mut record) = self.open_unsent(context, rule) {
             if matches!(
                 code,
                 Code::GuardRefused | Code::ArgumentsInvalid | Code::LimitReached
