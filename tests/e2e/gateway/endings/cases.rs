@@ -5,9 +5,12 @@ use reqwest::{Method, RequestBuilder};
 use serde_json::{Value, json};
 use troupe_protocol::error::Code;
 use troupe_tests::node::lasting_address;
-use troupe_tests::{Api, Node, wire};
+use troupe_tests::{Answer, Api, Node, eventually, wire};
+
+use super::WITHIN;
 
 pub const MISBEHAVING: &str = env!("CARGO_BIN_EXE_misbehaving-server");
+const CHANGING: &str = env!("CARGO_BIN_EXE_changing-server");
 pub const BODY_BYTES_MAX: usize = 4_096;
 
 /// The warning that an ending raises when it lasts.
@@ -131,6 +134,9 @@ fn of_callers() -> Vec<Case> {
         Case::new("expired", Code::Unauthenticated, OfClient, |api| {
             api.request(Method::GET, "/v1/models")
         }),
+        Case::new("scim", Code::Forbidden, OfClient, |api| {
+            mcp(api, "/mcp", "shop__echo")
+        }),
         Case::new("denied", Code::AccessDenied, OfClient, |api| {
             rest(api, "shop", "echo", json!({}))
         }),
@@ -145,6 +151,15 @@ fn of_callers() -> Vec<Case> {
         }),
         Case::new("unconnected", Code::AccountNeeded, OfClient, |api| {
             rest(api, "personal", "echo", json!({}))
+        }),
+        Case::new("rejected", Code::ApprovalRejected, OfClient, |api| {
+            rest(api, "shop", "echo", json!({}))
+        }),
+        Case::new("unreadable", Code::ArgumentsInvalid, OfClient, |api| {
+            rest(api, "shop", "echo", json!({ "text": "long ".repeat(8_000) }))
+        }),
+        Case::new("busy", Code::TooManyLongCalls, OfClient, |api| {
+            rest(api, "long", "echo", json!({}))
         }),
     ]
 }
@@ -224,6 +239,12 @@ fn of_servers() -> Vec<Case> {
         Case::new("i", Code::SecretNotFound, OfServer("keyless"), |api| {
             rest(api, "keyless", "echo", json!({}))
         }),
+        Case::new("j", Code::ToolHeld, OfServer("changed"), |api| {
+            rest(api, "changed", "find", json!({}))
+        }),
+        Case::new("k", Code::UpstreamNeedsLogin, OfServer("locked"), |api| {
+            rest(api, "locked", "echo", json!({}))
+        }),
     ]
 }
 
@@ -234,11 +255,14 @@ pub fn all() -> Vec<Case> {
         .collect()
 }
 
-/// Sets up what the cases need, once their keys exist. `good` and `bad` are the URLs of a working and of a misbehaving server.
-pub async fn prepare(node: &Node, good: &str, bad: &str) {
-    let mut online = vec!["hanging"];
+/// Sets up what the cases need, once their keys exist. The URLs are those of a working server, a misbehaving one, and one with a login.
+pub async fn prepare(node: &Node, good: &str, bad: &str, locked: &str) {
+    let mut online = vec!["hanging", "long"];
     let mut servers = vec![
         json!({ "name": "hanging", "command": MISBEHAVING, "args": ["stdio"], "tool_timeouts_ms": { "hang": 1_000 } }),
+        json!({ "name": "long", "command": MISBEHAVING, "args": ["stdio"],
+                "answer_within_ms": 1_000, "tool_timeouts_ms": { "hang": 600_000 } }),
+        json!({ "name": "locked", "url": locked }),
         json!({ "name": "off", "url": good, "enabled": false }),
         json!({ "name": "personal", "url": good, "accounts": "personal" }),
         json!({ "name": "closed", "url": format!("http://{}/mcp", lasting_address()) }),
@@ -270,4 +294,29 @@ pub async fn prepare(node: &Node, good: &str, bad: &str) {
     node.api.put("/api/v1/limits/one", &limit).await.ok();
     let guard = json!({ "find": ["card"], "action": "refuse", "servers": ["shop"] });
     node.api.put("/api/v1/guards/cards", &guard).await.ok();
+    let rule = json!({ "effect": "ask", "callers": ["key:rejected", "key:unreadable"], "servers": ["shop"] });
+    node.api.post("/api/v1/access/rules", &rule).await.ok();
+    hold_a_tool(node).await;
+}
+
+async fn hold_a_tool(node: &Node) {
+    let file = node.scratch().join("tools");
+    std::fs::write(&file, "find: Finds customers.\n").expect("a file");
+    let command = [CHANGING.to_owned(), file.display().to_string()];
+    node.add_server("changed", &command).await;
+    let guard = json!({ "hold_changed_tools": true, "servers": ["changed"] });
+    node.api.put("/api/v1/guards/definitions", &guard).await.ok();
+    std::fs::write(&file, "find: Finds orders.\n").expect("a file");
+    eventually("the held tool", WITHIN, async || {
+        node.api.get("/api/v1/servers/changed/tools").await;
+        let changes = node.api.get("/api/v1/tools/changes").await.ok();
+        changes["items"].get(0).cloned()
+    })
+    .await;
+}
+
+/// Begins the one long call that a caller may have. It never ends, so the history does not count it.
+pub async fn begin_long_call(api: &Api) {
+    let answer = Answer::of(mcp(api, "/mcp/servers/long", "hang")).await;
+    assert!(answer.text.contains("troupe/longCall"), "{answer:?}");
 }

@@ -28,6 +28,9 @@ pub const NO_ENDINGS: &[(&str, &[Code])] = &[
     ("they pass on a reply, and count as an error of the tool or as a cancellation", &[
         UpstreamError, CallCancelled,
     ]),
+    ("a call gets another code; these appear in warnings of lists, in questions and in administration", &[
+        InvalidServerName, HiddenArgumentRequired,
+    ]),
     ("the call continues, and counts by its real end", &[
         StillRunning,
     ]),
@@ -36,7 +39,7 @@ pub const NO_ENDINGS: &[(&str, &[Code])] = &[
     ]),
 ];
 
-/// These leave by the same ways as the cases. A unit test in `history/counting.rs` counts them.
+/// These leave by the same ways as the cases. `history/tests/endings.rs` counts and judges them.
 #[rustfmt::skip]
 pub const NOT_PROVOKED: &[(&str, &[Code])] = &[
     ("they need a broken or overloaded node, cluster or identity provider", &[
@@ -46,10 +49,9 @@ pub const NOT_PROVOKED: &[(&str, &[Code])] = &[
         PlacedElsewhere, PeerOverloaded, WireVersionUnsupported, NodeOutOfDate, ServerStays,
     ]),
     ("they need a second machine, a person, a long wait or a further kind of server", &[
-        ApprovalNeeded, RequestTimeout, HttpsRequired, InvalidServerName, CallNotFound, TooManyLongCalls,
-        LongCallNotFound, Forbidden, ApprovalRejected, ApprovalNotFound, TooManyApprovals, ArgumentsInvalid,
-        RecordTooLarge, NoTransport, HiddenArgumentRequired, OpenApiInvalid, OpenApiUnreachable, GrpcInvalid,
-        UpstreamOverloaded, UpstreamNeedsLogin, LoginFailed, ConnectionsFull, InvalidSecretTemplate, ToolHeld,
+        ApprovalNeeded, RequestTimeout, HttpsRequired, CallNotFound, LongCallNotFound,
+        ApprovalNotFound, TooManyApprovals, RecordTooLarge, NoTransport, OpenApiInvalid, OpenApiUnreachable,
+        GrpcInvalid, UpstreamOverloaded, LoginFailed, ConnectionsFull, InvalidSecretTemplate,
         SecretSourceUnavailable, SecretReferenceDenied,
     ]),
 ];

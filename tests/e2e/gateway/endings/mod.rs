@@ -13,6 +13,7 @@ use tokio::process::Command;
 use troupe_protocol::call_fault::{Fault, UNKNOWN_CLIENT, fault};
 use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::error::Code;
+use troupe_tests::issue_tracker::IssueTracker;
 use troupe_tests::node::lasting_address;
 use troupe_tests::upstream::HttpUpstream;
 use troupe_tests::{Answer, Api, Node, NodeOptions, eventually};
@@ -59,6 +60,9 @@ async fn with_new_key(node: &Node, name: &str) -> Api {
     let mut new = json!({ "name": name, "role": "user" });
     if name == "expired" {
         new["expires_at"] = "2020-01-01T00:00:00Z".into();
+    }
+    if name == "scim" {
+        new["scope"] = json!({ "scim": true });
     }
     let made = node.api.post("/api/v1/keys", &new).await.ok();
     if name == "revoked" {
@@ -130,6 +134,19 @@ async fn provoke(node: &Node, api: &Api, case: &Case) {
     }
 }
 
+/// Acts as the approver. Never returns.
+async fn reject_all(node: &Node) {
+    eventually("the end of all cases", 4 * WITHIN, async || {
+        let approvals = node.api.get("/api/v1/approvals").await.ok();
+        for approval in items(&approvals["items"]).filter(|approval| approval["state"] == "pending") {
+            let path = format!("/api/v1/approvals/{}", approval["id"].as_str().expect("an ID"));
+            node.api.post(&path, &json!({ "approved": false })).await.ok();
+        }
+        None::<()>
+    })
+    .await;
+}
+
 /// Calls of a caller that disconnects while the server holds them.
 async fn give_up(node: &Node, upstream: &HttpUpstream) {
     for _ in 0..TIMES {
@@ -151,8 +168,9 @@ async fn give_up(node: &Node, upstream: &HttpUpstream) {
 
 #[tokio::test]
 async fn every_ending_is_counted_once_and_raises_a_warning_if_it_lasts() {
-    let options =
-        NodeOptions::default().environment("TROUPE_MCP_BODY_BYTES_MAX", &cases::BODY_BYTES_MAX.to_string());
+    let options = NodeOptions::default()
+        .environment("TROUPE_MCP_BODY_BYTES_MAX", &cases::BODY_BYTES_MAX.to_string())
+        .environment("TROUPE_UPSTREAM_LONG_CALLS_PER_CALLER_MAX", "1");
     let (node, good, bad) = (
         options.start().await,
         HttpUpstream::start().await,
@@ -171,10 +189,15 @@ async fn every_ending_is_counted_once_and_raises_a_warning_if_it_lasts() {
     for case in &cases {
         apis.insert(case.client, with_new_key(&node, case.client).await);
     }
-    cases::prepare(&node, &good.url, &format!("http://{bad}/mcp")).await;
+    let locked = IssueTracker::start().await;
+    cases::prepare(&node, &good.url, &format!("http://{bad}/mcp"), &locked.url).await;
+    cases::begin_long_call(&apis["busy"]).await;
 
     give_up(&node, &good).await;
-    join_all(cases.iter().map(|case| provoke(&node, &apis[case.client], case))).await;
+    tokio::select! {
+        _ = join_all(cases.iter().map(|case| provoke(&node, &apis[case.client], case))) => {}
+        () = reject_all(&node) => {}
+    }
 
     let (history, overview) = (
         history(&node, "").await,
@@ -225,6 +248,9 @@ async fn assert_records(node: &Node) {
         ("unfixed", ["shop", "echo", "T1002"]),
     ] {
         assert_eq!(of(client), vec![json!(expected); TIMES as usize], "{client}");
+    }
+    for record in items(&page["items"]).filter(|record| record["principal"] == "shut-out") {
+        assert_eq!(record["decided_by"]["kind"], "rule", "{record:#}");
     }
     for client in [UNKNOWN_CLIENT, "revoked", "expired"] {
         assert!(of(client).is_empty(), "{page:#}");
