@@ -1,9 +1,8 @@
 <script lang="ts">
   import { session } from "$lib/session.svelte";
-  import Tabs from "../../components/Tabs.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import NotFound from "../NotFound.svelte";
   import AuditList from "./AuditList.svelte";
-  import Frame from "./Frame.svelte";
   import GroupList from "./GroupList.svelte";
   import GuardList from "./GuardList.svelte";
   import KeyList from "./KeyList.svelte";
@@ -30,11 +29,9 @@
   const page = $derived(isFirst ? pages[0] : pages.find(({ href }) => href === `/access/${params?.tab}`));
 </script>
 
+<svelte:head><title>{page?.text ?? "Access"} · Access · Troupe</title></svelte:head>
 {#if page}
-  <Frame title="{page.text} · Access">
-    {#snippet head()}<h1>Access</h1><div class="mt-1"><Tabs tabs={pages} label="Access" /></div>{/snippet}
-    <page.page />
-  </Frame>
+  <PageFrame title="Access" tabs={pages}><page.page /></PageFrame>
 {:else}
   <NotFound />
 {/if}

@@ -1,6 +1,5 @@
 <script lang="ts">
   // A user or client. What can explain a refusal comes first.
-  import ArrowLeft from "@lucide/svelte/icons/arrow-left";
   import { get, path } from "$lib/api";
   import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
@@ -9,11 +8,11 @@
   import { session } from "$lib/session.svelte";
   import type { ClientSummary } from "$lib/types";
   import Loaded from "../../components/Loaded.svelte";
+  import PageFrame from "../../components/PageFrame.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import Attention from "../console/Attention.svelte";
   import CallList from "../console/calls/CallList.svelte";
   import ClientTotals from "./ClientTotals.svelte";
-  import Frame from "./Frame.svelte";
   import KeyList from "./KeyList.svelte";
   import LimitUsageList from "./LimitUsageList.svelte";
   import Matrix from "./Matrix.svelte";
@@ -42,30 +41,25 @@
   {/each}
 {/snippet}
 
-<Frame title={name}>
-  {#snippet head()}
-    <a href={session.readsRecords ? "#/access" : "#/console"} class="text-muted hover:text-ink inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />{session.readsRecords ? "Users" : "Overview"}</a>
-    <h1 class="mt-1 truncate">{name === "_unknown" ? "Unknown client" : name}</h1>
-    <p class="text-muted pb-3 text-sm">{summary.data?.description}</p>
-  {/snippet}
+<svelte:head><title>{name} · Troupe</title></svelte:head>
+<PageFrame title={name} back={session.readsRecords ? { text: "Users", href: "#/access" } : { text: "Overview", href: "#/console" }} layout="max-w-[96rem] space-y-4">
+  {#snippet head()}<div class="min-w-0"><h1 class="truncate">{name}</h1><p class="text-muted text-sm">{summary.data?.description}</p></div>{/snippet}
   <Loaded resource={summary}>
     {#snippet children(client)}
-      <div class="space-y-4">
-        <Attention clients={client.counted_as} />
-        {#each client.namesakes as other (other)}
-          <p class="text-warn text-sm"><a class="link underline" href={clientHref(other)}>{other}</a> has or had one of this client's names, so totals and warnings can mix their calls.</p>
-        {/each}
-        {@render revoked(client, true)}
-        {#if client.caller}
-          <section class="panel" aria-label="Limits"><div class="panel-head"><h2>Limits</h2></div><LimitUsageList user={client.caller} /></section>
-          <KeyList {client} onchange={summary.read} />
-        {/if}
-        {@render revoked(client, false)}
-        {#if client.caller}<Matrix of={client.caller} />{/if}
-        {#if session.may("operator")}<ClientTotals {client} />{/if}
-        <section class="panel" aria-label="Latest calls"><CallList conditions={{ client: client.calls_filter }} limit={10} /></section>
-      </div>
+      <Attention clients={client.counted_as} />
+      {#each client.namesakes as other (other)}
+        <p class="text-warn text-sm"><a class="link underline" href={clientHref(other)}>{other}</a> has or had one of this client's names, so totals and warnings can mix their calls.</p>
+      {/each}
+      {@render revoked(client, true)}
+      {#if client.caller}
+        <section class="panel" aria-label="Limits"><div class="panel-head"><h2>Limits</h2></div><LimitUsageList user={client.caller} /></section>
+        <KeyList {client} onchange={summary.read} />
+      {/if}
+      {@render revoked(client, false)}
+      {#if client.caller}<Matrix of={client.caller} />{/if}
+      {#if session.may("operator")}<ClientTotals {client} />{/if}
+      <section class="panel" aria-label="Latest calls"><CallList conditions={{ client: client.calls_filter }} limit={10} /></section>
       {#if replacing}<NewKey owner={client.user ?? ""} named={replacing} onclose={() => (replacing = null)} oncreated={summary.read} />{/if}
     {/snippet}
   </Loaded>
-</Frame>
+</PageFrame>

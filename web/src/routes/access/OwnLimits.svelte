@@ -5,4 +5,4 @@
 </script>
 
 <svelte:head><title>My limits · Troupe</title></svelte:head>
-<PageFrame title="My limits" width="max-w-3xl"><div class="panel"><LimitUsageList /></div></PageFrame>
+<PageFrame title="My limits" layout="max-w-3xl"><div class="panel"><LimitUsageList /></div></PageFrame>

@@ -36,7 +36,7 @@
 </script>
 
 <svelte:head><title>Approvals · Troupe</title></svelte:head>
-<PageFrame title="Approvals" width="max-w-4xl">
+<PageFrame title="Approvals" layout="max-w-4xl">
   <div class="space-y-4">
     {#if approvals.error}<Problem error={approvals.error} what="The approvals could not be loaded" again={approvals.read} />{/if}
     {#if approvals.data}

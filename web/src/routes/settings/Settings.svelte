@@ -16,7 +16,7 @@
 
 <svelte:head><title>Settings · Troupe</title></svelte:head>
 {#if tab}
-  <PageFrame title="Settings" {tabs} width="max-w-3xl"><div class="space-y-4"><tab.page /></div></PageFrame>
+  <PageFrame title="Settings" {tabs} layout="max-w-3xl space-y-4"><tab.page /></PageFrame>
 {:else}
   <NotFound />
 {/if}
