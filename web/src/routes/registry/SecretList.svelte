@@ -10,8 +10,8 @@
   import { toasts } from "$lib/toasts.svelte";
   import type { SecretInfo } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
-  import Dialog from "../../components/Dialog.svelte";
   import Empty from "../../components/Empty.svelte";
+  import FormDialog from "../../components/FormDialog.svelte";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
   import SecretSources from "./SecretSources.svelte";
@@ -20,8 +20,6 @@
   const secrets = new Resource<SecretInfo[]>();
   let setting = $state<{ name: string; known: boolean } | null>(null);
   let value = $state("");
-  let saving = $state(false);
-  let error = $state<Error | null>(null);
   let removing = $state<string | null>(null);
 
   read();
@@ -32,26 +30,16 @@
   function close() {
     setting = null;
     value = "";
-    error = null;
   }
-  async function save(event: SubmitEvent) {
-    event.preventDefault();
-    if (!setting || saving) return;
-    saving = true;
-    error = null;
-    try {
-      const { name, known } = setting;
-      if (!known && secrets.data?.some((secret) => secret.name === name)) throw new Error(`The secret ${name} already exists. Choose another name, or replace that secret.`);
-      const saved = await put<SecretInfo>(path`/secrets/${name}`, { value });
-      const restarting = saved.restarted?.length ? `. Servers that restart with the new value: ${saved.restarted.join(", ")}` : "";
-      toasts.ok(`${name} saved${restarting}`);
-      close();
-      read();
-    } catch (reason) {
-      error = reason as Error;
-    } finally {
-      saving = false;
-    }
+  async function save() {
+    if (!setting) return;
+    const { name, known } = setting;
+    if (!known && secrets.data?.some((secret) => secret.name === name)) throw new Error(`The secret ${name} already exists. Choose another name, or replace that secret.`);
+    const saved = await put<SecretInfo>(path`/secrets/${name}`, { value });
+    const restarting = saved.restarted?.length ? `. Servers that restart with the new value: ${saved.restarted.join(", ")}` : "";
+    toasts.ok(`${name} saved${restarting}`);
+    close();
+    read();
   }
 </script>
 
@@ -93,26 +81,19 @@
 <SecretSources />
 
 {#if setting}
-  <Dialog title={setting.known ? `Replace ${setting.name}` : "Add secret"} onclose={close}>
-    <form id="{id}-form" class="space-y-4" onsubmit={save}>
-      {#if !setting.known}
-        <div>
-          <label class="label" for="{id}-name">Name</label>
-          <input id="{id}-name" class="field font-mono" required pattern="[A-Za-z0-9][A-Za-z0-9._\/\-]*" title="Letters, digits and . _ / - (begin with a letter or digit)" maxlength="200" placeholder="github-token" autocomplete="off" spellcheck="false" bind:value={setting.name} />
-        </div>
-      {/if}
+  <FormDialog title={setting.known ? `Replace ${setting.name}` : "Add secret"} onclose={close} action="Save" disabled={value === ""} onsubmit={save}>
+    {#if !setting.known}
       <div>
-        <label class="label" for="{id}-value">Value</label>
-        <input id="{id}-value" class="field font-mono" type="password" required autocomplete="new-password" bind:value />
-        <p class="hint">Troupe stores the value encrypted. The browser does not keep the value.</p>
+        <label class="label" for="{id}-name">Name</label>
+        <input id="{id}-name" class="field font-mono" required pattern="[A-Za-z0-9][A-Za-z0-9._\/\-]*" title="Letters, digits and . _ / - (begin with a letter or digit)" maxlength="200" placeholder="github-token" autocomplete="off" spellcheck="false" bind:value={setting.name} />
       </div>
-      {#if error}<Problem {error} />{/if}
-    </form>
-    {#snippet footer()}
-      <button type="button" class="btn" onclick={close}>Cancel</button>
-      <button type="submit" form="{id}-form" class="btn btn-primary" disabled={saving || value === ""}>{saving ? "Saving …" : "Save"}</button>
-    {/snippet}
-  </Dialog>
+    {/if}
+    <div>
+      <label class="label" for="{id}-value">Value</label>
+      <input id="{id}-value" class="field font-mono" type="password" required autocomplete="new-password" bind:value />
+      <p class="hint">Troupe stores the value encrypted. The browser does not keep the value.</p>
+    </div>
+  </FormDialog>
 {/if}
 {#if removing}
   {@const name = removing}
