@@ -10,14 +10,13 @@
   import { ago } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param, setParams } from "$lib/query";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { ListedLimit } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
+  import Table from "../../components/Table.svelte";
   import LimitDialog from "./LimitDialog.svelte";
 
   /** From this part on, the bar warns. */
@@ -52,59 +51,54 @@
     <p class="text-muted text-xs">Troupe refuses a call that exceeds any of these limits.</p>
     {#if session.may("admin")}<button type="button" class="btn btn-primary ml-auto" onclick={() => (adding = true)}><Plus class="size-4" aria-hidden="true" />Add limit</button>{/if}
   </div>
-  {#if list.error && !list.data}
-    <div class="p-4"><Problem error={list.error} what="The limits could not be loaded" again={list.read} /></div>
-  {:else if !list.data}
-    <Loading label="Loading limits" />
+  {#if !list.data}
+    <Pending error={list.error} what="limits" again={list.read} />
   {:else if list.data.length === 0}
     <Empty title="No limits yet" icon={Gauge}>A limit restricts the number, concurrency or cost of tool calls, or the tokens or cost of language models. A limit can apply to all calls, or only to those of a user, group, key, server or tool.</Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("Limits")}>
-      <table class="table">
-        <caption class="sr-only">Limits</caption>
-        <thead>
-          <tr>
-            <th scope="col">Limit</th>
-            <th scope="col" class="hidden md:table-cell">Applies to</th>
-            <th scope="col">Current usage</th>
-            <th scope="col" class="num hidden lg:table-cell">Last changed</th>
-            <th scope="col"><span class="sr-only">Actions</span></th>
-          </tr>
-        </thead>
-        <tbody>
-          {#each list.data as limit (limit.name)}
-            {@const usage = usageText(limit)}
-            {@const part = usedPart(limit)}
-            {@const client = clientOf(limit)}
-            <tr {...limit.name === param("show") && MARKED_IN_VIEW}>
-              <td class="min-w-32 break-words">
-                <span class="font-medium">{limit.name}</span> <Managed table="limits" name={limit.name} />
-                <span class="text-muted block text-xs">{limitText(limit.definition)}</span>
-                <span class="text-muted block text-xs md:hidden">{conditionsText(limit.definition)}</span>
-              </td>
-              <td class="text-muted hidden break-words md:table-cell">{conditionsText(limit.definition)}</td>
-              <td class="min-w-24">
-                {#if usage}
-                  <span class="block text-xs break-words tabular-nums">{#if client}<a class="link" href={clientHref(client)}>{usage}</a>{:else}{usage}{/if}</span>
-                  <span class="bg-line mt-1 block h-1.5 max-w-40 overflow-hidden rounded-full" aria-hidden="true">
-                    <span class={["block h-full rounded-full", part >= 1 ? "bg-bad" : part >= NEARLY_USED ? "bg-warn" : "bg-accent"]} style:width="{part * 100}%"></span>
-                  </span>
-                {:else}<span class="text-faint">–</span>{/if}
-              </td>
-              <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {limit.updated_by}">{ago(limit.updated_at, now())}</td>
-              <td class="text-right">
-                <span class="inline-flex flex-wrap justify-end gap-1">
-                  {#if session.may("admin")}
-                    <button type="button" class="btn btn-small" aria-label="Edit {limit.name}" onclick={() => (editing = limit)}>Edit</button>
-                    <button type="button" class="btn btn-small btn-danger" aria-label="Remove {limit.name}" onclick={() => (removing = limit.name)}>Remove</button>
-                  {/if}
+    <Table label="Limits">
+      <thead>
+        <tr>
+          <th scope="col">Limit</th>
+          <th scope="col" class="hidden md:table-cell">Applies to</th>
+          <th scope="col">Current usage</th>
+          <th scope="col" class="num hidden lg:table-cell">Last changed</th>
+          <th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each list.data as limit (limit.name)}
+          {@const usage = usageText(limit)}
+          {@const part = usedPart(limit)}
+          {@const client = clientOf(limit)}
+          <tr {...limit.name === param("show") && MARKED_IN_VIEW}>
+            <td class="min-w-32 break-words">
+              <span class="font-medium">{limit.name}</span> <Managed table="limits" name={limit.name} />
+              <span class="text-muted block text-xs">{limitText(limit.definition)}</span>
+              <span class="text-muted block text-xs md:hidden">{conditionsText(limit.definition)}</span>
+            </td>
+            <td class="text-muted hidden break-words md:table-cell">{conditionsText(limit.definition)}</td>
+            <td class="min-w-24">
+              {#if usage}
+                <span class="block text-xs break-words tabular-nums">{#if client}<a class="link" href={clientHref(client)}>{usage}</a>{:else}{usage}{/if}</span>
+                <span class="bg-line mt-1 block h-1.5 max-w-40 overflow-hidden rounded-full" aria-hidden="true">
+                  <span class={["block h-full rounded-full", part >= 1 ? "bg-bad" : part >= NEARLY_USED ? "bg-warn" : "bg-accent"]} style:width="{part * 100}%"></span>
                 </span>
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+              {:else}<span class="text-faint">–</span>{/if}
+            </td>
+            <td class="num text-muted hidden whitespace-nowrap lg:table-cell" title="Changed by {limit.updated_by}">{ago(limit.updated_at, now())}</td>
+            <td class="text-right">
+              <span class="inline-flex flex-wrap justify-end gap-1">
+                {#if session.may("admin")}
+                  <button type="button" class="btn btn-small" aria-label="Edit {limit.name}" onclick={() => (editing = limit)}>Edit</button>
+                  <button type="button" class="btn btn-small btn-danger" aria-label="Remove {limit.name}" onclick={() => (removing = limit.name)}>Remove</button>
+                {/if}
+              </span>
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
   {/if}
 </section>
 

@@ -5,11 +5,10 @@
   import { now } from "$lib/clock.svelte";
   import { ahead, moment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
-  import Loading from "../../components/Loading.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
 
   let { user }: { user?: string } = $props();
 
@@ -18,41 +17,36 @@
   const usedUpFirst = $derived((list.data ?? []).toSorted((one, other) => Number(other.left === 0) - Number(one.left === 0)));
 </script>
 
-{#if list.error && !list.data}
-  <div class="p-4"><Problem error={list.error} what="The limits could not be loaded" again={list.read} /></div>
-{:else if !list.data}
-  <Loading label="Loading limits" />
+{#if !list.data}
+  <Pending error={list.error} what="limits" again={list.read} />
 {:else if list.data.length === 0}
   <p class="text-muted px-4 py-3 text-sm">No limits apply</p>
 {:else}
-  <div class="scroll-x" {@attach scrollable(title)}>
-    <table class="table">
-      <caption class="sr-only">{title}</caption>
-      <thead>
+  <Table label={title}>
+    <thead>
+      <tr>
+        <th scope="col">Limit</th>
+        <th scope="col" class="num">Used</th>
+        <th scope="col" class="num">Left</th>
+        <th scope="col" class="num">Renews</th>
+      </tr>
+    </thead>
+    <tbody>
+      {#each usedUpFirst as limit (`${limit.name}/${limit.key}`)}
+        {@const href = `#/access/limits?show=${encodeURIComponent(limit.name)}`}
         <tr>
-          <th scope="col">Limit</th>
-          <th scope="col" class="num">Used</th>
-          <th scope="col" class="num">Left</th>
-          <th scope="col" class="num">Renews</th>
+          <td class="min-w-32 break-words">
+            {#if session.readsRecords}<a class="link font-medium" {href}>{limit.name}</a>{:else}<span class="font-medium">{limit.name}</span>{/if}
+            {#if limit.left === 0}<StatusBadge status="used_up" />{/if}
+            {#if session.may("admin")}<a class="btn btn-small ml-2" href="{href}&edit=true" aria-label="Edit {limit.name}">Edit</a>{/if}
+            <span class="text-muted block text-xs">{limitText(limit.definition)}{limit.shared ? ", shared with other users" : ""}</span>
+            <span class="text-muted block text-xs">{conditionsText({ ...limit.definition, key: limit.key })}</span>
+          </td>
+          <td class="num">{amountText(limit.used)}</td>
+          <td class={["num", limit.left === 0 && "text-bad font-medium"]}>{amountText(limit.left)}</td>
+          <td class="num text-muted whitespace-nowrap" title={limit.renews_at && moment(limit.renews_at)}>{limit.renews_at ? ahead(limit.renews_at, now()) : "–"}</td>
         </tr>
-      </thead>
-      <tbody>
-        {#each usedUpFirst as limit (`${limit.name}/${limit.key}`)}
-          {@const href = `#/access/limits?show=${encodeURIComponent(limit.name)}`}
-          <tr>
-            <td class="min-w-32 break-words">
-              {#if session.readsRecords}<a class="link font-medium" {href}>{limit.name}</a>{:else}<span class="font-medium">{limit.name}</span>{/if}
-              {#if limit.left === 0}<StatusBadge status="used_up" />{/if}
-              {#if session.may("admin")}<a class="btn btn-small ml-2" href="{href}&edit=true" aria-label="Edit {limit.name}">Edit</a>{/if}
-              <span class="text-muted block text-xs">{limitText(limit.definition)}{limit.shared ? ", shared with other users" : ""}</span>
-              <span class="text-muted block text-xs">{conditionsText({ ...limit.definition, key: limit.key })}</span>
-            </td>
-            <td class="num">{amountText(limit.used)}</td>
-            <td class={["num", limit.left === 0 && "text-bad font-medium"]}>{amountText(limit.left)}</td>
-            <td class="num text-muted whitespace-nowrap" title={limit.renews_at && moment(limit.renews_at)}>{limit.renews_at ? ahead(limit.renews_at, now()) : "–"}</td>
-          </tr>
-        {/each}
-      </tbody>
-    </table>
-  </div>
+      {/each}
+    </tbody>
+  </Table>
 {/if}

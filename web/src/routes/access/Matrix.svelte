@@ -9,10 +9,10 @@
   import { clientHref, serverHref } from "$lib/console/addresses";
   import { polled } from "$lib/polled.svelte";
   import { param } from "$lib/query";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
+  import Table from "../../components/Table.svelte";
 
   /** The caller, on a page that is about one. */
   let { of }: { of?: string } = $props();
@@ -79,30 +79,27 @@
     {#if columns.length < callers.length || rows.length < servers.length}
       <p class="text-muted px-4 pb-3 text-sm">The table shows {rows.length} of {servers.length} servers and {columns.length} of {callers.length} groups. Search for the others.</p>
     {/if}
-    <div class="scroll-x" {@attach scrollable("Rights")}>
-      <table class="table">
-        <caption class="sr-only">Permitted calls by server and caller</caption>
-        <thead>
-          <tr><th scope="col">Server</th>{#each columns as column (column.caller)}<th scope="col">{#if caller && !of && session.readsRecords}<a class="link" href={clientHref(column.caller)}>{column.caller}</a>{:else}{nameOf(column.caller)}{/if}</th>{/each}{#if caller}<th scope="col">Rules</th>{/if}</tr>
-        </thead>
-        <tbody>
-          {#each rows as { name, index } (name)}
-            <tr>
-              <td role="rowheader" class="bg-surface sticky left-0 font-medium"><a class="link" href={name.startsWith("virtual/") ? `#/registry/${name}` : serverHref(name)}>{name}</a></td>
-              {#each columns as column (column.caller)}
-                {@const calls = column.calls[index]}
-                {@const deciding = (column.rules[index] ?? []).flatMap((id) => rules.data?.get(id) ?? [])}
-                <td class={calls === "all" ? "bg-ok-soft text-ok" : calls ? "bg-warn-soft min-w-40 text-xs" : "text-muted"}>
-                  {#if deciding[0] && !caller}<a class="underline" href="#/access/rules?show={deciding[0].id}">{calls || "none"}</a>{:else}{calls || "none"}{/if}
-                </td>
-                {#if caller}
-                  <td class="min-w-48 text-xs">{#each deciding as rule (rule.id)}<a class="link block w-fit py-1" href="#/access/rules?show={rule.id}">{rule.effect} {rule.callers.join(", ")} at {coverageText(rule)}</a>{:else}–{/each}</td>
-                {/if}
-              {/each}
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+    <Table label="Rights" caption="Permitted calls by server and caller">
+      <thead>
+        <tr><th scope="col">Server</th>{#each columns as column (column.caller)}<th scope="col">{#if caller && !of && session.readsRecords}<a class="link" href={clientHref(column.caller)}>{column.caller}</a>{:else}{nameOf(column.caller)}{/if}</th>{/each}{#if caller}<th scope="col">Rules</th>{/if}</tr>
+      </thead>
+      <tbody>
+        {#each rows as { name, index } (name)}
+          <tr>
+            <td role="rowheader" class="bg-surface sticky left-0 font-medium"><a class="link" href={name.startsWith("virtual/") ? `#/registry/${name}` : serverHref(name)}>{name}</a></td>
+            {#each columns as column (column.caller)}
+              {@const calls = column.calls[index]}
+              {@const deciding = (column.rules[index] ?? []).flatMap((id) => rules.data?.get(id) ?? [])}
+              <td class={calls === "all" ? "bg-ok-soft text-ok" : calls ? "bg-warn-soft min-w-40 text-xs" : "text-muted"}>
+                {#if deciding[0] && !caller}<a class="underline" href="#/access/rules?show={deciding[0].id}">{calls || "none"}</a>{:else}{calls || "none"}{/if}
+              </td>
+              {#if caller}
+                <td class="min-w-48 text-xs">{#each deciding as rule (rule.id)}<a class="link block w-fit py-1" href="#/access/rules?show={rule.id}">{rule.effect} {rule.callers.join(", ")} at {coverageText(rule)}</a>{:else}–{/each}</td>
+              {/if}
+            {/each}
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
   {/if}
 </section>

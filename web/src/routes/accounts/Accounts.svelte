@@ -13,8 +13,8 @@
   import type { ServerAccount } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import PageFrame from "../../components/PageFrame.svelte";
+  import Pending from "../../components/Pending.svelte";
   import Problem from "../../components/Problem.svelte";
   import AccountRow from "./AccountRow.svelte";
   import ConnectAccount from "./ConnectAccount.svelte";
@@ -128,10 +128,8 @@
     <p class="panel-head text-muted text-sm">
       {user === null ? "Calls to these MCP servers use your own account." : `Calls to these MCP servers use ${user}'s own account.`}
     </p>
-    {#if list.error && !list.data}
-      <div class="p-4"><Problem error={list.error} what="The accounts could not be loaded" again={read} /></div>
-    {:else if !list.data}
-      <Loading label="Loading accounts" />
+    {#if !list.data}
+      <Pending error={list.error} what="accounts" again={read} />
     {:else if list.data.length === 0}
       <Empty title="No server requires an account" icon={Plug}>
         {#if session.may("admin")}To let people use their own accounts, edit a server in the registry and choose “Each caller's own account”.{/if}

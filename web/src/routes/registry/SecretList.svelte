@@ -5,8 +5,7 @@
   import { del, path, put } from "$lib/api";
   import { now } from "$lib/clock.svelte";
   import { ago } from "$lib/format";
-  import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
+  import { polled } from "$lib/polled.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import type { SecretInfo } from "$lib/types";
   import Confirm from "../../components/Confirm.svelte";
@@ -14,19 +13,15 @@
   import FormDialog from "../../components/FormDialog.svelte";
   import Loading from "../../components/Loading.svelte";
   import Problem from "../../components/Problem.svelte";
+  import Table from "../../components/Table.svelte";
   import SecretSources from "./SecretSources.svelte";
 
   const id = $props.id();
-  const secrets = new Resource<SecretInfo[]>();
+  const secrets = polled(() => null, (signal) => readAll<SecretInfo>("/secrets", { signal }));
   let setting = $state<{ name: string; known: boolean } | null>(null);
   let value = $state("");
   let removing = $state<string | null>(null);
 
-  read();
-
-  function read() {
-    void secrets.load((signal) => readAll<SecretInfo>("/secrets", { signal }));
-  }
   function close() {
     setting = null;
     value = "";
@@ -39,7 +34,7 @@
     const restarting = saved.restarted?.length ? `. Servers that restart with the new value: ${saved.restarted.join(", ")}` : "";
     toasts.ok(`${name} saved${restarting}`);
     close();
-    read();
+    secrets.read();
   }
 </script>
 
@@ -50,31 +45,29 @@
     <button type="button" class="btn btn-primary ml-auto" onclick={() => (setting = { name: "", known: false })}><Plus class="size-4" aria-hidden="true" />Add secret</button>
   </div>
   {#if secrets.error}
-    <div class="p-4"><Problem error={secrets.error} again={read} /></div>
+    <div class="p-4"><Problem error={secrets.error} again={secrets.read} /></div>
   {:else if !secrets.data}
     <Loading />
   {:else if secrets.data.length === 0}
     <Empty title="No secrets yet" icon={Lock}>Add passwords and tokens here, and refer to them by name in the settings of servers.</Empty>
   {:else}
-    <div class="scroll-x" {@attach scrollable("Secrets")}>
-      <table class="table">
-        <thead><tr><th scope="col">Name</th><th scope="col">Used by</th><th scope="col" class="num">Last changed</th><th scope="col" class="num">Last used</th><th scope="col"><span class="sr-only">Actions</span></th></tr></thead>
-        <tbody>
-          {#each secrets.data as secret (secret.name)}
-            <tr>
-              <td class="font-mono text-xs">{secret.name}</td>
-              <td class="text-muted text-xs">{secret.used_by.join(", ") || "–"}</td>
-              <td class="num text-muted whitespace-nowrap">{ago(secret.updated_at, now())}</td>
-              <td class="num text-muted whitespace-nowrap">{ago(secret.last_used_at, now())}</td>
-              <td class="text-right whitespace-nowrap">
-                <button type="button" class="btn btn-small" aria-label="Replace {secret.name}" onclick={() => (setting = { name: secret.name, known: true })}>Replace</button>
-                <button type="button" class="btn btn-small btn-danger" aria-label="Remove {secret.name}" onclick={() => (removing = secret.name)}>Remove</button>
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+    <Table label="Secrets">
+      <thead><tr><th scope="col">Name</th><th scope="col">Used by</th><th scope="col" class="num">Last changed</th><th scope="col" class="num">Last used</th><th scope="col"><span class="sr-only">Actions</span></th></tr></thead>
+      <tbody>
+        {#each secrets.data as secret (secret.name)}
+          <tr>
+            <td class="font-mono text-xs">{secret.name}</td>
+            <td class="text-muted text-xs">{secret.used_by.join(", ") || "–"}</td>
+            <td class="num text-muted whitespace-nowrap">{ago(secret.updated_at, now())}</td>
+            <td class="num text-muted whitespace-nowrap">{ago(secret.last_used_at, now())}</td>
+            <td class="text-right whitespace-nowrap">
+              <button type="button" class="btn btn-small" aria-label="Replace {secret.name}" onclick={() => (setting = { name: secret.name, known: true })}>Replace</button>
+              <button type="button" class="btn btn-small btn-danger" aria-label="Remove {secret.name}" onclick={() => (removing = secret.name)}>Remove</button>
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
   {/if}
 </section>
 
@@ -104,7 +97,7 @@
     onclose={() => (removing = null)}
     onconfirm={async () => {
       await del(path`/secrets/${name}`);
-      read();
+      secrets.read();
     }}
   >
     <p>Servers that use this secret stop working until you add the secret again.</p>

@@ -16,19 +16,18 @@
   import { polled } from "$lib/polled.svelte";
   import { addsFromAddress, param, setParams } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { session } from "$lib/session.svelte";
   import type { Sort } from "$lib/sort";
   import { toasts } from "$lib/toasts.svelte";
   import type { CallHistory, LiveEvent, NodeStatus, Page, ServerSummary } from "$lib/types";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import Menu from "../../components/Menu.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import QuerySearch from "../../components/QuerySearch.svelte";
   import SortHead from "../../components/SortHead.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
+  import Table from "../../components/Table.svelte";
   import AddServer from "./AddServer.svelte";
   import EditServer from "./EditServer.svelte";
   import RemoveServer from "./RemoveServer.svelte";
@@ -138,76 +137,71 @@
 </div>
 
 <section class="panel" aria-label="Servers" aria-busy={page.loading}>
-  {#if page.error && !page.data}
-    <div class="p-4"><Problem error={page.error} what="The servers could not be loaded" again={() => read(query)} /></div>
-  {:else if !page.data}
-    <Loading label="Loading servers" />
+  {#if !page.data}
+    <Pending error={page.error} what="servers" again={() => read(query)} />
   {:else if shown.length === 0 && !page.data.next_cursor && (asked || filter)}
     <Empty title="No matching servers" icon={Server}>
       Try other search terms, or <button type="button" class="link" onclick={() => setParams({ search: "", status: "" })}>show all</button>.
     </Empty>
   {:else}
     {@const total = plural(page.data.total - page.data.items.length + shown.length, "server")}
-    <div class="scroll-x" {@attach scrollable("Servers")}>
-      <table class="table">
-        <caption class="sr-only">{total}</caption>
-        <thead>
+    <Table label="Servers" caption={total}>
+      <thead>
+        <tr>
+          <SortHead column="status" text="Status" bind:sort class="w-28" />
+          <SortHead column="name" text="Server" bind:sort />
+          <th scope="col" class="hidden lg:table-cell">Endpoint</th>
+          <th scope="col" class="hidden xl:table-cell">Protocol</th>
+          <th scope="col" class="num hidden sm:table-cell">Tools</th>
+          {#if calls}<th scope="col" class="num hidden sm:table-cell">Calls 24 h</th><th scope="col" class="num hidden sm:table-cell">Without result</th>{/if}
+          <SortHead column="latency" text="Health check" bind:sort number class="hidden md:table-cell" />
+          <SortHead column="last_active" text="Last response" bind:sort number class="hidden md:table-cell" />
+          <th scope="col"><span class="sr-only">Actions</span></th>
+        </tr>
+      </thead>
+      <tbody>
+        {#each shown as server (server.name)}
+          {@const group = calls?.get(server.name)}
+          {@const missed = group ? withoutResult(group) : 0}
           <tr>
-            <SortHead column="status" text="Status" bind:sort class="w-28" />
-            <SortHead column="name" text="Server" bind:sort />
-            <th scope="col" class="hidden lg:table-cell">Endpoint</th>
-            <th scope="col" class="hidden xl:table-cell">Protocol</th>
-            <th scope="col" class="num hidden sm:table-cell">Tools</th>
-            {#if calls}<th scope="col" class="num hidden sm:table-cell">Calls 24 h</th><th scope="col" class="num hidden sm:table-cell">Without result</th>{/if}
-            <SortHead column="latency" text="Health check" bind:sort number class="hidden md:table-cell" />
-            <SortHead column="last_active" text="Last response" bind:sort number class="hidden md:table-cell" />
-            <th scope="col"><span class="sr-only">Actions</span></th>
-          </tr>
-        </thead>
-        <tbody>
-          {#each shown as server (server.name)}
-            {@const group = calls?.get(server.name)}
-            {@const missed = group ? withoutResult(group) : 0}
-            <tr>
-              <td><StatusBadge status={cluster.stateOf(server)} detail={server.last_error} /></td>
-              <td class="w-full max-w-0 min-w-40 lg:w-[40%]">
-                <span class="flex items-center gap-2"><a href={serverHref(server.name)} class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="servers" name={server.name} /></span>
-                <span class="text-muted block truncate text-xs" title={descriptionOf(server)}>
-                  {server.starting ? startText(server.starting, now()) : descriptionOf(server) || (server.title && server.title !== server.name ? server.name : "")}
+            <td><StatusBadge status={cluster.stateOf(server)} detail={server.last_error} /></td>
+            <td class="w-full max-w-0 min-w-40 lg:w-[40%]">
+              <span class="flex items-center gap-2"><a href={serverHref(server.name)} class="hover:text-accent grow truncate font-medium">{server.title || server.name}</a><Managed table="servers" name={server.name} /></span>
+              <span class="text-muted block truncate text-xs" title={descriptionOf(server)}>
+                {server.starting ? startText(server.starting, now()) : descriptionOf(server) || (server.title && server.title !== server.name ? server.name : "")}
+              </span>
+            </td>
+            <td class="hidden max-w-72 lg:table-cell">
+              {#if server.endpoint}
+                <span class="text-muted flex items-center gap-2 text-xs" title={server.endpoint}>
+                  {#if server.transport === "stdio"}<Terminal class="size-3.5 shrink-0" aria-label="Command" />{:else}<Globe class="size-3.5 shrink-0" aria-label="URL" />{/if}
+                  <code class="truncate font-mono">{server.endpoint}</code>
                 </span>
-              </td>
-              <td class="hidden max-w-72 lg:table-cell">
-                {#if server.endpoint}
-                  <span class="text-muted flex items-center gap-2 text-xs" title={server.endpoint}>
-                    {#if server.transport === "stdio"}<Terminal class="size-3.5 shrink-0" aria-label="Command" />{:else}<Globe class="size-3.5 shrink-0" aria-label="URL" />{/if}
-                    <code class="truncate font-mono">{server.endpoint}</code>
-                  </span>
-                {:else}<span class="text-faint text-xs">{isBuiltIn(server) ? "built in" : "not set up"}</span>{/if}
-              </td>
-              <td class="hidden text-xs whitespace-nowrap xl:table-cell">{protocolOf(server.era)}</td>
-              <td class="num hidden sm:table-cell">{count(server.tools_count)}</td>
-              {#if calls}<td class="num hidden sm:table-cell">{count(group?.calls ?? 0)}</td><td class={["num hidden sm:table-cell", missed > 0 && "text-bad font-semibold"]}>{count(missed)}</td>{/if}
-              <td class="num hidden md:table-cell">{duration(server.latency_ms)}</td>
-              <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.last_active, now())}</td>
-              <td class="w-10">
-                <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
-                  {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
-                  {#snippet children(close)}
-                    {@const item = "btn btn-quiet w-full justify-start"}
-                    <button type="button" class={item} onclick={() => push(serverHref(server.name).slice(1))}>View</button>
-                    {#if mayEdit && !isBuiltIn(server)}
-                      <button type="button" class={item} onclick={() => (close(), (editing = server.name))}>Edit</button>
-                      <button type="button" class={item} onclick={() => (close(), (switching = { name: server.name, enabled: !server.enabled }))}>{server.enabled ? "Disable" : "Enable"}</button>
-                      <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
-                    {/if}
-                  {/snippet}
-                </Menu>
-              </td>
-            </tr>
-          {/each}
-        </tbody>
-      </table>
-    </div>
+              {:else}<span class="text-faint text-xs">{isBuiltIn(server) ? "built in" : "not set up"}</span>{/if}
+            </td>
+            <td class="hidden text-xs whitespace-nowrap xl:table-cell">{protocolOf(server.era)}</td>
+            <td class="num hidden sm:table-cell">{count(server.tools_count)}</td>
+            {#if calls}<td class="num hidden sm:table-cell">{count(group?.calls ?? 0)}</td><td class={["num hidden sm:table-cell", missed > 0 && "text-bad font-semibold"]}>{count(missed)}</td>{/if}
+            <td class="num hidden md:table-cell">{duration(server.latency_ms)}</td>
+            <td class="num text-muted hidden whitespace-nowrap md:table-cell">{ago(server.last_active, now())}</td>
+            <td class="w-10">
+              <Menu label="Actions for {server.name}" triggerClass="btn btn-quiet btn-small btn-icon">
+                {#snippet trigger()}<EllipsisVertical class="size-4" aria-hidden="true" />{/snippet}
+                {#snippet children(close)}
+                  {@const item = "btn btn-quiet w-full justify-start"}
+                  <button type="button" class={item} onclick={() => push(serverHref(server.name).slice(1))}>View</button>
+                  {#if mayEdit && !isBuiltIn(server)}
+                    <button type="button" class={item} onclick={() => (close(), (editing = server.name))}>Edit</button>
+                    <button type="button" class={item} onclick={() => (close(), (switching = { name: server.name, enabled: !server.enabled }))}>{server.enabled ? "Disable" : "Enable"}</button>
+                    <button type="button" class="{item} text-bad" onclick={() => (close(), (removing = server.name))}>Remove</button>
+                  {/if}
+                {/snippet}
+              </Menu>
+            </td>
+          </tr>
+        {/each}
+      </tbody>
+    </Table>
     {#if !asked && !filter && page.data.items.every(isBuiltIn)}
       <Empty title="No servers added yet" icon={Server}>
         {#if mayEdit}Install an MCP server from the <a class="link" href="#/registry/catalog">catalogue</a>, add one by its URL or command, or import the configuration of an MCP client.

@@ -11,10 +11,9 @@
   import { toasts } from "$lib/toasts.svelte";
   import type { ServerDetail } from "$lib/types";
   import JsonView from "../../components/JsonView.svelte";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import PageFrame from "../../components/PageFrame.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import StatusBadge from "../../components/StatusBadge.svelte";
   import UpgradeDialog from "../catalog/UpgradeDialog.svelte";
   import EditServer from "./EditServer.svelte";
@@ -120,10 +119,8 @@
   {/snippet}
   {#if mayEdit}<ToolChangeNote server={name} />{/if}
   {#if showsRefusals}<Refusals {name} refused={server.data?.refusals ?? []} onchanged={read} />{/if}
-  {#if server.error && !server.data}
-    <Problem error={server.error} what="The server could not be loaded" again={read} />
-  {:else if !server.data}
-    <Loading label="Loading {name}" />
+  {#if !server.data}
+    <Pending error={server.error} what="server" again={read} />
   {:else if tab === "overview"}
     <div class="space-y-4"><ServerOverview server={server.data} onmoved={read} /></div>
   {:else if tab === "tools" || tab === "resources" || tab === "prompts"}

@@ -9,8 +9,7 @@
   import { callAgain, type OfferSource, ofServer, schemaOfPrompt } from "$lib/offers";
   import { Resource } from "$lib/resource.svelte";
   import Empty from "../../components/Empty.svelte";
-  import Loading from "../../components/Loading.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import Search from "../../components/Search.svelte";
   import TryForm, { type Offer } from "./TryForm.svelte";
 
@@ -65,10 +64,8 @@
   }
 </script>
 
-{#if offers.error && !offers.data}
-  <Problem error={offers.error} what="The {kind} could not be loaded" again={read} />
-{:else if !offers.data}
-  <Loading label="Loading the {kind} of {name}" />
+{#if !offers.data}
+  <Pending error={offers.error} what="{kind}" again={read} />
 {:else if offers.data.length === 0}
   <div class="panel"><Empty title="No {kind}" icon={Wrench}>{name} has no {kind}.</Empty></div>
 {:else}

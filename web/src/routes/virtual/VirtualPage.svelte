@@ -6,10 +6,9 @@
   import { session } from "$lib/session.svelte";
   import type { VirtualDetail, VirtualSummary } from "$lib/types";
   import { virtualServers } from "$lib/virtual/api";
-  import Loading from "../../components/Loading.svelte";
   import Managed from "../../components/Managed.svelte";
   import PageFrame from "../../components/PageFrame.svelte";
-  import Problem from "../../components/Problem.svelte";
+  import Pending from "../../components/Pending.svelte";
   import TryList from "../registry/TryList.svelte";
   import RemoveVirtual from "./RemoveVirtual.svelte";
   import VirtualOverview from "./VirtualOverview.svelte";
@@ -61,10 +60,8 @@
       </div>
     {/if}
   {/snippet}
-  {#if server.error && !server.data}
-    <Problem error={server.error} what="The virtual server could not be loaded" again={read} />
-  {:else if !server.data || !source}
-    <Loading label="Loading {name}" />
+  {#if !server.data || !source}
+    <Pending error={server.error} what="virtual server" again={read} />
   {:else if tab === "tools" || tab === "resources" || tab === "prompts"}
     {#key `${name}/${tab}`}<TryList {name} kind={tab} {source} />{/key}
   {:else}

@@ -9,7 +9,6 @@
   import { ago, count, duration, micros, moment, plural, rate, timeOrMoment } from "$lib/format";
   import { differences } from "$lib/json/lines";
   import { polled } from "$lib/polled.svelte";
-  import { scrollable } from "$lib/scrollable";
   import { toasts } from "$lib/toasts.svelte";
   import type { ActorCommand, ActorCommandResponse, ActorDetail } from "$lib/types";
   import Confirm from "../../../components/Confirm.svelte";
@@ -17,6 +16,7 @@
   import JsonView from "../../../components/JsonView.svelte";
   import Loaded from "../../../components/Loaded.svelte";
   import StatusBadge from "../../../components/StatusBadge.svelte";
+  import Table from "../../../components/Table.svelte";
   import ActorState from "./ActorState.svelte";
   import Branches from "./Branches.svelte";
 
@@ -181,22 +181,20 @@
       {#if recent.length === 0}
         <p class="text-muted p-4 text-sm">No messages yet</p>
       {:else}
-        <div class="scroll-x" {@attach scrollable("Latest messages")}>
-          <table class="table">
-            <thead><tr><th scope="col">Message</th><th scope="col" class="num">Time</th><th scope="col" class="num">Waiting time</th><th scope="col" class="num">Handling time</th><th scope="col">Trace</th></tr></thead>
-            <tbody>
-              {#each recent as message, index (index)}
-                <tr>
-                  <td class="font-mono text-xs">{message.message}</td>
-                  <td class="num text-muted">{timeOrMoment(message.at, now())}</td>
-                  <td class="num">{micros(message.waited_us)}</td>
-                  <td class="num">{micros(message.handled_us)}</td>
-                  <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{message.correlation_id}">{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
-                </tr>
-              {/each}
-            </tbody>
-          </table>
-        </div>
+        <Table label="Latest messages">
+          <thead><tr><th scope="col">Message</th><th scope="col" class="num">Time</th><th scope="col" class="num">Waiting time</th><th scope="col" class="num">Handling time</th><th scope="col">Trace</th></tr></thead>
+          <tbody>
+            {#each recent as message, index (index)}
+              <tr>
+                <td class="font-mono text-xs">{message.message}</td>
+                <td class="num text-muted">{timeOrMoment(message.at, now())}</td>
+                <td class="num">{micros(message.waited_us)}</td>
+                <td class="num">{micros(message.handled_us)}</td>
+                <td>{#if message.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{message.correlation_id}">{message.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
+              </tr>
+            {/each}
+          </tbody>
+        </Table>
       {/if}
     </section>
   </div>

@@ -7,11 +7,11 @@
   import { ago, count } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param } from "$lib/query";
-  import { scrollable } from "$lib/scrollable";
   import type { DeadLetter, DeadLetters } from "$lib/types";
   import Empty from "../../../components/Empty.svelte";
   import Loaded from "../../../components/Loaded.svelte";
   import StatusBadge from "../../../components/StatusBadge.svelte";
+  import Table from "../../../components/Table.svelte";
 
   const REFRESH_MS = 3000;
   const letters = polled(REFRESH_MS, (signal) => get<DeadLetters>("/dead-letters", { node: param("node") }, { signal }));
@@ -36,23 +36,21 @@
       <p class="text-muted text-sm">Dead letters are messages between actors that could not be delivered.</p>
       <section class="panel" aria-label="Latest dead letters">
         <div class="panel-head"><h2>Latest dead letters</h2><span class="text-muted text-xs tabular-nums">{count(total)} since {cluster.several ? "the nodes" : "the node"} started</span></div>
-        <div class="scroll-x" {@attach scrollable("Dead letters")}>
-          <table class="table">
-            <thead><tr><th scope="col">Message</th><th scope="col">Recipient</th><th scope="col">Reason</th><th scope="col" class="num">Count</th><th scope="col" class="num">Last</th><th scope="col">Last trace</th></tr></thead>
-            <tbody>
-              {#each grouped(items) as [key, letter] (key)}
-                <tr>
-                  <td class="font-mono text-xs">{letter.message}</td>
-                  <td><a class="hover:text-accent font-mono text-xs" href={actorHref(letter.actor, letter.node)}>{letter.actor}</a> {#if cluster.several}<span class="text-muted text-xs">on {cluster.nameOf(letter.node)}</span>{/if}</td>
-                  <td><StatusBadge status={letter.reason} bare /></td>
-                  <td class="num">{count(letter.times)}</td>
-                  <td class="num text-muted whitespace-nowrap">{ago(letter.at, now())}</td>
-                  <td>{#if letter.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{letter.correlation_id}">{letter.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
-                </tr>
-              {/each}
-            </tbody>
-          </table>
-        </div>
+        <Table label="Dead letters">
+          <thead><tr><th scope="col">Message</th><th scope="col">Recipient</th><th scope="col">Reason</th><th scope="col" class="num">Count</th><th scope="col" class="num">Last</th><th scope="col">Last trace</th></tr></thead>
+          <tbody>
+            {#each grouped(items) as [key, letter] (key)}
+              <tr>
+                <td class="font-mono text-xs">{letter.message}</td>
+                <td><a class="hover:text-accent font-mono text-xs" href={actorHref(letter.actor, letter.node)}>{letter.actor}</a> {#if cluster.several}<span class="text-muted text-xs">on {cluster.nameOf(letter.node)}</span>{/if}</td>
+                <td><StatusBadge status={letter.reason} bare /></td>
+                <td class="num">{count(letter.times)}</td>
+                <td class="num text-muted whitespace-nowrap">{ago(letter.at, now())}</td>
+                <td>{#if letter.correlation_id}<a class="link font-mono text-xs" href="#/console/traces/{letter.correlation_id}">{letter.correlation_id.slice(0, 8)}</a>{:else}<span class="text-faint">–</span>{/if}</td>
+              </tr>
+            {/each}
+          </tbody>
+        </Table>
       </section>
     {/if}
   {/snippet}
