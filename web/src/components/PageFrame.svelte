@@ -10,7 +10,7 @@
 </script>
 
 <div class="flex h-full min-h-0 flex-col">
-  <header class={["bg-surface px-4 md:px-6", !isCompact && "pt-3", !tabs && "pb-3"]}>
+  <header class={["bg-surface md:px-6", isCompact ? "px-2" : "px-4 pt-3", !tabs && "pb-3"]}>
     {#if back}<a href={back.href} class="text-muted hover:text-ink mb-1 inline-flex items-center gap-1 text-xs font-medium"><ArrowLeft class="size-3.5" aria-hidden="true" />{back.text}</a>{/if}
     <div class="flex flex-wrap items-center gap-x-3 gap-y-2">{#if head}{@render head()}{:else}<h1 class={[isCompact && "sr-only"]}>{title}</h1>{/if}</div>
     {#if tabs}<div class="mt-1"><Tabs {tabs} {query} label={title} /></div>{/if}
