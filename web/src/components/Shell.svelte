@@ -47,7 +47,7 @@
       { href: "/registry", text: "Registry", icon: Server, isShown: true },
       // Few people approve calls: the place appears with the first request.
       { href: "/approvals", text: "Approvals", icon: ShieldQuestion, isShown: (approvals.data ?? []).length > 0 || location === "/approvals" },
-      { href: "/console", text: "Console", icon: Activity, isShown: session.may("operator") || session.readsRecords },
+      { href: "/console", text: "Console", icon: Activity, isShown: session.watchesCalls },
       { href: "/access", text: "Access", icon: Users, isShown: session.readsRules },
       { href: session.may("admin") ? "/settings" : "/settings/setup", text: "Settings", icon: Settings, isShown: session.plans },
     ].filter(({ isShown }) => isShown),

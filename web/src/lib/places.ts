@@ -1,6 +1,7 @@
 // Finds pages and actions, also by the name of anything that the person may see.
 import { get, withQuery } from "./api";
-import { actorHref, callsHref, clientHref, serverHref } from "./console/addresses";
+import { actorHref, clientHref, serverHref } from "./console/addresses";
+import { nameText } from "./console/names";
 import { session } from "./session.svelte";
 import type { ActorSummary, CallHistory, ClusterStatus, Page, ToolListing, TraceSummary } from "./types";
 
@@ -19,7 +20,7 @@ function fixedPlaces(): Place[] {
   const all: [kind: string, isShown: boolean, paths: Record<string, string>][] = [
     ["Page", true, { Chat: "chat", Documents: "documents", Servers: "registry", Catalogue: "registry/catalog", "Virtual servers": "registry/virtual", "Find tools": "registry/tools", Approvals: "approvals", "API keys": keys, "My accounts": "accounts", "My limits": "limits", Manual: "manual" }],
     ["Page", session.may("operator"), { Overview: "console", "Nodes and backups": "console/nodes", Actors: "console/actors", Events: "console/events", "Dead letters": "console/actors?view=dead-letters" }],
-    ["Page", session.may("operator") || session.readsRecords, { Calls: "console/calls" }],
+    ["Page", session.watchesCalls, { Calls: "console/calls" }],
     ["Page", session.readsRules, { "Access rules": "access/rules", "Who may use what": "access/matrix" }],
     ["Page", session.readsRecords, { Users: "access", Groups: "access/groups", Limits: "access/limits", Guards: "access/guards", "Audit log": "access/audit" }],
     ["Page", session.may("admin"), { Secrets: "registry/secrets", "Language models": "settings" }],
@@ -42,7 +43,7 @@ export async function findPlaces(search: string, signal: AbortSignal): Promise<P
     ["Node", isOperator, async () => (await ask<ClusterStatus>("/cluster")).members.map(({ name }): Found => [name, `#/console/nodes/${name}`]).filter(([name]) => fits(name))],
     ["Tool", true, async () => (await find<Page<ToolListing>>("/tools")).items.map(({ server, tool }) => [`${server} · ${tool}`, withQuery(`${serverHref(server)}/tools`, { use: tool })])],
     ["User", readsRecords, () => named("/users", clientHref)],
-    ["Client", isOperator, async () => (await ask<CallHistory>("/call-history", { period_s: 86_400 })).clients.map(({ name }): Found => [name, readsRecords ? clientHref(name) : callsHref({ client: name, period: "24h" })]).filter(([name]) => fits(name))],
+    ["Client", isOperator, async () => (await ask<CallHistory>("/call-history", { period_s: 86_400 })).clients.map(({ name }): Found => [nameText(name, "client"), clientHref(name)]).filter(([name]) => fits(name))],
     ["API key", readsRecords, () => named("/keys", (name) => withQuery("#/access/keys", { search: name }))],
     ["Group", readsRecords, () => named("/groups", () => "#/access/groups")],
     ["Limit", readsRecords, () => named("/limits", (show) => withQuery("#/access/limits", { show }))],

@@ -72,6 +72,11 @@ class Session {
     return this.may("admin") || this.me?.audits === true;
   }
 
+  /** Whether the person may open the pages of calls and clients. */
+  get watchesCalls(): boolean {
+    return this.may("operator") || this.readsRecords;
+  }
+
   get readsRules(): boolean {
     return this.readsRecords || this.me?.owns !== undefined;
   }

@@ -3,11 +3,14 @@ import type { Component } from "svelte";
 import type { RouteDefinition } from "svelte-spa-router";
 import { wrap } from "svelte-spa-router/wrap";
 import { callsAddress, tracesAddress } from "$lib/access/calls";
+import { session } from "$lib/session.svelte";
 import LoadFailed from "./LoadFailed.svelte";
 import Moved from "./Moved.svelte";
 
 // biome-ignore lint: pages take whatever parameters their address has
 type Page = () => Promise<{ default: Component<any> }>;
+
+const notFound: Page = () => import("./NotFound.svelte");
 
 function page(load: Page) {
   const asyncComponent: Page = () => load().catch(() => ({ default: LoadFailed }));
@@ -45,7 +48,7 @@ export const routes: RouteDefinition = {
   "/keys": page(() => import("./access/OwnKeys.svelte")),
   "/limits": page(() => import("./access/OwnLimits.svelte")),
   "/access/calls": moved(callsAddress),
-  "/access/clients/:name": page(() => import("./access/ClientPage.svelte")),
+  "/access/clients/:name": page(() => (session.watchesCalls ? import("./access/ClientPage.svelte") : notFound())),
   "/access/:tab?": page(() => import("./access/Access.svelte")),
   "/approvals": page(() => import("./approvals/Approvals.svelte")),
   "/connect": page(() => import("./start/ConnectClient.svelte")),
@@ -58,5 +61,5 @@ export const routes: RouteDefinition = {
   "/console/:tab?/:id?": operations,
   "/settings/:tab?": page(() => import("./settings/Settings.svelte")),
   ...publicRoutes,
-  "*": page(() => import("./NotFound.svelte")),
+  "*": page(notFound),
 };

@@ -3,6 +3,7 @@
   import { get, path } from "$lib/api";
   import { now } from "$lib/clock.svelte";
   import { clientHref } from "$lib/console/addresses";
+  import { isStandIn, nameText } from "$lib/console/names";
   import { ago } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { session } from "$lib/session.svelte";
@@ -27,7 +28,7 @@
     summary.clear();
   });
   const summary = polled(10_000, (signal) => get<ClientSummary>(path`/users/${asked}/summary`, undefined, { signal }));
-  const name = $derived(summary.data?.name ?? asked);
+  const name = $derived(nameText(summary.data?.name ?? asked, "client"));
   let replacing = $state<string | null>(null);
 </script>
 
@@ -58,7 +59,7 @@
       {@render revoked(client, false)}
       {#if client.caller}<Matrix of={client.caller} />{/if}
       {#if session.may("operator")}<ClientTotals {client} />{/if}
-      <section class="panel" aria-label="Latest calls"><CallList conditions={{ client: client.calls_filter }} limit={10} /></section>
+      {#if !isStandIn(client.name)}<section class="panel" aria-label="Latest calls"><CallList conditions={{ client: client.calls_filter }} limit={10} /></section>{/if}
       {#if replacing}<NewKey owner={client.user ?? ""} named={replacing} onclose={() => (replacing = null)} oncreated={summary.read} />{/if}
     {/snippet}
   </Loaded>

@@ -13,7 +13,7 @@
   let { user }: { user?: string } = $props();
 
   const list = polled(10_000, (signal) => limits.usage(user, { signal }));
-  const title = $derived(user === undefined ? "My limits" : `Limits of ${user.replace(/^user:/, "")}`);
+  const title = $derived(user === undefined ? "My limits" : `Limits of ${user.replace(/^(user|key):/, "")}`);
   const usedUpFirst = $derived((list.data ?? []).toSorted((one, other) => Number(other.left === 0) - Number(one.left === 0)));
 </script>
 

@@ -6,7 +6,8 @@
   import { callerNames } from "$lib/access/names";
   import { coverageText } from "$lib/access/rules";
   import { withQuery } from "$lib/api";
-  import { clientHref, serverHref } from "$lib/console/addresses";
+  import { clientHref } from "$lib/console/addresses";
+  import { serverLinks } from "$lib/console/server-links.svelte";
   import { polled } from "$lib/polled.svelte";
   import { param } from "$lib/query";
   import { session } from "$lib/session.svelte";
@@ -28,6 +29,7 @@
   });
   const matrix = polled(() => null, (signal) => accessRules.matrix(caller, { signal }));
   const rules = polled(() => null, async (signal) => new Map((await accessRules.list({ signal })).map((rule) => [rule.id, rule])));
+  const hrefOf = serverLinks();
   let typed = $derived(caller ?? "");
   let serverSearch = $state("");
   let groupSearch = $state("");
@@ -85,8 +87,9 @@
       </thead>
       <tbody>
         {#each rows as { name, index } (name)}
+          {@const href = name.startsWith("virtual/") ? session.may("admin") && `#/registry/${name}` : hrefOf(name)}
           <tr>
-            <td role="rowheader" class="bg-surface sticky left-0 font-medium"><a class="link" href={name.startsWith("virtual/") ? `#/registry/${name}` : serverHref(name)}>{name}</a></td>
+            <td role="rowheader" class="bg-surface sticky left-0 font-medium">{#if href}<a class="link" {href}>{name}</a>{:else}{name}{/if}</td>
             {#each columns as column (column.caller)}
               {@const calls = column.calls[index]}
               {@const deciding = (column.rules[index] ?? []).flatMap((id) => rules.data?.get(id) ?? [])}

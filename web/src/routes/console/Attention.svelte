@@ -6,6 +6,7 @@
   import { CATALOG_PAGE } from "$lib/catalog";
   import { actorHref, callsHref, clientHref, periodSince, serverHref } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
+  import { nameText } from "$lib/console/names";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
   import { TONES, toneOf } from "$lib/tone";
@@ -35,15 +36,15 @@
     const period = periodSince(since);
     const cause = { [server ? "Calls" : "Server"]: withQuery(serverHref(subject), { tool, period }) };
     const restart = !server && cluster.servers.has(subject) && (() => (restarting = subject));
-    // Names that begin with an underscore stand for unknown clients.
-    const pages = Object.fromEntries(named.filter((name) => !name.startsWith("_") && !clients?.includes(name)).map((name) => [name, clientHref(name)]));
+    const pages = Object.fromEntries(named.filter((name) => !clients?.includes(name)).map((name) => [nameText(name, "client"), clientHref(name)]));
     switch (code) {
       case "calls_failing":
         return { ...cause, "Limit client": isAdmin && client && withQuery("#/access/limits", { key: client, server: subject }), Restart: restart };
       case "calls_slow":
         return { ...cause, "Mark as expected": change(() => put(path`/servers/${subject}/tools/${tool ?? ""}/expected-duration`, { duration_ms })) };
       case "callers_refused":
-        return { ...pages, "Refused calls": callsHref({ outcome: "refused", client: named.length === 1 ? named[0] : "", period }) };
+        // Requests without a valid key are counted, but have no records.
+        return { ...pages, "Refused calls": callsHref({ view: "errors", outcome: "refused", client: named.length === 1 ? named[0] : "", period }) };
       case "calls_dropped":
         return { ...pages, Errors: callsHref({ view: "errors", period }) };
       case "servers_offline":

@@ -5,6 +5,7 @@
   import { OUTCOMES } from "$lib/access/calls";
   import { CONDITIONS, filter, PERIODS_S } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
+  import { nameText } from "$lib/console/names";
   import { duration, moment } from "$lib/format";
   import { param, withParams } from "$lib/query";
 
@@ -36,7 +37,7 @@
         {#each choices[name] as [value, text] (value)}<option {value}>{text}</option>{/each}
       </select>
     {:else if value}
-      <a class="btn btn-small bg-accent-soft h-8 max-w-full" href="#{withParams({ [name]: '' })}"><span class="truncate">{CONDITIONS[name]}: {value}</span><X class="size-3.5 shrink-0" aria-label="remove" /></a>
+      <a class="btn btn-small bg-accent-soft h-8 max-w-full" href="#{withParams({ [name]: '' })}"><span class="truncate">{CONDITIONS[name]}: {nameText(value, name)}</span><X class="size-3.5 shrink-0" aria-label="remove" /></a>
     {/if}
   {/each}
 </div>

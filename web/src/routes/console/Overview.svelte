@@ -24,7 +24,7 @@
 <Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>
 <NodeMap calls={history.data?.servers} />
 <div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-3">
-  <WorstFirst history={history.data} first="servers" />
+  <WorstFirst history={history.data} />
   <section class="panel" aria-label="Latest events">
     <div class="panel-head"><h2>Events</h2><a class="link ml-auto text-xs" href={tabHref("events")}>All events</a></div>
     <Loaded resource={events}>{#snippet children({ items })}<EventList events={items.slice(0, EVENTS_SHOWN)} />{/snippet}</Loaded>

@@ -3,9 +3,11 @@
   import { fits, LONG_PERIODS, rangeOf, statusOf } from "$lib/access/calls";
   import { here } from "$lib/address";
   import { del, get, path, withQuery } from "$lib/api";
-  import { callHref, callsHref, clientHref, filter, serverHref } from "$lib/console/addresses";
+  import { callHref, callsHref, clientHref, filter } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { since } from "$lib/console/history.svelte";
+  import { nameText } from "$lib/console/names";
+  import { serverLinks } from "$lib/console/server-links.svelte";
   import { duration, timeOrMoment } from "$lib/format";
   import { polled } from "$lib/polled.svelte";
   import { param } from "$lib/query";
@@ -24,6 +26,7 @@
 
   /** The cursor of the first page. With a cursor, the audit log gets one entry for a search, and not one for each update. */
   const NEWEST = "7ZZZZZZZZZZZZZZZZZZZZZZZZZ";
+  const hrefOf = serverLinks();
   let isFollowing = $state(true);
 
   /** Whole records have users, and are audited. Another page reads them only for auditors, who have no other way. */
@@ -68,17 +71,18 @@
       {#each calls as call ("outcome" in call ? `${call.node} ${call.id}` : (call.long_call ?? `${call.node} ${call.id}`))}
         {@const [at, ms] = "outcome" in call ? ([call.at, call.duration_us / 1000] as const) : ([call.since, call.age_ms] as const)}
         {@const time = timeOrMoment(at, Date.now())}
-        {@const title = `${call.server} · ${call.name ?? call.method}`}
+        {@const server = nameText(call.server, "server")}
+        {@const title = `${server} · ${call.name ?? call.method}`}
         {@const href = "outcome" in call ? callHref(call.id) : call.correlation_id && withQuery(`#/console/traces/${call.correlation_id}`, { at })}
         {@const user = "outcome" in call && call.user !== call.principal ? call.user : undefined}
         <tr>
           <td class="text-muted tabular-nums max-md:hidden">{time}</td>
           <td class="wrap-anywhere">
             {#if href}<a class="hover:text-accent font-medium" {href} aria-label={title}>{call.name ?? call.method}</a>{:else}{call.name ?? call.method}{/if}
-            <p class="text-muted text-xs md:hidden">{time} · {call.server} · {user ?? call.principal ?? "Troupe"}</p>
+            <p class="text-muted text-xs md:hidden">{time} · {server} · {user ?? call.principal ?? "Troupe"}</p>
             {#if "outcome" in call}<CallCause {call} />{/if}
           </td>
-          <td class="wrap-anywhere max-md:hidden"><a class="hover:text-accent" href={serverHref(call.server)}>{call.server}</a></td>
+          <td class="wrap-anywhere max-md:hidden">{#if hrefOf(call.server)}<a class="hover:text-accent" href={hrefOf(call.server)}>{server}</a>{:else}{server}{/if}</td>
           <td class="wrap-anywhere max-md:hidden">
             {#if call.principal}<a class="hover:text-accent" href={clientHref(call.principal)}>{call.principal}</a>{:else}Troupe{/if}
             {#if user}<span class="text-muted text-xs">of {user}</span>{/if}

@@ -3,7 +3,9 @@
   import { callsAddress, statusOf } from "$lib/access/calls";
   import { get, path, withQuery } from "$lib/api";
   import { exactInteger } from "$lib/approvals/arguments";
-  import { clientHref, serverHref } from "$lib/console/addresses";
+  import { clientHref } from "$lib/console/addresses";
+  import { nameText } from "$lib/console/names";
+  import { serverLinks } from "$lib/console/server-links.svelte";
   import { micros, moment } from "$lib/format";
   import { errorHref } from "$lib/manual/addresses";
   import { callAgain } from "$lib/offers";
@@ -18,12 +20,13 @@
 
   let { id }: { id: string } = $props();
 
+  const hrefOf = serverLinks();
   const explained = polled(() => null, (signal) => get<CallExplanation>(path`/call-records/${id}`, undefined, { signal, reviver: exactInteger }));
 
   function linkTo({ kind, name, rule }: Decider): [text: string, href: string] {
     if (rule || kind === "default") return [rule ? "View the access rule" : "View the access rules", withQuery("#/access/rules", { show: rule })];
     if (kind === "limit" || kind === "guard") return [`View the ${kind}`, withQuery(`#/access/${kind}s`, { show: name })];
-    return [`View the ${kind}`, clientHref(name)];
+    return [`View the ${kind}`, clientHref(kind === "key" ? `key:${name}` : name)];
   }
 </script>
 
@@ -33,14 +36,15 @@
 <Loaded resource={explained}>
   {#snippet children({ record: call, sentence, decider, node_name })}
     {@const { server, name: tool } = call}
+    {@const [serverText, page] = [nameText(server, "server"), hrefOf(server)]}
     <header class="flex flex-wrap items-center gap-x-3 gap-y-2">
-      <h2 class="text-base wrap-anywhere">{server} · {tool ?? call.method} · {call.principal}</h2>
+      <h2 class="text-base wrap-anywhere">{serverText} · {tool ?? call.method} · {call.principal}</h2>
       <StatusBadge status={statusOf(call)} />
       <div class="ml-auto flex flex-wrap gap-2">
         <a class="btn" href="#{callsAddress({ server, tool, period: '7d' })}">Similar calls</a>
-        {#if session.may("operator")}<a class="btn" href="{serverHref(server)}/log">Server log</a>{/if}
-        {#if tool && call.method === "tools/call"}
-          <a class="btn btn-primary" href={withQuery(`${serverHref(server)}/tools`, { use: tool })} onclick={() => callAgain.keep({ server, tool, arguments: call.arguments })}>Call again</a>
+        {#if page && session.may("operator")}<a class="btn" href="{page}/log">Server log</a>{/if}
+        {#if page && tool && call.method === "tools/call"}
+          <a class="btn btn-primary" href={withQuery(`${page}/tools`, { use: tool })} onclick={() => callAgain.keep({ server, tool, arguments: call.arguments })}>Call again</a>
         {/if}
       </div>
     </header>
@@ -50,7 +54,7 @@
         {#if decider && decider.kind !== "node"}{@const [text, href] = linkTo(decider)}<a class="link" {href}>{text}</a>{/if}
       </p>
       <dl class="grid grid-cols-2 gap-x-6 gap-y-3 p-4 text-sm md:grid-cols-4">
-        {@render fact("Server", server, serverHref(server))}
+        {@render fact("Server", serverText, page)}
         {@render fact("Client", call.principal, clientHref(call.principal))}
         {@render fact("User", call.user, clientHref(call.user ?? ""))}
         {@render fact("Time", moment(call.at))}

@@ -6,6 +6,7 @@
   import { get, path, ProblemError } from "$lib/api";
   import { cluster } from "$lib/console/cluster.svelte";
   import { actorHref, callHref } from "$lib/console/addresses";
+  import { nameText } from "$lib/console/names";
   import { micros, moment, plural } from "$lib/format";
   import { param } from "$lib/query";
   import { Resource } from "$lib/resource.svelte";
@@ -82,7 +83,7 @@
   {#if calls.length > 0}
     <ul class="panel divide-line divide-y text-sm" aria-label="Calls">
       {#each calls as call (call.id)}
-        <li class="px-4 py-2"><p class="flex flex-wrap items-center gap-x-3 wrap-anywhere"><a class="link" href={callHref(call.id)}>{call.server} · {call.name ?? call.method} · {call.principal}</a> <StatusBadge status={statusOf(call)} bare /> {micros(call.duration_us)}</p><CallCause {call} /></li>
+        <li class="px-4 py-2"><p class="flex flex-wrap items-center gap-x-3 wrap-anywhere"><a class="link" href={callHref(call.id)}>{nameText(call.server, "server")} · {call.name ?? call.method} · {call.principal}</a> <StatusBadge status={statusOf(call)} bare /> {micros(call.duration_us)}</p><CallCause {call} /></li>
       {/each}
     </ul>
   {/if}
