@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
-import { callsAddress, fits, rangeOf, tracesAddress } from "./calls";
+import type { CallRecord } from "../types";
+import { callsAddress, fits, mergedFailures, rangeOf, tracesAddress } from "./calls";
 
 const NOW = Date.parse("2026-12-31T12:00:00Z");
 
@@ -21,4 +22,10 @@ it("searches between two moments of the browser's time zone, and ignores invalid
 
 it("matches names as the node does", () => {
   expect([fits("", undefined), fits("get-*", "get-sum"), fits("a.b", "axb"), fits("shop__a", "a", "shop__a")]).toEqual([true, true, false, true]);
+});
+
+test("the errors of a server come before newer refusals", () => {
+  const page = (outcome: string, ...ids: string[]) => ({ items: ids.map((id) => ({ id, outcome }) as CallRecord), unanswered: ["beta"] });
+  const { items, unanswered } = mergedFailures([page("tool_error", "3", "1"), page("refused", "9", "8"), page("lost", "2")], 4);
+  expect([items.map(({ id }) => id), unanswered]).toEqual([["3", "2", "1", "9"], ["beta"]]);
 });

@@ -1,6 +1,6 @@
 // The list of calls: its outcomes, its periods and its address. Pure.
 import { type Query, withQuery } from "../api";
-import type { CallRecordOutcome, CallRecordQuery } from "../types";
+import type { CallRecordOutcome, CallRecordPage, CallRecordQuery } from "../types";
 
 const MONTH_MS = 30 * 86_400_000;
 
@@ -14,6 +14,15 @@ export const OUTCOMES: Record<CallRecordOutcome, string> = {
   cancelled: "Cancelled",
   lost: "No response",
 };
+
+export const WITHOUT_RESULT = Object.keys(OUTCOMES).filter((outcome) => outcome !== "answered");
+
+/** The newest calls of several pages. Refusals come last: one client past its limit would otherwise hide a server's errors. */
+export function mergedFailures(pages: CallRecordPage[], limit: number): CallRecordPage {
+  const items = pages.flatMap((page) => page.items);
+  items.sort((a, b) => Number(a.outcome === "refused") - Number(b.outcome === "refused") || (a.id < b.id ? 1 : -1));
+  return { items: items.slice(0, limit), unanswered: [...new Set(pages.flatMap((page) => page.unanswered ?? []))] };
+}
 
 /** The status of a recorded call. A lost call whose node failed has an unknown outcome. */
 export function statusOf({ outcome, code }: { outcome: CallRecordOutcome; code?: string | null }): string {

@@ -12,6 +12,7 @@
   import CopyBox from "../../components/CopyBox.svelte";
   import Values from "../../components/Values.svelte";
   import Attention from "../console/Attention.svelte";
+  import CallList from "../console/calls/CallList.svelte";
   import ServerCalls from "../console/calls/ServerCalls.svelte";
   import PlacementPanel from "./placement/PlacementPanel.svelte";
   import SandboxPanel from "./SandboxPanel.svelte";
@@ -85,7 +86,11 @@
   <p class="text-muted flex-1 basis-72 px-1 text-sm leading-relaxed empty:basis-0">{descriptionOf(server)}</p>
   <span class="eyebrow">Address for clients</span><CopyBox text={session.addressOf(`/mcp/servers/${server.name}`)} label="Copy address" />
 </div>
-{#if session.may("operator")}<ServerCalls name={server.name} />{/if}
+{#if session.may("operator")}
+  <ServerCalls name={server.name} />
+{:else if session.readsRecords}
+  <div class="panel overflow-hidden"><CallList conditions={{ server: name }} limit={5} /></div>
+{/if}
 <div class="grid grid-cols-1 gap-4 xl:grid-cols-3">
   <div class="space-y-4 xl:col-span-2">
     {#if server.enabled && (session.readsRecords || session.manages([server.name]))}<ServerAccess name={server.name} />{/if}

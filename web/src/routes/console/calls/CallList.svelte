@@ -1,8 +1,8 @@
 <script lang="ts">
   // One row for each call: the running ones, then the newest. With `conditions`, the latest calls inside another page.
-  import { fits, LONG_PERIODS, rangeOf, statusOf } from "$lib/access/calls";
+  import { fits, LONG_PERIODS, mergedFailures, rangeOf, statusOf, WITHOUT_RESULT } from "$lib/access/calls";
   import { here } from "$lib/address";
-  import { del, get, path, withQuery } from "$lib/api";
+  import { del, get, path, type Query, withQuery } from "$lib/api";
   import { callHref, callsHref, clientHref, filter } from "$lib/console/addresses";
   import { cluster } from "$lib/console/cluster.svelte";
   import { since } from "$lib/console/history.svelte";
@@ -13,7 +13,7 @@
   import { param } from "$lib/query";
   import { session } from "$lib/session.svelte";
   import { toasts } from "$lib/toasts.svelte";
-  import type { CallInFlight, CallRecord, CallRecordPage, Page } from "$lib/types";
+  import type { CallInFlight, CallRecord, CallRecordPage, ClientSummary, Page } from "$lib/types";
   import Empty from "../../../components/Empty.svelte";
   import Loaded from "../../../components/Loaded.svelte";
   import StatusBadge from "../../../components/StatusBadge.svelte";
@@ -22,15 +22,17 @@
   import CallCause from "./CallCause.svelte";
   import CallSearch from "./CallSearch.svelte";
 
-  let { conditions, limit = 50 }: { conditions?: { server?: string; tool?: string; client?: string }; limit?: number } = $props();
+  /** With `failingSince`, the ended calls are those without result from that time on. */
+  let { conditions, failingSince, limit = 50 }: { conditions?: { server?: string; tool?: string; client?: string }; failingSince?: string; limit?: number } = $props();
 
   /** The cursor of the first page. With a cursor, the audit log gets one entry for a search, and not one for each update. */
   const NEWEST = "7ZZZZZZZZZZZZZZZZZZZZZZZZZ";
   const hrefOf = serverLinks();
   let isFollowing = $state(true);
 
-  /** Whole records have users, and are audited. Another page reads them only for auditors, who have no other way. */
-  const isWhole = $derived(session.readsRecords && !(conditions && session.may("operator")));
+  const isSearch = $derived(!conditions && (param("caller") !== "" || param("tool") !== "" || param("period") in LONG_PERIODS));
+  /** Whole records have users, and are audited. Only a search reads them, and auditors, who have no other way. */
+  const isWhole = $derived(session.readsRecords && (isSearch || !session.may("operator")));
   const cursor = $derived(conditions ? "" : param("cursor"));
   const query: Record<string, string | undefined> = $derived.by(() => {
     if (conditions) return { server: conditions.server, tool: conditions.tool, caller: conditions.client };
@@ -40,30 +42,41 @@
   });
   const everyMs = () => (isFollowing && !cursor ? 3_000 : null);
 
-  const ended = polled(everyMs, (signal) => get<CallRecordPage>(isWhole ? "/call-records" : "/call-history/calls", { ...query, limit, cursor: cursor || NEWEST }, { signal }));
+  const ended = polled(everyMs, async (signal) => {
+    const read = (more?: Query) => get<CallRecordPage>(isWhole ? "/call-records" : "/call-history/calls", { ...query, ...more, limit, cursor: cursor || NEWEST }, { signal });
+    if (!failingSince) return read();
+    return mergedFailures(await Promise.all(WITHOUT_RESULT.map((outcome) => read({ outcome, since: failingSince }))), limit);
+  });
   const running = polled(everyMs, async (signal) => {
     const { server, tool, caller, node, outcome, until } = query;
     if (outcome || until || cursor || !session.may("operator")) return [];
-    const isWanted = (call: CallInFlight) => fits(server, call.server) && fits(tool, call.name, `${call.server}__${call.name}`) && fits(caller, call.principal) && fits(node, call.node);
-    return (await get<Page<CallInFlight>>("/calls", undefined, { signal })).items.filter(isWanted).slice(0, limit);
+    const isWanted = (call: CallInFlight) => fits(server, call.server) && fits(tool, call.name, `${call.server}__${call.name}`) && fits(node, call.node);
+    const found = (await get<Page<CallInFlight>>("/calls", undefined, { signal })).items.filter(isWanted);
+    const names = caller && found.length > 0 ? await namesOf(caller, signal) : [];
+    return found.filter(({ principal }) => fits(caller, principal) || names.includes(principal ?? "")).slice(0, limit);
   });
   const calls = $derived<(CallInFlight | CallRecord)[]>([...(running.data ?? []), ...(ended.data?.items ?? [])]);
 
+  /** A running call has the name of its key or account, but not its user. */
+  async function namesOf(caller: string, signal: AbortSignal): Promise<string[]> {
+    const client = /^(user|key):/.test(caller) ? caller : `user:${caller}`;
+    return (await get<ClientSummary>(path`/users/${client}/summary`, undefined, { signal })).counted_as;
+  }
   function cancel({ id, node, long_call }: CallInFlight) {
     del(long_call ? path`/calls/${long_call}` : withQuery(path`/calls/${String(id)}`, { node })).then(running.read, (error) => toasts.failed("Call not cancelled", error));
   }
 </script>
 
 <div class="panel-head">
-  <h2 class="mr-auto">{conditions ? "Latest calls" : "Calls, newest first"}</h2>
+  <h2 class="mr-auto">{failingSince ? "Latest calls without result" : conditions ? "Latest calls" : "Calls, newest first"}</h2>
   {#if conditions}
     <a class="link text-xs" href={callsHref({ ...conditions, period: "7d" })}>All calls</a>
   {:else}
-    {#if isWhole}<a class="btn btn-small" href={here(`/api/v1${withQuery("/call-records/export", query)}`)} download="call-records.jsonl">Export as JSON lines</a>{/if}
+    {#if session.readsRecords}<a class="btn btn-small" href={here(`/api/v1${withQuery("/call-records/export", query)}`)} download="call-records.jsonl">Export as JSON lines</a>{/if}
     <button type="button" class="btn btn-small" onclick={() => (isFollowing = !isFollowing)}>{isFollowing ? "Pause updates" : "Resume updates"}</button>
   {/if}
 </div>
-{#if isWhole && !conditions}<CallSearch />{/if}
+{#if session.readsRecords && !conditions}<CallSearch />{/if}
 {#if calls.length > 0}
   <table class="table" aria-label="Calls">
     <thead><tr><th scope="col" class="max-md:hidden">Time</th><th scope="col">Call</th><th scope="col" class="max-md:hidden">Server</th><th scope="col" class="max-md:hidden">Client</th>{#if cluster.several}<th scope="col" class="max-md:hidden">Node</th>{/if}<th scope="col">Outcome</th><th scope="col" class="num">Duration</th></tr></thead>

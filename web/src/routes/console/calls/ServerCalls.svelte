@@ -13,10 +13,18 @@
 
   let { name }: { name: string } = $props();
 
+  /** Warnings and records do not time a call alike. */
+  const MARGIN_MS = 60_000;
   const server = $derived(name);
   const history = watchHistory(() => ({ server }));
   const events = watchEvents(() => ({ subject: server, limit: 5 }));
   const node = $derived(cluster.servers.get(server)?.node);
+  const tool = $derived(param("tool") || undefined);
+  const failingSince = $derived.by(() => {
+    const warnings = cluster.warnings.filter((warning) => warning.code === "calls_failing" && warning.subject === server && (!tool || (warning.tool ?? tool) === tool));
+    const times = warnings.flatMap(({ since }) => (since ? Date.parse(since) : []));
+    return times.length > 0 ? new Date(Math.min(...times) - MARGIN_MS).toISOString() : undefined;
+  });
 </script>
 
 <div class="flex flex-wrap items-center gap-x-4 gap-y-2 text-sm">
@@ -28,7 +36,7 @@
 </div>
 <Loaded resource={history}>{#snippet children(data)}<CallCharts history={data} events={events.data?.items} />{/snippet}</Loaded>
 <div class="grid grid-cols-1 items-start gap-4 xl:grid-cols-3">
-  <WorstFirst history={history.data} first="tools" />
+  <WorstFirst history={history.data} {server} />
   <section class="panel xl:row-span-2" aria-label="Events"><div class="panel-head"><h2>Events</h2></div><EventList events={events.data?.items ?? []} /></section>
-  <div class="panel overflow-hidden xl:col-span-2"><CallList conditions={{ server, tool: param("tool") || undefined }} limit={5} /></div>
+  <div class="panel overflow-hidden xl:col-span-2"><CallList conditions={{ server, tool }} {failingSince} limit={5} /></div>
 </div>
