@@ -1,10 +1,10 @@
 <script lang="ts">
   // Objects as rows: the first ones, then all, a few hundred a frame so that the page stays responsive.
   import { count } from "$lib/format";
-  import { type Table, show } from "$lib/result/shape";
+  import { type Table as Shape, show } from "$lib/result/shape";
   import Table from "./Table.svelte";
 
-  let { table, label = "Result" }: { table: Table; label?: string } = $props();
+  let { table, label = "Result" }: { table: Shape; label?: string } = $props();
 
   const FIRST_ROWS = 20;
   const ROWS_A_FRAME = 100;

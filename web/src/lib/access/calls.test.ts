@@ -24,7 +24,7 @@ it("matches names as the node does", () => {
   expect([fits("", undefined), fits("get-*", "get-sum"), fits("a.b", "axb"), fits("shop__a", "a", "shop__a")]).toEqual([true, true, false, true]);
 });
 
-test("the errors of a server come before newer refusals", () => {
+it("lists the errors of a server before newer refusals", () => {
   const page = (outcome: string, ...ids: string[]) => ({ items: ids.map((id) => ({ id, outcome }) as CallRecord), unanswered: ["beta"] });
   const { items, unanswered } = mergedFailures([page("tool_error", "3", "1"), page("refused", "9", "8"), page("lost", "2")], 4);
   expect([items.map(({ id }) => id), unanswered]).toEqual([["3", "2", "1", "9"], ["beta"]]);

@@ -1,7 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, it } from "vitest";
 import { isStandIn, nameText } from "./names";
 
-test("names that stand for others are worded, and real ones stay", () => {
+it("words the names that stand for others, and keeps real ones", () => {
   expect(["_unknown", "_other", "_private"].map((name) => nameText(name, "client"))).toEqual(["unknown client", "other clients", "_private"]);
   expect([nameText("", "server"), nameText("", "tool")]).toEqual(["no server", "other requests"]);
   expect(["", "_unknown", "_other", "_private"].map(isStandIn)).toEqual([true, true, true, false]);

@@ -10,7 +10,7 @@ export function isStandIn(name: string): boolean {
 
 /** A name for people. `kind` is a noun such as "client". */
 export function nameText(name: string, kind: string): string {
-  if (name === "") return kind === "tool" ? "other requests" : `no ${kind}`;
+  if (name === "") return { tool: "other requests", error: "no message" }[kind] ?? `no ${kind}`;
   if (name === OTHER) return `other ${kind}s`;
   return name === UNKNOWN_CLIENT ? `unknown ${kind}` : name;
 }

@@ -12,6 +12,7 @@
   import { clientHref, tabHref } from "$lib/console/addresses";
   import { isStandIn, nameText, UNKNOWN_CLIENT } from "$lib/console/names";
   import { count, duration, percent } from "$lib/format";
+  import { param } from "$lib/query";
   import type { CallGroup, CallHistory } from "$lib/types";
   import Empty from "../../../components/Empty.svelte";
   import Sparkline from "../../../components/Sparkline.svelte";
@@ -25,9 +26,10 @@
   /** No condition finds the calls of a name that stands for others, and requests without a server have no records. */
   function callsOf({ server, name, failed, refused }: CallGroup): string | undefined {
     if (by === "clients" && name === UNKNOWN_CLIENT) return clientHref(name);
-    if ((by !== "errors" && isStandIn(name)) || ((by === "tools" || by === "errors") && isStandIn(server))) return undefined;
     const outcome = refused ? "refused" : !failed ? "cancelled" : /^T\d{4}:/.test(name) ? "lost" : "tool_error";
-    return tabHref("calls", { ...within, ...{ servers: { server: name }, tools: { server, tool: name }, clients: { client: name }, errors: { server, outcome } }[by] });
+    const own = { servers: { server: name }, tools: { server, tool: name }, clients: { client: name }, errors: { server, outcome } }[by];
+    const client = String(within?.client ?? param("client"));
+    return Object.values(own).some(isStandIn) || (client && isStandIn(client)) ? undefined : tabHref("calls", { ...within, ...own });
   }
 </script>
 
