@@ -175,9 +175,19 @@ test("four faults are on the first page; each has its cause one click away, and 
   await follow("nightly-batch", "nightly-batch", [page.getByRole("region", { name: "Limits", exact: true }).getByText("used up")], page.getByRole("link", { name: "Edit batch-daily" }), "Edit batch-daily");
   await follow("old-laptop", "old-laptop", [page.getByText("The key old-laptop was revoked")], button("New key").first(), "Create key");
 
+  // Later successes do not hide the errors, and watching leaves no entry in the audit log.
+  const call = await nodes[0].mcp(nodes[0].key);
+  for (let count = 0; count < 5; count++) await call("billing__look_up");
+  await visit(page, "/registry/servers/billing");
+  await page.getByRole("heading", { name: "Latest calls without result" }).waitFor();
+  await assertEventually(async () => assert.equal(await calls.getByText("too many connections").count(), 5));
+  await visit(page, "/console/calls");
+  await calls.waitFor();
+  assert.deepEqual((await nodes[0].get("/api/v1/audit")).items.filter(({ action }) => action === "calls.read"), []);
+
   await visit(page, "/registry?status=failing");
   await page.getByRole("button", { name: "failing 2" }).waitFor();
-  await page.getByRole("row", { name: /^failing billing .* 120 20 / }).waitFor();
+  await page.getByRole("row", { name: /^failing billing .* 125 20 / }).waitFor();
   await page.getByText("2 of 2 servers").waitFor();
   await assertPage("servers");
 
