@@ -10,9 +10,9 @@ use troupe_protocol::wire;
 use troupe_store::files;
 
 use super::HistoryError;
-use super::counting::{HOUR_S, KEPT_S, Row, STEPS_S, Series};
+use super::counting::{KEPT_S, Row, STEPS_S, Series};
 use super::report::Period;
-use super::trail::TRAIL_STEP_S;
+use super::trail::{TRAIL_ROW_S, TRAIL_STEP_S};
 
 /// At most 1 GiB. A commit does not wait for the disk: a power cut may cost the last rows, but no consistency.
 const SCHEMA: &str = "
@@ -188,7 +188,7 @@ impl Database {
         }
         self.pruned_at_s = now_s;
         self.with(|connection, versions| {
-            for (step_s, kept_s) in STEPS_S.into_iter().chain([(TRAIL_STEP_S, KEPT_S + HOUR_S)]) {
+            for (step_s, kept_s) in STEPS_S.into_iter().chain([(TRAIL_STEP_S, KEPT_S + TRAIL_ROW_S)]) {
                 connection.execute(
                     "DELETE FROM calls WHERE step_s = ? AND at_s < ?",
                     [step_s, now_s - kept_s - step_s],

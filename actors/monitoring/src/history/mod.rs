@@ -145,7 +145,7 @@ struct Shared {
     unwritten: Mutex<Counts>,
     stored: Mutex<Stored>,
     changes: Arc<SharedStatus>,
-    verdict: tokio::sync::Mutex<Option<Arc<Verdict>>>,
+    verdict: Arc<tokio::sync::Mutex<Option<Arc<Verdict>>>>,
 }
 
 struct Stored {
@@ -223,7 +223,7 @@ impl HistoryHandle {
             offers: OnceLock::new(),
             unwritten: Mutex::default(),
             changes: Arc::default(),
-            verdict: tokio::sync::Mutex::default(),
+            verdict: Arc::default(),
         });
         let weak = Arc::downgrade(&shared);
         let answer = move |question: Bytes, _: EntityContext| -> BoxFuture<'static, _> {

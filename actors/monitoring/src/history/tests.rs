@@ -163,7 +163,7 @@ fn trails_reach_other_nodes_and_add_nothing_to_the_totals() {
     fetch(&mut nodes, 1, 0);
     assert_eq!(nodes[1].database.later_than(&Versions::new()).unwrap().0, rows);
     assert_eq!((rows.len(), nodes[1].report(KEPT_S, true).total.calls), (2, 0));
-    nodes[1].database.prune(NOW_S + KEPT_S + 2 * HOUR_S).unwrap();
+    nodes[1].database.prune(NOW_S + KEPT_S + 24 * HOUR_S).unwrap();
     assert!(nodes[1].database.versions().unwrap().is_empty());
 }
 

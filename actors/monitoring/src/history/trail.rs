@@ -1,8 +1,9 @@
 //! The trail of a tool or client: its last calls through all nodes, in order. Steps of time cannot tell that order. Pure.
 //!
-//! Trails travel and are stored as rows with the step length 0, one for each series, node and hour. In place of a histogram, such a row
+//! Trails travel and are stored as rows with the step length 0, one for each series, node and day. In place of a histogram, such a row
 //! has the end and the duration of each call. Nodes of 0.3 pass these rows on without reading them, and write none.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 
@@ -16,9 +17,10 @@ use super::counting::{Durations, End, HOUR_S, Row, Series, TRAIL_CALLS_MAX};
 
 pub const TRAIL_STEP_S: i64 = 0;
 pub const SECOND_US: i64 = 1_000_000;
-/// After so many rows in an hour, further failures lose their client and message.
-const DETAILED_ROWS_MAX: usize = 2_000;
-const ROWS_PER_HOUR_MAX: usize = 5_000;
+pub const TRAIL_ROW_S: i64 = 24 * HOUR_S;
+/// After so many new rows of failures in an hour, further ones lose their client and message.
+const DETAILED_ROWS_MAX: usize = 1_000;
+const ROWS_PER_DAY_MAX: usize = 64_000;
 const TRAILS_MAX: usize = 32_000;
 
 /// Tools come first, because a server is judged by what their warnings leave.
@@ -88,6 +90,21 @@ pub fn bad(calls: &[Calls]) -> u64 {
     bad.map(|calls| calls.count).sum()
 }
 
+pub fn has_share(calls: &[Calls], percent: u64) -> bool {
+    bad(calls) > 0 && bad(calls) * 100 >= total(calls) * percent
+}
+
+/// The numbers of bad calls by a name, the largest first.
+pub fn ranked(calls: &[Calls], name_of: impl Fn(&Calls) -> String) -> Vec<(String, u64)> {
+    let mut counts: BTreeMap<String, u64> = BTreeMap::new();
+    for calls in calls.iter().filter(|calls| calls.is_bad()) {
+        *counts.entry(name_of(calls)).or_default() += calls.count;
+    }
+    let mut ranked: Vec<_> = counts.into_iter().collect();
+    ranked.sort_by_key(|(_, count)| Reverse(*count));
+    ranked
+}
+
 pub fn median_ms(calls: &[Calls]) -> u64 {
     let (mut sorted, half, mut seen) = (calls.to_vec(), total(calls).div_ceil(2), 0);
     sorted.sort_by_key(|calls| calls.duration_ms);
@@ -100,10 +117,13 @@ pub fn median_ms(calls: &[Calls]) -> u64 {
     0
 }
 
-/// Makes a trail of calls in any order, of which some may be repeated.
-pub fn keep_latest(calls: &mut Vec<Calls>) {
+/// Sorts single calls, and drops those that are repeated.
+pub fn in_order(calls: &mut Vec<Calls>) {
     calls.sort_by_key(|calls| calls.at_us);
     calls.dedup_by_key(|calls| calls.at_us);
+}
+
+pub fn keep_latest<T>(calls: &mut Vec<T>) {
     calls.drain(..calls.len().saturating_sub(TRAIL_CALLS_MAX));
 }
 
@@ -129,12 +149,10 @@ fn parts(series: &Series) -> Vec<Series> {
     }
 }
 
-fn subjects_of(part: &Series) -> Vec<Subject> {
-    let of_tool = |kind| Subject::new(kind, &part.server, &part.tool);
-    match part.outcome {
-        _ if part.server.is_empty() => vec![Subject::new(Kind::Refused, "", &part.client)],
-        CallRecordOutcome::Answered => vec![of_tool(Kind::Tool), of_tool(Kind::Slow)],
-        _ => vec![of_tool(Kind::Tool)],
+fn owner_of(part: &Series) -> Subject {
+    match part.server.is_empty() {
+        true => Subject::new(Kind::Refused, "", &part.client),
+        false => Subject::new(Kind::Tool, &part.server, &part.tool),
     }
 }
 
@@ -151,9 +169,7 @@ impl CallsBySubject {
                 duration_ms: row.durations.percentile_ms(50).unwrap_or_default() as u64,
                 series: Arc::new(part),
             };
-            for subject in subjects_of(&calls.series) {
-                self.0.entry(subject).or_default().push(calls.clone());
-            }
+            self.0.entry(owner_of(&calls.series)).or_default().push(calls);
         }
     }
 
@@ -161,22 +177,18 @@ impl CallsBySubject {
     pub fn add_trail(&mut self, row: &Row) {
         let series = Arc::new(row.series.clone());
         let numbers: Vec<u64> = row.durations.0.values().copied().collect();
-        for subject in subjects_of(&series) {
-            let trail = self.0.entry(subject).or_default();
-            trail.extend(
-                numbers
-                    .as_chunks::<2>()
-                    .0
-                    .iter()
-                    .map(|[at_us, duration_ms]| Calls {
-                        at_us: *at_us as i64,
-                        count: 1,
-                        duration_ms: *duration_ms,
-                        series: Arc::clone(&series),
-                    }),
-            );
-            keep_latest(trail);
+        let trail = self.0.entry(owner_of(&series)).or_default();
+        for [at_us, duration_ms] in numbers.as_chunks::<2>().0 {
+            trail.push(Calls {
+                at_us: *at_us as i64,
+                count: 1,
+                duration_ms: *duration_ms,
+                series: Arc::clone(&series),
+            });
         }
+        in_order(trail);
+        keep_latest(trail);
+        trail.shrink_to_fit();
         if self.0.len() > TRAILS_MAX {
             let last_us = |trail: &[Calls]| trail.last().map(|call| call.at_us);
             let mut times: Vec<_> = self.0.values().map(|trail| last_us(trail)).collect();
@@ -189,7 +201,7 @@ impl CallsBySubject {
     pub fn of(&self, subject: &Subject) -> Vec<Calls> {
         let own = |subject: &Subject| self.0.get(subject).cloned().unwrap_or_default();
         match subject.kind {
-            Kind::Tool | Kind::Slow => own(subject),
+            Kind::Tool | Kind::Slow => own(&Subject::new(Kind::Tool, &subject.scope, &subject.name)),
             Kind::Refused => own(&Subject::new(Kind::Refused, "", &subject.name)),
             Kind::Server => self
                 .0
@@ -201,12 +213,14 @@ impl CallsBySubject {
     }
 }
 
-/// The trails of the current hour, with the calls of this run of this node.
+/// The trails of the current day, with the calls of this run of this node.
 pub struct OwnTrails {
     node: NodeId,
     origin: i64,
     version: i64,
     hour_s: i64,
+    /// The new rows of failures in this hour.
+    detailed_rows: usize,
     /// With the ID of the row.
     trails: HashMap<Series, (i64, Vec<End>)>,
 }
@@ -218,6 +232,7 @@ impl OwnTrails {
             origin: fastrand::i64(..),
             version: 0,
             hour_s: 0,
+            detailed_rows: 0,
             trails: HashMap::new(),
         }
     }
@@ -228,23 +243,29 @@ impl OwnTrails {
         calls: impl Iterator<Item = (&'a Series, &'a VecDeque<End>)>,
         now_s: i64,
     ) -> Vec<Row> {
-        let hour_s = now_s - now_s % HOUR_S;
+        let (day_s, hour_s) = (now_s - now_s % TRAIL_ROW_S, now_s - now_s % HOUR_S);
+        if self.hour_s - self.hour_s % TRAIL_ROW_S != day_s {
+            self.trails.clear();
+        }
         if self.hour_s != hour_s {
-            (self.hour_s, self.trails) = (hour_s, HashMap::new());
+            (self.hour_s, self.detailed_rows) = (hour_s, 0);
         }
         let mut new: HashMap<Series, Vec<End>> = HashMap::new();
         for (series, endings) in calls {
             for mut part in parts(series) {
-                let is_detailed = self.trails.len() < DETAILED_ROWS_MAX || self.trails.contains_key(&part);
-                if !is_detailed && !part.server.is_empty() && part.outcome != CallRecordOutcome::Answered {
-                    (part.client, part.error) = (OTHER.to_owned(), OTHER.to_owned());
+                let is_failure = !part.server.is_empty() && part.outcome != CallRecordOutcome::Answered;
+                if is_failure && !self.trails.contains_key(&part) {
+                    self.detailed_rows += 1;
+                    if self.detailed_rows > DETAILED_ROWS_MAX {
+                        (part.client, part.error) = (OTHER.to_owned(), OTHER.to_owned());
+                    }
                 }
                 new.entry(part).or_default().extend(endings);
             }
         }
         let mut rows = Vec::new();
         for (series, endings) in new {
-            if self.trails.len() >= ROWS_PER_HOUR_MAX && !self.trails.contains_key(&series) {
+            if self.trails.len() >= ROWS_PER_DAY_MAX && !self.trails.contains_key(&series) {
                 continue;
             }
             self.version += 1;
@@ -254,13 +275,13 @@ impl OwnTrails {
                 .or_insert((self.version, Vec::new()));
             trail.extend(endings);
             trail.sort_unstable();
-            trail.drain(..trail.len().saturating_sub(TRAIL_CALLS_MAX));
+            keep_latest(trail);
             let numbers = trail
                 .iter()
                 .flat_map(|(at_us, duration_ms)| [*at_us as u64, *duration_ms]);
             rows.push(Row {
                 step_s: TRAIL_STEP_S,
-                at_s: hour_s,
+                at_s: day_s,
                 origin: self.origin,
                 id: *id,
                 version: self.version,

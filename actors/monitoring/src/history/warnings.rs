@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -20,7 +21,10 @@ use super::troubles::{Judge, Offers, Trouble, Troubles, changes};
 use super::wording::{self, Found};
 use super::{HistoryError, HistoryHandle, Stored, now_us};
 
-const FRESH_FOR: Duration = Duration::from_secs(2);
+/// A verdict is kept for so many times as long as it took, within these bounds.
+const FRESH_FACTOR: u32 = 5;
+const FRESH_FOR_MIN: Duration = Duration::from_secs(2);
+const FRESH_FOR_MAX: Duration = Duration::from_secs(10);
 const WRITTEN_AT_ONCE_MAX: usize = 200;
 const ALL_TRAILS: Period = Period {
     step_s: TRAIL_STEP_S,
@@ -29,7 +33,9 @@ const ALL_TRAILS: Period = Period {
 };
 
 pub(super) struct Verdict {
-    at: Instant,
+    fresh_until: Instant,
+    /// A second write would meet the first one's records.
+    is_written: AtomicBool,
     stored: Troubles,
     troubles: Troubles,
     found: Vec<Found>,
@@ -111,6 +117,9 @@ impl HistoryHandle {
         let Some(verdict) = self.verdict().await.ok().filter(|_| self.stores_troubles()) else {
             return Ok(());
         };
+        if verdict.is_written.swap(true, Ordering::Relaxed) {
+            return Ok(());
+        }
         let (tree, mut batch) = (&self.0.troubles, RecordBatch::default());
         for (subject, trouble) in changes(&verdict.stored, &verdict.troubles, now_us())
             .into_iter()
@@ -147,13 +156,21 @@ impl HistoryHandle {
     }
 
     async fn verdict(&self) -> Result<Arc<Verdict>, HistoryError> {
-        let mut known = self.0.verdict.lock().await;
-        if let Some(verdict) = known.as_ref().filter(|verdict| verdict.at.elapsed() < FRESH_FOR) {
+        let mut known = Arc::clone(&self.0.verdict).lock_owned().await;
+        if let Some(verdict) = known
+            .as_ref()
+            .filter(|verdict| Instant::now() < verdict.fresh_until)
+        {
             return Ok(Arc::clone(verdict));
         }
         let history = self.clone();
-        let verdict = self.with(move |stored| history.judge(stored)).await?;
-        Ok(Arc::clone(known.insert(Arc::new(verdict))))
+        // The thread keeps the verdict, because the caller may give up first.
+        let judge = move |stored: &mut Stored| {
+            let verdict = Arc::new(history.judge(stored)?);
+            *known = Some(Arc::clone(&verdict));
+            Ok(verdict)
+        };
+        self.with(judge).await
     }
 
     /// Blocks.
@@ -166,6 +183,7 @@ impl HistoryHandle {
             ..
         }: &mut Stored,
     ) -> Result<Verdict, HistoryError> {
+        let began = Instant::now();
         let (now_us, all, mut steps) = (now_us(), CallHistoryQuery::default(), CallsBySubject::default());
         let trails = match trails {
             Some(trails) => trails,
@@ -201,7 +219,9 @@ impl HistoryHandle {
         };
         let troubles = judge.troubles();
         Ok(Verdict {
-            at: Instant::now(),
+            fresh_until: Instant::now()
+                + (began.elapsed() * FRESH_FACTOR).clamp(FRESH_FOR_MIN, FRESH_FOR_MAX),
+            is_written: AtomicBool::new(false),
             found: wording::warnings(&troubles, self.0.error_messages.are_shown_to(Role::Operator)),
             stored,
             troubles,

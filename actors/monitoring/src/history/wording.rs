@@ -1,5 +1,6 @@
 //! Turns open troubles into warnings: one for each cause, in one sentence. Pure.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use troupe_policy::OTHER;
@@ -11,12 +12,13 @@ use troupe_protocol::error::Code;
 use troupe_protocol::time::Timestamp;
 
 use super::report::shown_error;
-use super::trail::{Calls, Kind, Subject, bad, median_ms, total};
-use super::troubles::{RECENT_MINUTES, Trouble, Troubles, many_failed, ranked};
+use super::trail::{Calls, Kind, Subject, bad, median_ms, ranked, total};
+use super::troubles::{Failing, RECENT_MINUTES, Refused, Slow, State, Troubles, many_failed};
 
 const NAMES_MAX: usize = 5;
 
-type Member<'a> = (&'a Subject, &'a Trouble);
+/// The open troubles that one warning covers.
+type Group<'a, T> = [(&'a Subject, &'a T)];
 
 /// A warning, and the subjects whose calls no longer count when a person ends it.
 pub struct Found {
@@ -25,71 +27,71 @@ pub struct Found {
 }
 
 pub fn warnings(troubles: &Troubles, shows_messages: bool) -> Vec<Found> {
-    let mut groups: BTreeMap<Subject, Vec<Member<'_>>> = BTreeMap::new();
-    for (subject, trouble) in troubles.iter().filter(|(_, trouble)| trouble.is_open()) {
-        let whole = match subject.kind {
-            Kind::Tool | Kind::Server => Subject::new(Kind::Server, &subject.scope, ""),
-            Kind::Slow => subject.clone(),
-            Kind::Refused => Subject::new(Kind::Refused, &subject.scope, ""),
-        };
-        groups.entry(whole).or_default().push((subject, trouble));
+    let mut by_server: BTreeMap<&str, Vec<(&Subject, &Failing)>> = BTreeMap::new();
+    let mut by_cause: BTreeMap<&str, Vec<(&Subject, &Refused)>> = BTreeMap::new();
+    let mut slow_tools = Vec::new();
+    for (subject, trouble) in troubles {
+        let scope = subject.scope.as_str();
+        match &trouble.state {
+            State::Calm | State::Suspect(_) => {}
+            State::Failing(failing) => by_server.entry(scope).or_default().push((subject, failing)),
+            State::Slow(slow) => slow_tools.push(of_slow(subject, slow)),
+            State::Refused(refused) => by_cause.entry(scope).or_default().push((subject, refused)),
+        }
     }
     let mut warnings = Vec::new();
-    for (whole, group) in &groups {
-        let has_one_cause = group.iter().all(|(_, trouble)| trouble.cause == group[0].1.cause);
-        if whole.kind != Kind::Server || group.len() > NAMES_MAX || (group.len() > 1 && has_one_cause) {
-            warnings.push(found(whole, group, shows_messages));
+    for (server, group) in by_server {
+        let has_one_cause = group.iter().all(|(_, failing)| failing.cause == group[0].1.cause);
+        if group.len() > NAMES_MAX || (group.len() > 1 && has_one_cause) {
+            let whole = Subject::new(Kind::Server, server, "");
+            warnings.push(of_failing(&whole, &group, shows_messages));
         } else {
-            warnings.extend(group.chunks(1).map(|one| found(one[0].0, one, shows_messages)));
+            warnings.extend(
+                group
+                    .chunks(1)
+                    .map(|one| of_failing(one[0].0, one, shows_messages)),
+            );
         }
+    }
+    warnings.extend(slow_tools);
+    for (cause, mut group) in by_cause {
+        group.sort_by_key(|(_, refused)| Reverse(refused.refused));
+        warnings.push(of_refused(&Subject::new(Kind::Refused, cause, ""), &group));
     }
     warnings
 }
 
-fn found(whole: &Subject, group: &[Member<'_>], shows_messages: bool) -> Found {
-    let mut attention = match whole.kind {
-        Kind::Tool | Kind::Server => failing(whole, group, shows_messages),
-        Kind::Slow => slow(whole, group[0].1),
-        Kind::Refused => refused(whole, group),
-    };
-    // FNV-1a, which is the same in every release.
-    let hash = whole.key().bytes().fold(0x811c_9dc5_u32, |hash, byte| {
-        (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
-    });
-    attention.id = Some(format!("{hash:08x}"));
-    attention.tool = Some(whole.name.clone()).filter(|tool| !tool.is_empty());
-    attention.since = group
-        .iter()
-        .filter_map(|(_, trouble)| trouble.since_us)
-        .min()
-        .map(time);
-    let mut subjects: Vec<Subject> = group.iter().map(|(subject, _)| (*subject).clone()).collect();
-    for (server, trouble) in group.iter().filter(|(subject, _)| subject.kind == Kind::Server) {
-        let tools = ranked(&trouble.calls, |call| call.series.tool.clone());
-        subjects.extend(
-            tools
-                .iter()
-                .map(|(tool, _)| Subject::new(Kind::Tool, &server.scope, tool)),
-        );
+fn of_failing(whole: &Subject, group: &Group<'_, Failing>, shows_messages: bool) -> Found {
+    let mut subjects = subjects_of(group);
+    // Otherwise the failures of a dismissed server would still count for its tools.
+    for (server, failing) in group.iter().filter(|(subject, _)| subject.kind == Kind::Server) {
+        for (tool, _) in ranked(&failing.calls, |call| call.series.tool.clone()) {
+            subjects.push(Subject::new(Kind::Tool, &server.scope, &tool));
+        }
     }
+    let attention = Attention {
+        since: group.iter().map(|(_, failing)| failing.since_us).min().map(time),
+        ..failures_in_words(whole, group, shows_messages)
+    };
     Found { attention, subjects }
 }
 
-fn failing(whole: &Subject, group: &[Member<'_>], shows_messages: bool) -> Attention {
+fn failures_in_words(whole: &Subject, group: &Group<'_, Failing>, shows_messages: bool) -> Attention {
     let (server, has_server) = (
         &whole.scope,
         group.iter().any(|(subject, _)| subject.kind == Kind::Server),
     );
     let (mut recent, mut latest) = (Vec::new(), Vec::new());
-    for (subject, trouble) in group {
+    for (subject, failing) in group {
         // The server's own calls include the successes of all tools.
         let counts = |calls: &&Calls| calls.is_bad() || !has_server || subject.kind == Kind::Server;
-        recent.extend(trouble.recent.iter().filter(counts).cloned());
-        latest.extend(trouble.calls.iter().filter(counts).cloned());
+        recent.extend(failing.recent.iter().filter(counts).cloned());
+        latest.extend(failing.calls.iter().filter(counts).cloned());
     }
+    let last = last_of(latest.iter());
     let is_recent = many_failed(&recent);
     let mut calls = if is_recent { recent } else { latest };
-    let (failed, all, last) = (bad(&calls), total(&calls), last_call(group));
+    let (failed, all) = (bad(&calls), total(&calls));
     let mut text = match failed * 100 / all.max(1) {
         percent if is_recent => {
             format!("{percent} % of calls failed in the last {RECENT_MINUTES} minutes ({failed} of {all})")
@@ -144,9 +146,9 @@ fn failing(whole: &Subject, group: &[Member<'_>], shows_messages: bool) -> Atten
     }
 }
 
-fn slow(tool: &Subject, trouble: &Trouble) -> Attention {
-    let duration_ms = median_ms(&trouble.calls);
-    let usually = trouble
+fn of_slow(tool: &Subject, slow: &Slow) -> Found {
+    let duration_ms = median_ms(&slow.calls);
+    let usually = slow
         .usual_ms
         .map(|ms| format!(", usually {:.2} s", ms as f64 / 1e3));
     let text = format!(
@@ -155,47 +157,51 @@ fn slow(tool: &Subject, trouble: &Trouble) -> Attention {
         tool.name,
         duration_ms as f64 / 1e3,
         usually.unwrap_or_default(),
-        last_call(&[(tool, trouble)]),
+        last_of(slow.calls.iter()),
     );
-    Attention {
+    let attention = Attention {
         duration_ms: Some(duration_ms as u32),
+        since: Some(time(slow.since_us)),
         ..attention(Warning::CALLS_SLOW, Severity::Warning, tool, text)
-    }
+    };
+    let subjects = vec![tool.clone()];
+    Found { attention, subjects }
 }
 
-fn refused(cause: &Subject, group: &[Member<'_>]) -> Attention {
-    let refusals: Vec<Calls> = group
-        .iter()
-        .filter_map(|(_, trouble)| trouble.calls.last().cloned())
-        .collect();
-    let requests: u64 = group.iter().map(|(_, trouble)| total(&trouble.calls)).sum();
-    let clients = ranked(&refusals, |calls| calls.series.client.clone());
-    let names = clients.iter().map(|(client, _)| match client.as_str() {
+/// The most refused client comes first.
+fn of_refused(cause: &Subject, group: &Group<'_, Refused>) -> Found {
+    let clients = || group.iter().map(|(client, _)| client.name.as_str());
+    let refusals = || group.iter().map(|(_, refused)| *refused);
+    let names = clients().map(|client| match client {
         UNKNOWN_CLIENT => "unknown clients".to_owned(),
         OTHER => "other clients".to_owned(),
         client => client.to_owned(),
     });
-    let (code, verb) = match refusals.first().and_then(|calls| calls.series.fault()) {
+    let (code, verb) = match group[0].1.last.series.fault() {
         Some(Fault::Troupe) => (Warning::CALLS_DROPPED, "could not serve"),
         _ => (Warning::CALLERS_REFUSED, "refused"),
     };
     let text = format!(
-        "Troupe {verb} {} of {requests} requests from {}: {} ({}, last {})",
-        total(&refusals),
+        "Troupe {verb} {} of {} requests from {}: {} ({}, last {})",
+        refusals().map(|refused| refused.refused).sum::<u64>(),
+        refusals().map(|refused| refused.requests).sum::<u64>(),
         listed(names.collect()),
         cause.scope.parse().map_or("unknown cause", cause_in_words),
         cause.scope,
-        last_call(group),
+        last_of(refusals().map(|refused| &refused.last)),
     );
-    Attention {
-        clients: clients
-            .into_iter()
-            .take(NAMES_MAX)
-            .map(|(client, _)| client)
-            .collect(),
+    let attention = Attention {
+        clients: clients().take(NAMES_MAX).map(str::to_owned).collect(),
         cause: Some(cause.scope.clone()),
+        since: refusals().map(|refused| refused.since_us).min().map(time),
         ..attention(code, Severity::Warning, cause, text)
-    }
+    };
+    let subjects = subjects_of(group);
+    Found { attention, subjects }
+}
+
+fn subjects_of<T>(group: &Group<'_, T>) -> Vec<Subject> {
+    group.iter().map(|(subject, _)| (*subject).clone()).collect()
 }
 
 /// For an administrator, where the title of the error says too little.
@@ -228,8 +234,8 @@ fn time(at_us: i64) -> Timestamp {
     Timestamp::from_unix_ms(at_us / 1_000)
 }
 
-fn last_call(group: &[Member<'_>]) -> String {
-    let last_us = group.iter().map(|(_, trouble)| trouble.last_us()).max();
+fn last_of<'a>(calls: impl Iterator<Item = &'a Calls>) -> String {
+    let last_us = calls.map(|call| call.at_us).max();
     time(last_us.unwrap_or(0))
         .as_jiff()
         .strftime("on %Y-%m-%d at %H:%M UTC")
@@ -237,10 +243,18 @@ fn last_call(group: &[Member<'_>]) -> String {
 }
 
 fn attention(code: &str, severity: Severity, subject: &Subject, text: String) -> Attention {
-    Attention::from(Warning {
-        code: code.to_owned(),
-        severity,
-        text,
-        subject: subject.scope.clone(),
-    })
+    // FNV-1a, which is the same in every release.
+    let hash = subject.key().bytes().fold(0x811c_9dc5_u32, |hash, byte| {
+        (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
+    });
+    Attention {
+        id: Some(format!("{hash:08x}")),
+        tool: Some(subject.name.clone()).filter(|tool| !tool.is_empty()),
+        ..Attention::from(Warning {
+            code: code.to_owned(),
+            severity,
+            text,
+            subject: subject.scope.clone(),
+        })
+    }
 }

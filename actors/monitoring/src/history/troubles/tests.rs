@@ -1,11 +1,13 @@
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
+use troupe_protocol::call_record::CallRecordOutcome;
 use troupe_protocol::console::Attention;
+use troupe_protocol::error::Code;
 use troupe_protocol::id::NodeId;
 
 use super::*;
-use crate::history::counting::Series;
+use crate::history::counting::{Durations, Row, Series, TRAIL_CALLS_MAX};
 use crate::history::trail::OwnTrails;
 use crate::history::wording::{self, Found};
 
@@ -21,6 +23,7 @@ struct Cluster {
     trails: CallsBySubject,
     steps: HashMap<(i64, Series), Durations>,
     offers: Offers,
+    usual: UsualDurations,
     expected_ms: Option<u32>,
     stored: Troubles,
     can_write: bool,
@@ -41,6 +44,19 @@ fn series(tool: &str, client: &str, outcome: CallRecordOutcome, error: &str) -> 
     }
 }
 
+fn step(at_s: i64, series: &Series, durations: &Durations) -> Row {
+    Row {
+        step_s: 10,
+        at_s,
+        origin: 0,
+        id: 0,
+        version: 0,
+        node: node(),
+        series: series.clone(),
+        durations: durations.clone(),
+    }
+}
+
 impl Cluster {
     fn new() -> Self {
         Self {
@@ -50,6 +66,7 @@ impl Cluster {
             trails: CallsBySubject::default(),
             steps: HashMap::new(),
             offers: Offers::from([("shop".to_owned(), Offer::default())]),
+            usual: UsualDurations::default(),
             expected_ms: None,
             stored: Troubles::new(),
             can_write: true,
@@ -116,16 +133,7 @@ impl Cluster {
         let (period, mut steps) = (Judge::period(self.now_us / SECOND_US), CallsBySubject::default());
         self.steps.retain(|(at_s, _), _| *at_s >= period.since_s);
         for ((at_s, series), durations) in &self.steps {
-            steps.add_step(&Row {
-                step_s: 10,
-                at_s: *at_s,
-                origin: 0,
-                id: 0,
-                version: 0,
-                node: node(),
-                series: series.clone(),
-                durations: durations.clone(),
-            });
+            steps.add_step(&step(*at_s, series, durations));
         }
         let judge = Judge {
             now_us: self.now_us,
@@ -133,7 +141,7 @@ impl Cluster {
             trails: &self.trails,
             steps: &steps,
             offers: &self.offers,
-            usual: &UsualDurations::default(),
+            usual: &self.usual,
             expected_ms: &|_, _| self.expected_ms,
         };
         let (troubles, before) = (judge.troubles(), self.stored.clone());
@@ -287,6 +295,35 @@ fn a_slow_tool_is_compared_with_itself() {
 }
 
 #[test]
+fn a_tool_that_was_always_slow_becomes_usual_with_a_call() {
+    let mut cluster = Cluster::new();
+    assert_eq!(cluster.calls("report", &"s".repeat(20)).count(), 1);
+    for ((at_s, series), durations) in &cluster.steps {
+        cluster.usual.add(step(*at_s, series, durations));
+    }
+    assert_eq!(cluster.wait(DAY_S).count(), 1);
+    assert_eq!(cluster.calls("report", "s").text(), "");
+}
+
+#[test]
+fn long_calls_are_slow_only_against_a_usual_duration() {
+    let mut cluster = Cluster::new();
+    cluster.offers.get_mut("shop").unwrap().has_long_calls = true;
+    assert_eq!(cluster.calls("report", "sss").text(), "");
+    cluster.expected_ms = Some(2_000);
+    assert_eq!(cluster.count(), 1);
+}
+
+#[test]
+fn a_run_after_a_stray_failure_ends_with_one_success() {
+    let mut cluster = Cluster::new();
+    for calls in ["x.xxxx", "xxxxxx"] {
+        assert_eq!(cluster.calls("order", calls).count(), 1);
+    }
+    assert_eq!(cluster.calls("order", ".").text(), "");
+}
+
+#[test]
 fn one_success_ends_a_run_for_good() {
     for can_write in [true, false] {
         let mut cluster = Cluster {
@@ -421,6 +458,32 @@ fn a_rare_client_is_noticed_and_a_busy_one_may_meet_a_limit() {
         cluster.requests("cron", 0, 1, Code::AccessDenied);
     }
     assert_eq!(cluster.warnings()[0].clients, ["cron"]);
+}
+
+#[test]
+fn earlier_successes_do_not_hide_a_client_that_is_always_refused() {
+    for pause_s in [20, 600, 12 * HOUR_S] {
+        let mut cluster = Cluster::new();
+        cluster.requests("batch", 1_000, 0, Code::LimitReached);
+        for _ in 0..5 {
+            assert_eq!(cluster.wait(pause_s).text(), "");
+            cluster.requests("batch", 0, 1, Code::LimitReached);
+        }
+        assert_eq!(cluster.warnings()[0].clients, ["batch"]);
+    }
+}
+
+#[test]
+fn failures_everywhere_are_not_normal() {
+    let mut cluster = Cluster::new();
+    for tool in 0..30 {
+        cluster.calls(&tool.to_string(), &"x...".repeat(6));
+    }
+    assert!(
+        cluster
+            .text()
+            .contains("shop/12 and 25 more: 25 % of calls failed")
+    );
 }
 
 #[test]

@@ -91,6 +91,7 @@ fn offers_of(state: &ApiState) -> Offers {
         // Each personal account has its own list.
         let has_one_list = !state.upstreams.has_personal_accounts(&entry.name);
         let offer = Offer {
+            has_long_calls: entry.operation.has_long_calls(),
             since_us: entry.created_at.as_jiff().as_microsecond(),
             tools: tools
                 .remove(entry.name.as_str())
