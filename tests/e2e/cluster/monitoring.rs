@@ -121,6 +121,10 @@ async fn wait_failing(node: &Node, count: usize) -> Vec<Value> {
         let printed = node.cli(command).await.ok();
         assert_eq!(printed.contains(" failing"), count > 0, "{printed}");
     }
+    for (status, is_listed) in [("failing", count > 0), ("online", count == 0)] {
+        let printed = node.cli(&["server", "list", "--status", status]).await.ok();
+        assert_eq!(printed.contains("shop"), is_listed, "{printed}");
+    }
     warnings
 }
 

@@ -71,8 +71,9 @@ async fn list_servers(
         let policy = state.access.policy();
         caller.principal.may(Role::Admin) || policy.shows_all_tools(&caller.principal, server.as_str())
     };
+    let failing = state.history.failing_servers().await;
     let health = state.health.view();
-    let mut page = view.list_shown(&query, &health, audience, is_shown, shows_all_tools)?;
+    let mut page = view.list_judged(&query, &health, &failing, audience, is_shown, shows_all_tools)?;
     mark_idle(&state, &mut page.items);
     builtin::add_to(&mut page, &query, &state).await;
     mark_failing(&state, &mut page.items).await;
