@@ -36,11 +36,10 @@ export async function open(browser, { theme = "light", viewport = DESKTOP } = {}
   return page;
 }
 
-/** A page that is logged in: by a link as the administrator, or with a key as its owner. It shows `options.route`, by default the chat. */
+/** A page that is logged in: by a link as the administrator, or with a key as its owner. */
 export async function loggedIn(browser, node, options, key) {
   const page = await open(browser, options);
-  const hash = `#${options?.route ?? "/chat"}`;
-  await page.goto(key === undefined ? (await node.loginLink()).replace("#/login", hash) : `${node.base}/${hash}`);
+  await page.goto(key === undefined ? await node.loginLink() : node.base);
   if (key !== undefined) {
     await page.getByLabel("Key").fill(key);
     await page.getByRole("button", { name: "Sign in" }).click();

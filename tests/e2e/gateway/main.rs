@@ -8,7 +8,6 @@ mod catalog;
 mod clients;
 mod conformance;
 mod connect;
-mod endings;
 mod endpoints;
 mod forwarding;
 mod frameworks;

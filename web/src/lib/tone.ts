@@ -23,8 +23,6 @@ const BY_STATUS: Record<string, Tone> = {
   suspended: "warn",
   draining: "warn",
   expired: "warn",
-  revoked: "bad",
-  used_up: "bad",
   deprecated: "warn",
   deleted: "bad",
   overloaded: "warn",

@@ -3,12 +3,7 @@
   import { untrack } from "svelte";
   import { replace, router } from "svelte-spa-router";
 
-  /** A function makes the whole address from the parameters of the former one. */
-  let { to }: { to: string | ((query: Record<string, string>) => string) } = $props();
+  let { to }: { to: string } = $props();
 
-  function address(): string {
-    if (typeof to !== "string") return to(Object.fromEntries(new URLSearchParams(router.querystring)));
-    return router.querystring ? `${to}${to.includes("?") ? "&" : "?"}${router.querystring}` : to;
-  }
-  void replace(untrack(address));
+  void replace(untrack(() => (router.querystring ? `${to}${to.includes("?") ? "&" : "?"}${router.querystring}` : to)));
 </script>

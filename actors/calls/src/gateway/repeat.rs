@@ -45,11 +45,12 @@ impl Gateway {
             trace::current(),
         );
         Some(move |node| {
-            let mut call = CallContext::new(&source, &principal, &server, method::TOOLS_CALL, Some(&params));
-            call.began = Some(began);
+            let call = CallContext::new(&source, &principal, &server, method::TOOLS_CALL, Some(&params));
             trace::entered(step, || {
                 upstreams.gate().meter().interruptions.note(node, Some(&server));
-                upstreams.gate().record_unsent(&call, Code::NodeUnreachable);
+                upstreams
+                    .gate()
+                    .record_unsent(&call, began, Code::NodeUnreachable);
             });
         })
     }

@@ -8,4 +8,3 @@ pub mod node;
 mod node_leave;
 pub mod record;
 pub mod status;
-pub mod warning;

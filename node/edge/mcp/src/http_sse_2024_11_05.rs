@@ -22,7 +22,9 @@ use serde_json::value::RawValue;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, Interval, Sleep, sleep};
 use tokio_util::sync::CancellationToken;
-use troupe_calls::{Answer, CallInSession, Notice, Notices, Session, SessionId, StreamInSession};
+use troupe_calls::{
+    Answer, CALLS_IN_FLIGHT_MAX, CallInSession, Notice, Notices, Refusal, Session, SessionId, StreamInSession,
+};
 use troupe_edge::port::FinalSlash;
 use troupe_edge::sse::{KEEP_ALIVE, frame, keep_alive};
 use troupe_edge::{Caller, sse};
@@ -310,11 +312,10 @@ async fn take(context: &Context<'_>, message: &Message<'_>, headers: &HeaderMap)
         // Notifications and responses have no response.
         (Kind::Notification | Kind::Response, None) => None,
     };
-    if let Some(fault) = refused.map(|fault| fault.of(message)) {
-        if !to_client.send(&fault.to_json()).await {
-            return Err(fault);
-        }
-        context.count(fault);
+    if let Some(fault) = refused.map(|fault| fault.of(message))
+        && !to_client.send(&fault.to_json()).await
+    {
+        return Err(fault);
     }
     Ok(accepted())
 }
@@ -376,7 +377,7 @@ async fn call(
 ) {
     let reply_to = legacy::reply_to(context, message);
     let Some(in_session) = session.begin_call(&reply_to.id) else {
-        let refused = context.too_many_calls().into_answer(Era::Legacy);
+        let refused = Refusal::TooManyCalls(CALLS_IN_FLIGHT_MAX).into_answer(Era::Legacy);
         to_client.send(&refused.to_response(&reply_to.id)).await;
         return;
     };

@@ -13,7 +13,6 @@ servers: Array<string>,
  * One row for each caller.
  */
 rows: Array<AccessRow>, 
-rules: Array<Array<Array<string>>>, 
 /**
  * Parts that are missing.
  */

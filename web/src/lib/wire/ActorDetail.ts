@@ -45,5 +45,4 @@ children: Array<string>,
 /**
  * The messages in the mailbox, oldest first; at most 50.
  */
-waiting_messages: Array<WaitingMessage>, 
-when_suspended?: string, };
+waiting_messages: Array<WaitingMessage>, };

@@ -31,7 +31,6 @@ subject: string,
  * The event in sentences.
  */
 text: string, 
-object?: string, 
 /**
  * The report of a failover.
  */

@@ -4,11 +4,12 @@
   import { link, router } from "svelte-spa-router";
   import { accounts, accountsPage } from "$lib/accounts/api";
   import { isConnectedSince } from "$lib/accounts/needed";
-  import { polled } from "$lib/polled.svelte";
+  import { Resource } from "$lib/resource.svelte";
+  import type { ServerAccount } from "$lib/types";
 
   let { servers, askedAt, onagain }: { servers: string[]; askedAt: string; onagain: () => Promise<boolean> } = $props();
 
-  const list = polled(() => null, (signal) => accounts.list(null, { signal }));
+  const list = new Resource<ServerAccount[]>();
   let asking = $state(false);
   const accountAt = (server: string) => list.data?.find((account) => account.server === server);
   const missing = $derived(
@@ -19,6 +20,11 @@
   );
   const chat = $derived(router.location.split("/")[2]);
 
+  read();
+
+  function read() {
+    void list.load((signal) => accounts.list(null, { signal }));
+  }
 
   async function again() {
     asking = true;
@@ -28,7 +34,7 @@
 </script>
 
 <!-- The account may have been connected in another window. -->
-<svelte:window onfocus={list.read} />
+<svelte:window onfocus={read} />
 {#if list.data || list.error}
   <section class="panel space-y-3 p-4 text-sm" aria-label="Account">
     {#each missing as server (server)}

@@ -130,7 +130,6 @@ impl Viewer<'_> {
             arguments: None,
             arguments_hash: None,
             approved_by: None,
-            decided_by: None,
             guards: Vec::new(),
             ..record
         }

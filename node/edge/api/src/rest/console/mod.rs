@@ -1,7 +1,6 @@
 //! What operators see of the whole cluster.
 
 mod actor_summary;
-mod actor_work;
 mod call_statistics;
 mod doctor;
 mod history;

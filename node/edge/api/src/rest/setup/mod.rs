@@ -65,9 +65,7 @@ async fn apply_setup(
     }
     let applied = Box::pin(apply(&state, &request, &caller.principal)).await;
     audited.ended(&applied);
-    let mut report = applied?;
-    report.text = report.in_words(request.dry_run);
-    Ok(Json(report))
+    Ok(Json(applied?))
 }
 
 /// Lists the objects that a setup has applied, with their sources.
